@@ -10,7 +10,8 @@ import { pause, type RealNode, tell, untilTrue, withRunningCluster } from '../su
 const Trims = suite('a log that is kept for a while');
 
 const mib = 1024 * 1024;
-const written = 45;
+/** Rounds of 3 MiB. The leader dates and looks every ten seconds, so up to 30 of them stay: eight files with the next one. */
+const written = 60;
 const bytesOf = ({ dataDir }: RealNode): number =>
   readdirSync(dataDir).reduce(
     (sum, name) => sum + (statSync(join(dataDir, name), { throwIfNoEntry: false })?.size ?? 0),
@@ -32,7 +33,7 @@ Trims('takes no more room, and nobody reads over what is gone', async () => {
     const key = { 'Idempotency-Key': 'order-17' };
     const { id } = (await post(first, 'pay 10', key)).json as { readonly id: number };
 
-    // A megabyte and a half at a time, for six times as long as it is kept.
+    // Three megabytes at a time, for six times as long as it is kept.
     const text = 'x'.repeat(mib);
     let most = 0;
     for (let i = 0; i < written; i++) {
