@@ -17,11 +17,11 @@ import type { ClusterStatus, NodeStatus } from './status.ts';
 export interface AppendRequest {
   /** UTF-8, at least one; they become one write: contiguous, all or none. */
   readonly contents: readonly Buffer[];
-  readonly key?: { readonly key: string; readonly bodyHash: Buffer };
+  readonly key?: { readonly key: string; readonly bodyHash: Buffer } | undefined;
   /** With a key: a Lamport time that the client had seen before it first tried. What may be forgotten is KEY_EXPIRED. */
-  readonly keySince?: Lamport;
+  readonly keySince?: Lamport | undefined;
   /** The client's session token: the write is taken only after this node's commit has reached it. */
-  readonly lamportTime?: Lamport;
+  readonly lamportTime?: Lamport | undefined;
   /** How long the caller waits, in milliseconds. */
   readonly timeoutMs: number;
   /**

@@ -10,6 +10,7 @@ const roundsMax = 50;
 export class Turns {
   /** In the order of the calls. */
   readonly #later = new Set<() => void>();
+  #soon: (() => void)[] = [];
   #endsAt: number | null = null;
   #givesWay = false;
   #roundsGiven = 0;
@@ -31,6 +32,16 @@ export class Turns {
       });
     });
   }
+
+  /** The same at the end of this round of the loop, when all that has come is read. */
+  runSoon(work: () => void): void {
+    if (this.#soon.push(work) === 1) setImmediate(this.#runAll);
+  }
+  readonly #runAll = (): void => {
+    const all = this.#soon;
+    this.#soon = [];
+    for (const work of all) void this.run(work);
+  };
 
   /** Somebody else waits for the loop to go round: the next turn is put off for one round, though never beyond `roundsMax`. */
   giveWay(): void {

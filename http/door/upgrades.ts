@@ -96,13 +96,18 @@ export class ServerSocket extends WebSocket {
   override close(code?: number, reason?: string | Buffer): void {
     if (reason !== undefined || code === undefined) this.onLast?.();
   }
-  /** Text of ASCII alone, header and all in one piece (RFC 6455 §5.2): the library would write two. */
+  /**
+   * Text of ASCII alone, header and all in one piece (RFC 6455 §5.2): the library would write two. Where it has to wait for the
+   * client, `taken` says when that is over.
+   */
   say(text: string, taken: () => void): void {
     const { length } = text;
     const socket = (this as unknown as { readonly _socket: Socket })._socket;
-    if (this.readyState !== WebSocket.OPEN || length > 0xffff) this.send(text, taken);
-    else if (length < 126) socket.write(String.fromCharCode(0x81, length) + text, 'latin1', taken);
-    else socket.write(String.fromCharCode(0x81, 126, length >> 8, length & 0xff) + text, 'latin1', taken);
+    if (this.readyState !== WebSocket.OPEN || length > 0xffff) return this.send(text, taken);
+    const head =
+      length < 126 ? String.fromCharCode(0x81, length) : String.fromCharCode(0x81, 126, length >> 8, length & 0xff);
+    socket.write(head + text, 'latin1');
+    if (socket.writableLength > 0) socket.write('', 'latin1', taken);
   }
   /** A reason may hold what a client said: what does not fit is cut off. */
   end(code: number, reason: string): void {

@@ -183,9 +183,8 @@ export class AppendStream {
   #turnSoon = (): void => {
     if (this.#turnIsDue) return;
     this.#turnIsDue = true;
-    setImmediate(this.#takeTurn);
+    this.#edge.turns.runSoon(this.#turn);
   };
-  readonly #takeTurn = (): void => void this.#edge.turns.run(this.#turn);
 
   readonly #turn = (): void => {
     this.#turnIsDue = false;
@@ -232,9 +231,9 @@ export class AppendStream {
       contents,
       timeoutMs,
       lane: this,
-      ...(this.#lamportTime !== undefined && { lamportTime: this.#lamportTime }),
-      ...(session !== undefined && { key: { key: `${session}:${first}`, bodyHash: bodyHashOf(contents) } }),
-      ...(resent && first <= resent.upTo && { keySince: resent.since }),
+      lamportTime: this.#lamportTime,
+      key: session === undefined ? undefined : { key: `${session}:${first}`, bodyHash: bodyHashOf(contents) },
+      keySince: resent && first <= resent.upTo ? resent.since : undefined,
     };
     this.#edge.node.append(request).then(
       (outcome) => {
@@ -249,10 +248,11 @@ export class AppendStream {
 
   /** One line for writes that follow on each other in the log. */
   #answer(): void {
+    if (this.#asked[0]?.outcome === undefined) return;
     let lines = '';
     let [last, firstId, firstLamport, count] = [0, 0, 0, 0];
     let place = 0;
-    const now = this.#asked.length > 0 ? performance.now() : 0;
+    const now = performance.now();
     for (; place < this.#asked.length; place++) {
       const asked = this.#asked[place] as Asked;
       const { outcome } = asked;

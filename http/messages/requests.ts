@@ -87,6 +87,8 @@ export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | Re
   if (bytes instanceof Refusal) return bytes;
   if (bytes.length > maxBatchBodyBytes)
     return new Refusal('BODY_TOO_LARGE', `as UTF-8 it has more than ${maxBatchBodyBytes} bytes`);
+  const plain = type === 'ndjson' ? plainLines(bytes) : undefined;
+  if (plain) return plain;
   if (hasMoreMarksThan(maxMarks, bytes)) return tooManyValues();
   if (type === 'ndjson') return parseLines(bytes.toString('utf8'));
   if (type !== 'json') {
@@ -102,6 +104,22 @@ export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | Re
     const content = messageOf(value[element]);
     if (content instanceof Refusal) return at(content, `element ${element}`, { element });
     contents.push(content);
+  }
+  return contents;
+}
+
+/** Of UTF-8 that is read byte by byte: a JSON string without an escape, and the end of its line. */
+const plainLine = /"[ !#-[\]-\xff]*"\n/y;
+
+/** Where all lines are such, the messages stand in the body as they are. Else undefined: nothing is refused here. */
+function plainLines(bytes: Buffer): readonly Buffer[] | undefined {
+  if (bytes[0] !== 0x22 || bytes.length > maxMessageBytes) return undefined;
+  const text = bytes.toString('latin1');
+  const contents: Buffer[] = [];
+  for (let start = 0; start < text.length; start = plainLine.lastIndex) {
+    plainLine.lastIndex = start;
+    if (contents.length === maxMessagesInWrite || !plainLine.test(text)) return undefined;
+    contents.push(bytes.subarray(start + 1, plainLine.lastIndex - 2));
   }
   return contents;
 }

@@ -49,10 +49,10 @@ function headOf({ node }: Edge, req: IncomingMessage, parameters: readonly strin
 }
 
 /** Node joins a header that is given twice; of two keys none is the right one. */
-function keyOf({ headers, headersDistinct }: IncomingMessage): string | undefined | Refusal {
-  const header = headers['idempotency-key'];
+function keyOf(req: IncomingMessage): string | undefined | Refusal {
+  const header = req.headers['idempotency-key'];
   if (header === undefined) return undefined;
-  const isTwice = header.includes(',') && headersDistinct['idempotency-key']?.length !== 1;
+  const isTwice = header.includes(',') && req.headersDistinct['idempotency-key']?.length !== 1;
   return isTwice ? new Refusal('HEADER_INVALID', 'Idempotency-Key is given twice') : checkKey(header);
 }
 
@@ -121,9 +121,9 @@ async function append(
   const said = await node.append({
     contents,
     timeoutMs,
-    ...(lamportTime !== undefined && { lamportTime }),
-    ...(key !== undefined && { key: { key, bodyHash: bodyHashOf(contents) } }),
-    ...(keySince !== undefined && { keySince }),
+    lamportTime,
+    key: key === undefined ? undefined : { key, bodyHash: bodyHashOf(contents) },
+    keySince,
   });
   const outcome = said.kind === 'trouble' ? await judged(node, lamportTime, said) : said;
   await edge.turns.run(() => {

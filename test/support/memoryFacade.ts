@@ -207,7 +207,13 @@ export class MemoryFacade implements NodeFacade {
   }
 
   /** Waits until the commit has reached the token. */
-  #reach({ lamportTime = 0, timeoutMs }: { lamportTime?: number; timeoutMs: number }): Promise<Trouble | undefined> {
+  #reach({
+    lamportTime = 0,
+    timeoutMs,
+  }: {
+    lamportTime?: number | undefined;
+    timeoutMs: number;
+  }): Promise<Trouble | undefined> {
     if (lamportTime <= this.#lamport) return Promise.resolve(undefined);
     if (lamportTime > this.#lamport + 2 ** 32) return Promise.resolve(trouble('LAMPORT_TIME_ABSURD'));
     return new Promise((resolve) => {

@@ -82,7 +82,8 @@ Writes(
     await fetch(url, asJson({ message: 'a' }));
     await fetch(`${url}/?timeout=60000`, asJson({ message: 'b' }, { 'lamport-time': '2', 'idempotency-key': 'k 1' }));
     const [plain, full] = node.appends;
-    assert.equal(plain, { contents: [Buffer.from('a')], timeoutMs: 10_000 });
+    const unset = { lamportTime: undefined, key: undefined, keySince: undefined };
+    assert.equal(plain, { contents: [Buffer.from('a')], timeoutMs: 10_000, ...unset });
     assert.is(full?.timeoutMs, 60_000);
     assert.is(full?.lamportTime, 2);
     assert.is(full?.key?.key, 'k 1');
