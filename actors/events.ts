@@ -66,6 +66,7 @@ export type WireEvent =
   | { readonly type: 'rival.came'; readonly key: ConnectionKey }
   /** The peer's HELLO was accepted. */
   | { readonly type: 'wire.accept'; readonly key: ConnectionKey }
+  | { readonly type: 'outbox.due' }
   | { readonly type: 'frame.out'; readonly frame: Frame; readonly lamport: Lamport }
   | { readonly type: 'bytes.arrived'; readonly key: ConnectionKey; readonly bytes: Buffer };
 
@@ -284,6 +285,8 @@ export type WriterEvent =
       readonly commit: Index;
       /** It stands in place of the whole log (R34). */
       readonly begins: boolean;
+      /** A peer sent it, and perhaps others right behind it. */
+      readonly isReceived?: boolean;
     }
   /** R35: files go that hold only entries before this one, all of them committed. */
   | { readonly type: 'log.drop'; readonly before: Index; readonly commit: Index }
@@ -318,6 +321,7 @@ export type WriterProgress =
   | { readonly type: 'commit.marked'; readonly commit: Index }
   /** There is room for the next segment, or none. */
   | { readonly type: 'room.changed' }
+  | { readonly type: 'group.due' }
   | { readonly type: 'quiet.due' }
   | { readonly type: 'retry.due' };
 

@@ -7,12 +7,14 @@
  *
  * A1. Each request is settled exactly once, at its deadline at the latest.
  * A2. Writes of one lane keep their order (lane.ts): what was taken back goes before what came later.
+ * A3. Behind a few writes that a near leader has just been sent, the next ones wait until those are done, and go together.
  */
 
 import type { ConnectionKey, IngressEvent } from './events.ts';
 import type { Appended, AppendRequest, Trouble } from './facade.ts';
 import { Admission } from './ingress/admission.ts';
 import { Lane, type Way } from './ingress/lane.ts';
+import { Numbered } from './ingress/numbered.ts';
 import type { Pending } from './ingress/pending.ts';
 import { Sends } from './ingress/sends.ts';
 import { refused, stopped, stopping, tooLate } from './ingress/troubles.ts';
@@ -20,7 +22,7 @@ import type { Clock, WallClock } from './ports.ts';
 import { send } from './post.ts';
 import { type Batch, defaultStream, type EncodedWrite, encodeWrite } from './protocol/batch.ts';
 import type { Epoch, Index, Lamport, NodeId } from './protocol/epoch.ts';
-import { type ForwardedWrite, type ForwardNo, type ForwardOk, triedAt } from './protocol/frames.ts';
+import { type ForwardedWrite, type ForwardNo, type ForwardOk, type ForwardResult, triedAt } from './protocol/frames.ts';
 import { type Scope, type ServiceLogic, service, tell } from './system.ts';
 import { absurdToken } from './token.ts';
 import { Wake } from './wake.ts';
@@ -38,6 +40,8 @@ export interface IngressInput {
 /** Of one frame, or one write when that alone is more. */
 const forwardBytes = 256 * 1024;
 const retryMs = 15;
+/** A3. */
+const gatherMs = 3;
 
 export class Ingress {
   readonly #input: IngressInput;
@@ -45,10 +49,10 @@ export class Ingress {
   readonly #deadlines: Wake;
   readonly #wake: Wake;
   readonly #admission: Admission;
-  /** Without an unresolved send, in order of arrival unless some were taken back. */
-  #held = new Set<Pending>();
-  #hasTakenBack = false;
+  /** Without an unresolved send, by arrival. */
+  readonly #held = new Numbered<Pending>();
   #arrivals = 0;
+  #sentAt = 0;
   readonly #lanes = new WeakMap<object, Lane>();
   /** With one. */
   readonly #sends: Sends;
@@ -118,7 +122,7 @@ export class Ingress {
         return this.#expire();
       case 'node.stopping':
         this.#stopping = true;
-        for (const pending of this.#held) this.#settle(pending, stopping);
+        for (const pending of this.#held.all) this.#settle(pending, stopping);
         return this.#tellSettled();
     }
   }
@@ -128,7 +132,7 @@ export class Ingress {
   }
 
   stop(): void {
-    for (const pending of [...this.#held, ...this.#sends.all]) this.#settle(pending, stopped(pending));
+    for (const pending of [...this.#held.all, ...this.#sends.all]) this.#settle(pending, stopped(pending));
     this.#deadlines.cancel();
     this.#wake.cancel();
   }
@@ -160,7 +164,7 @@ export class Ingress {
       isDoubtful: false,
       notBefore: 0,
     };
-    this.#held.add(pending);
+    this.#held.set(pending.arrival, pending);
     this.#admission.came(bytes);
     this.#deadlines.by(pending.deadlineAt);
     this.#sendSoon();
@@ -168,7 +172,9 @@ export class Ingress {
 
   #laneOf(name: object | undefined): Lane | null {
     if (!name) return null;
-    const lane = this.#lanes.get(name) ?? new Lane();
+    const known = this.#lanes.get(name);
+    if (known) return known;
+    const lane = new Lane();
     this.#lanes.set(name, lane);
     return lane;
   }
@@ -183,7 +189,8 @@ export class Ingress {
 
   /** After everything that has already arrived: what came together goes together. */
   #sendSoon(): void {
-    if (this.#held.size > 0) this.#wake.by(this.#input.clock.now());
+    if (this.#held.size === 0) return;
+    this.#wake.by(this.#sends.areSoonBack ? this.#sentAt + gatherMs : this.#input.clock.now());
   }
 
   #sendHeld(): void {
@@ -202,7 +209,7 @@ export class Ingress {
       writes = [];
       bytes = 0;
     };
-    for (const pending of this.#inOrder()) {
+    for (const pending of this.#held.inOrder()) {
       const { lane } = pending;
       const trouble = lane?.trouble;
       if (trouble) {
@@ -222,12 +229,6 @@ export class Ingress {
     flush();
   }
 
-  #inOrder(): Iterable<Pending> {
-    if (this.#hasTakenBack) this.#held = new Set([...this.#held].sort((a, b) => a.arrival - b.arrival));
-    this.#hasTakenBack = false;
-    return this.#held;
-  }
-
   #mustWait(pending: Pending, now: number): boolean {
     if (pending.waitsFor > this.#commitLamport) return true;
     if (pending.waitsFor > 0) {
@@ -241,6 +242,7 @@ export class Ingress {
 
   #submit(leader: NodeId, writes: readonly ForwardedWrite[]): void {
     const epoch = this.#epoch;
+    this.#sentAt = this.#input.clock.now();
     if (leader === this.#input.self) tell(this.#scope, 'pipeline', { type: 'write.submitted', epoch, writes });
     else send(this.#scope, leader, { kind: 'forward', epoch, writes });
   }
@@ -255,11 +257,12 @@ export class Ingress {
       seen: pending.seen,
       physicalSeconds: pending.physicalSeconds,
       contents,
-      ...(key && { key }),
+      key,
     });
-    this.#held.delete(pending);
+    this.#held.delete(pending.arrival);
     this.#sends.add(pending, way, tag.n, bytes.length);
-    return { bytes, tag, count: contents.length, ...(key && { key }) };
+    const count = contents.length;
+    return key ? { bytes, tag, count, key } : { bytes, tag, count };
   }
 
   // ------------------------------------------------------------------------------------------------ resolving
@@ -300,16 +303,15 @@ export class Ingress {
   #hold(pending: Pending, notBefore = 0): void {
     this.#forget(pending);
     pending.notBefore = notBefore;
-    this.#held.add(pending);
-    this.#hasTakenBack = true;
+    this.#held.set(pending.arrival, pending);
   }
 
   #holdAll(inVain: readonly Pending[]): void {
     for (const pending of inVain) this.#hold(pending);
   }
   #forget(pending: Pending): void {
-    this.#held.delete(pending);
-    this.#sends.remove(pending);
+    if (pending.send) this.#sends.remove(pending);
+    else this.#held.delete(pending.arrival);
   }
 
   #committed(batches: readonly Batch[]): void {
@@ -338,11 +340,15 @@ export class Ingress {
   /** Writes of this node and boot in a committed batch: done, whoever answers or not. */
   #findOwn(batch: Batch): void {
     const { self, boot } = this.#input;
-    for (const { write, firstId, firstLamport } of batch.writes()) {
-      const { origin, boot: itsBoot, n } = write.tag;
-      if (origin === self && itsBoot === boot && this.#sends.of(n))
-        this.#done({ kind: 'forwardOk', results: [{ n, firstId, firstLamport, earlier: null }] });
+    const results: ForwardResult[] = [];
+    let { firstId, baseLamport: firstLamport } = batch;
+    for (const { tag, count } of batch.outlines()) {
+      if (tag.origin === self && tag.boot === boot && this.#sends.of(tag.n))
+        results.push({ n: tag.n, firstId, firstLamport, earlier: null });
+      firstId += count;
+      firstLamport += count;
     }
+    if (results.length > 0) this.#done({ kind: 'forwardOk', results });
   }
 
   // ------------------------------------------------------------------------------------------------- settling
@@ -359,7 +365,7 @@ export class Ingress {
 
   #expire(): void {
     const now = this.#input.clock.now();
-    for (const pending of [...this.#held, ...this.#sends.all]) {
+    for (const pending of [...this.#held.all, ...this.#sends.all]) {
       if (pending.deadlineAt <= now) this.#settle(pending, tooLate(pending, this.#leader, this.#commitLamport));
       else this.#deadlines.by(Math.max(pending.deadlineAt, now + 10));
     }

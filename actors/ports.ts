@@ -117,8 +117,11 @@ export interface Connection {
   readonly version: number;
   /** Nobody on the way can read it; absent where there is no way. */
   readonly encrypted?: boolean;
-  /** Hands over one frame. Never throws; dropped when the connection is closed. The frame must not change afterwards. */
-  send(frame: Buffer): void;
+  /**
+   * Hands over one frame. Never throws; dropped when the connection is closed. The frame must not change afterwards.
+   * `isFollowed`: the next one comes at once, so that they can leave together.
+   */
+  send(frame: Buffer, isFollowed?: boolean): void;
   /** Bytes handed over that the operating system has not taken yet. */
   readonly bufferedBytes: number;
   /** Bytes that have come in so far, also those of a frame that is not whole yet: a sign of life. Never less than before. */

@@ -45,12 +45,17 @@ const deliveredTo = {
   doubled: 'doubles',
 } as const satisfies Record<Exclude<FrameKind, 'greeted'>, string>;
 
+/** Made once, and as names of properties: those the engine compares by address, other texts letter by letter. */
+const eventTypes: ReadonlyMap<string, string | undefined> = new Map(
+  Object.keys(deliveredTo).map((kind) => [kind, Object.keys({ [`${kind}.received`]: 0 })[0]]),
+);
+
 export function deliver(
   scope: Scope,
   { peer, connection, frame, roundTripSentAt, rttMs }: Extract<ClockEvent, { type: 'frame.received' }>,
 ): void {
   if (frame.kind === 'greeted') return; // The link has it already: it is part of the greeting.
-  const type = `${frame.kind}.received`;
+  const type = eventTypes.get(frame.kind);
   // The table above is what makes this pairing right; the compiler cannot follow it through a computed type.
   tell(scope, deliveredTo[frame.kind], { type, peer, connection, frame, roundTripSentAt, rttMs } as never);
 }

@@ -50,15 +50,15 @@ export function deliverInOrder(
 ): void {
   const system = root.system as Relay;
   const deliver = system._relay;
-  let queue: [AnyActorRef | undefined, AnyActorRef, EventObject][] = [];
+  let queue: { from: AnyActorRef | undefined; to: AnyActorRef; next: EventObject }[] = [];
   let draining = false;
   system._relay = (source, target, event) => {
-    queue.push([source, target, event]);
+    queue.push({ from: source, to: target, next: event });
     if (draining) return;
     draining = true;
     try {
       for (let i = 0; i < queue.length; i++) {
-        const [from, to, next] = queue[i] as (typeof queue)[number];
+        const { from, to, next } = queue[i] as (typeof queue)[number];
         onEvent?.(to.id, next);
         const { delivered } = tap;
         const before = delivered && to.getSnapshot();
@@ -90,7 +90,12 @@ export function tell<Name extends keyof Mailboxes>(scope: Scope, name: Name, eve
   relay(scope, name, event);
 }
 export const tellLink = (scope: Scope, peer: NodeId, event: LinkEvent): void => relay(scope, `link:${peer}`, event);
-export const tellWire = (scope: Scope, peer: NodeId, event: WireEvent): void => relay(scope, `wire:${peer}`, event);
+/** For each frame: a name that is put together anew would be hashed anew. */
+const wireNames: string[] = [];
+export function tellWire(scope: Scope, peer: NodeId, event: WireEvent): void {
+  wireNames[peer] ??= `wire:${peer}`;
+  relay(scope, wireNames[peer], event);
+}
 
 /** What a service shows of itself, for people. */
 export type ServiceSnapshot = Snapshot<unknown> & { readonly context: unknown };

@@ -12,13 +12,14 @@
  *     power cut need not wait.
  */
 import type { FrameCounts, WireEvent } from './events.ts';
+import { Outbox } from './link/outbox.ts';
 import { Signs } from './link/signs.ts';
 import type { Clock, Connection, LogLines } from './ports.ts';
 import type { NodeId } from './protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from './protocol/frameCodec.ts';
 import { type Frame, type FrameKind, maxFrameBytes } from './protocol/frames.ts';
 import { RoundTrips } from './protocol/timing.ts';
-import { type Scope, type ServiceLogic, service, tell, tellLink } from './system.ts';
+import { type Scope, type ServiceLogic, service, tell, tellLink, tellWire } from './system.ts';
 
 export interface WireInput {
   readonly peer: NodeId;
@@ -62,6 +63,7 @@ export class Wire {
   #lastEcho = -1;
   #key = 0;
   #connection: Connection | undefined;
+  #outbox: Outbox | undefined;
   #heardAt = 0;
   /** What had come in at this side's last ping, and whether a ping has come since. */
   #receivedBytes = 0;
@@ -103,6 +105,9 @@ export class Wire {
       case 'wire.attach':
         this.#key = event.key;
         this.#connection = event.connection;
+        this.#outbox = new Outbox(event.connection, this.#input.clock, () =>
+          tellWire(this.#scope, this.#input.peer, { type: 'outbox.due' }),
+        );
         this.#heardAt = this.#input.clock.now();
         this.#receivedBytes = event.connection.receivedBytes;
         this.#theirSentAt = -1;
@@ -117,7 +122,10 @@ export class Wire {
       case 'wire.accept':
         this.#isGreeted = event.key === this.#key;
         return;
+      case 'outbox.due':
+        return this.#outbox?.flush();
       case 'wire.detach':
+        this.#outbox?.flush();
         if (event.close !== undefined) this.#connection?.close(event.close);
         this.#connection = undefined;
         return;
@@ -156,7 +164,7 @@ export class Wire {
     const bytes = encodeFrame(this.#completed(frame, connection, isReceiving), lamport);
     this.#counts.framesOut++;
     this.#counts.bytesOut += bytes.length;
-    connection.send(bytes);
+    this.#outbox?.send(bytes, frame.kind === 'append' && frame.mayWait === true);
     if (frame.kind !== 'ping') return;
     this.#signs.pinged(++this.#unanswered);
     this.#doubt();

@@ -6,8 +6,8 @@
  *          no room     v  |  some time later
  *                    refusing
  *
- * Group commit: whatever came while a write was under way goes with the next one. It hears of every batch, so it is a
- * service; the store, its parent, is the statechart.
+ * Group commit: whatever came while a write was under way goes with the next one, and what a peer sent in one piece goes
+ * together. It hears of every batch, so it is a service; the store, its parent, is the statechart.
  *
  * A1. `log.persisted` and `promise.persisted` are sent when the disk has confirmed, never before.
  * A2. After a failed write or fsync nothing is written any more, and the node ends (R-D2): the page cache may have dropped
@@ -39,6 +39,7 @@ const retryFullMs = 500;
 export class Writer {
   readonly #input: WriterInput;
   readonly #scope: Scope;
+  readonly #group: Wake;
   readonly #quiet: Wake;
   readonly #retry: Wake;
   #state: 'idle' | 'busy' | 'refusing' | 'finished' = 'idle';
@@ -55,6 +56,7 @@ export class Writer {
   constructor(input: WriterInput, scope: Scope) {
     this.#input = input;
     this.#scope = scope;
+    this.#group = new Wake(input.clock, () => this.#tellSelf({ type: 'group.due' }));
     this.#quiet = new Wake(input.clock, () => this.#tellSelf({ type: 'quiet.due' }));
     this.#retry = new Wake(input.clock, () => this.#tellSelf({ type: 'retry.due' }));
     const { segments } = input.desk;
@@ -82,7 +84,7 @@ export class Writer {
           ...(event.begins && { begins: true as const }),
         });
         desk.commit = Math.max(desk.commit, event.commit);
-        return this.#next();
+        return event.isReceived && this.#state === 'idle' ? this.#group.by(clock.now()) : this.#next();
       case 'promise.persist':
         desk.addSave({ kind: 'promise', epoch: event.epoch, to: event.to, orderedAt: clock.now() });
         return this.#next();
@@ -157,8 +159,10 @@ export class Writer {
         if (this.#state === 'refusing') this.#write();
         else desk.segments.seekRoom();
         return this.#noteRoom();
+      case 'group.due':
+        return this.#next();
       case 'quiet.due':
-        if (this.#state === 'idle' && desk.commit > desk.markedCommit) this.#mark();
+        if (this.#state === 'idle' && desk.next === null && desk.commit > desk.markedCommit) this.#mark();
     }
   }
 
@@ -201,6 +205,7 @@ export class Writer {
   }
   #finish(): void {
     this.#state = 'finished';
+    this.#group.cancel();
     this.#quiet.cancel();
     this.#retry.cancel();
     this.#input.desk.identityFile.close();

@@ -4,7 +4,7 @@
  * C1. `closed` is reported once and last; nothing is reported within a call of this side (P2).
  * C2. Binary frames only. A text frame, a malformed one or one above `maxFrameBytes` ends the connection.
  * C3. The first frame of a turn of the event loop leaves at once: somebody's disk waits for it. Those that follow it in the
- *     same turn leave together, in one system call where the kernel has room.
+ *     same turn leave together, in one system call where the kernel has room; so do all, where the first says that it is followed.
  * C4. `close` sends what was handed over, then a close frame; after `closeTimeoutMs` the socket is destroyed, whatever the
  *     peer does. What the peer still sends is dropped.
  */
@@ -134,14 +134,14 @@ export class PeerConnection implements Connection {
     return this.#socket.bytesRead;
   }
 
-  send(frame: Buffer): void {
+  send(frame: Buffer, isFollowed = false): void {
     if (this.#closed) return;
     if (frame.length > this.#options.maxFrameBytes) {
       this.close(`own frame of ${frame.length} bytes is above maxFrameBytes ${this.#options.maxFrameBytes}`);
       return;
     }
-    if (this.#hasSent) this.#cork();
-    else this.#watchTurn();
+    if (this.#hasSent || isFollowed) this.#cork();
+    if (!this.#hasSent) this.#watchTurn();
     if (frame.length > joinedBytesMax) this.#webSocket.send(frame);
     else if (this.#webSocket.readyState === this.#webSocket.OPEN) this.#socket.write(joined(frame, this.dialled));
   }

@@ -8,13 +8,14 @@
 import type { ConnectionKey } from '../events.ts';
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
 import type { Greeted } from '../protocol/frames.ts';
-import { Window } from '../protocol/window.ts';
+import { gatheredBytes, Window } from '../protocol/window.ts';
 import type { Way } from './lane.ts';
+import { Numbered } from './numbered.ts';
 import type { Pending } from './pending.ts';
 
 export class Sends {
   readonly #self: NodeId;
-  readonly #byN = new Map<number, Pending>();
+  readonly #byN = new Numbered<Pending>();
   /** Of those, the ones that the commit will prove absent. */
   readonly #provable = new Set<Pending>();
   #n = 0;
@@ -29,7 +30,7 @@ export class Sends {
     return this.#byN.size;
   }
   get all(): readonly Pending[] {
-    return [...this.#byN.values()];
+    return this.#byN.all;
   }
   of(n: number): Pending | undefined {
     return this.#byN.get(n);
@@ -50,7 +51,7 @@ export class Sends {
     const { send } = pending;
     if (!send) return;
     this.#byN.delete(send.n);
-    this.#provable.delete(pending);
+    if (send.provenAt !== null) this.#provable.delete(pending);
     pending.lane?.resolved();
     if (send.to !== this.#self) this.#forwardedBytes -= send.bytes;
     pending.send = null;
@@ -63,6 +64,10 @@ export class Sends {
   }
   noteRoundTrip(rttMs: number): void {
     this.#window.noteRoundTrip(rttMs);
+  }
+  /** A few are under way to another node, and will be back at once. */
+  get areSoonBack(): boolean {
+    return this.#forwardedBytes > 0 && this.#forwardedBytes < gatheredBytes && this.#window.isNear;
   }
   hasRoomFor(bytes: number): boolean {
     const isFull = this.#forwardedBytes > 0 && this.#forwardedBytes + bytes > this.#window.bytes;
@@ -81,7 +86,7 @@ export class Sends {
   unknownTo(peer: NodeId, key: ConnectionKey, { epoch, appended, last }: Greeted, commit: Index): readonly Pending[] {
     if (epoch === 0) return [];
     const inVain: Pending[] = [];
-    for (const pending of this.#byN.values()) {
+    for (const pending of this.#byN.inOrder()) {
       const { send } = pending;
       if (send?.to !== peer || send.connection >= key || send.epoch !== epoch) continue;
       if (send.n > appended || (commit >= last && !send.isMissed)) inVain.push(pending);

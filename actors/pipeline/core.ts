@@ -145,7 +145,7 @@ export class Core {
   /** Puts a batch behind `previous`, which the log holds, in place of whatever stood there; its ticket is `lastTicket`. */
   write(epoch: Epoch, previous: Position, batch: Batch): void {
     this.append(previous, batch);
-    this.persist(epoch, previous, batch);
+    this.persist(epoch, previous, batch, 'received');
   }
   /** R34: in place of the whole log. While something is being written it is refused: that must not be taken for committed. */
   beginAnew(epoch: Epoch, previous: Position, batch: Batch): boolean {
@@ -153,7 +153,7 @@ export class Core {
     this.log.beginAnew(previous, batch);
     this.keys.beginAnew(batch.baseIndex);
     this.#appended(batch, batch.baseLamport - 1); // What precedes it is not here to be compared.
-    this.persist(epoch, previous, batch, true);
+    this.persist(epoch, previous, batch, 'begins');
     tell(this.scope, 'ingress', { type: 'log.begun' });
     return true;
   }
@@ -173,10 +173,19 @@ export class Core {
     tell(this.scope, 'metrics', { type: 'batch.stored', batch, previousLamport });
   }
   /** The second half, of the batch that was appended last. */
-  persist(epoch: Epoch, previous: Position, batch: Batch, begins = false): void {
+  persist(epoch: Epoch, previous: Position, batch: Batch, how: 'own' | 'received' | 'begins' = 'own'): void {
     const { commit } = this.log;
     this.notedCommit = commit;
-    tell(this.scope, 'writer', { type: 'log.write', ticket: this.lastTicket, epoch, previous, batch, commit, begins });
+    tell(this.scope, 'writer', {
+      type: 'log.write',
+      ticket: this.lastTicket,
+      epoch,
+      previous,
+      batch,
+      commit,
+      begins: how === 'begins',
+      isReceived: how === 'received',
+    });
   }
 
   /** The log store has written everything up to this ticket, in so many milliseconds. */

@@ -1,7 +1,8 @@
 /**
  * The follower's office: R7 and R8.
  *
- * A1. An ACK leaves only when the batch of its APPEND is durable; ACKs leave in the order of their APPENDs.
+ * A1. An ACK leaves only when the batch of its APPEND is durable; ACKs leave in the order of their APPENDs. One that the next
+ *     would say again, and more, is left out.
  * A2. A damaged node's ACK says so, and never counts (R-D3).
  */
 import type { FrameReceived } from '../events.ts';
@@ -100,6 +101,8 @@ export class Follower implements Office {
     while (this.#waiting.length > 0 && (this.#waiting[0] as WaitingAck).ticket <= core.durableTicket) {
       const { match, readRound } = this.#waiting.shift() as WaitingAck;
       this.#acknowledged = Math.max(this.#acknowledged, match);
+      const next = this.#waiting[0];
+      if (next && next.ticket <= core.durableTicket && next.match > match && next.readRound >= readRound) continue;
       core.send(this.leader, { kind: 'ack', epoch: this.epoch, match, readRound, learner: core.damaged });
     }
     this.#advance();

@@ -8,7 +8,7 @@
  *     After a pause it goes at once. So do the next ones after a wait in vain, twice as many each time: whoever writes may
  *     wait for this very news.
  * A3. Each is told what is committed once it has that itself (R8a): with its own fsync it then knows more than the leader does,
- *     and whoever wrote at it need not wait for the way to the leader and back.
+ *     and whoever writes or reads at it need not wait for the way to the leader and back.
  */
 import type { Batch } from '../protocol/batch.ts';
 import type { Voter } from '../protocol/configuration.ts';
@@ -20,10 +20,13 @@ import { Wake } from '../wake.ts';
 import { Copying } from './copying.ts';
 import type { Core } from './core.ts';
 import { FollowerLag } from './followerLag.ts';
+import { Haste } from './haste.ts';
 import type { ReadRounds } from './readRounds.ts';
 
 /** A2: how soon the next batch must come, and how long a commit waits for it. */
 const newsWaitMs = 1;
+/** Many clients take longer to hear their answers and write again. */
+const newsInStreamMs = 3;
 /** A2: so many commits at most go at once after one that waited. */
 const atOnceMax = 64;
 
@@ -34,6 +37,7 @@ export class Followers {
   readonly #reads: ReadRounds;
   readonly #progress = new Map<NodeId, Progress>();
   readonly #copying = new Copying(windowBytes);
+  readonly haste: Haste;
   /** The newest commit that they were told. */
   #toldCommit: Index = 0;
   /** What the leader has on its own disk. */
@@ -52,6 +56,7 @@ export class Followers {
     this.#core = core;
     this.#epoch = epoch;
     this.#reads = reads;
+    this.haste = new Haste(core, this.#progress);
     this.#news = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'commit.untold' }));
   }
 
@@ -87,19 +92,20 @@ export class Followers {
 
   // -------------------------------------------------------------------------------------------------- sending
 
-  /** The log has grown by this. */
-  feedAll({ bytes }: Batch): void {
+  /** The log has grown by this, with writes that came at these nodes. */
+  feedAll({ bytes, baseIndex }: Batch, origins: readonly NodeId[]): void {
     const { log, clock } = this.#core;
     const now = clock.now();
     this.#copying.appended(bytes.length, now);
     this.lag.appended(log.last.index, now);
-    for (const peer of this.#progress.keys()) this.feed(peer);
+    this.#isBusy = now - this.#committedAt < newsWaitMs;
+    this.haste.appended(now, this.#isBusy || log.commit < baseIndex - 1);
+    for (const peer of this.#progress.keys()) this.feed(peer, this.haste.mayWait(peer, origins));
     if (log.commit > this.#toldCommit) this.#inVain = 0;
     this.#toldCommit = log.commit;
-    this.#isBusy = now - this.#committedAt < newsWaitMs;
   }
 
-  feed(peer: NodeId): void {
+  feed(peer: NodeId, mayWait = false): void {
     const progress = this.#progress.get(peer);
     const { log } = this.#core;
     if (!progress) return;
@@ -108,7 +114,7 @@ export class Followers {
     while (!progress.reading && progress.room > 0 && progress.next <= log.last.index) {
       const batches = log.batchesAfter(progress.next - 1, progress.room);
       if (batches === 'cold') return this.#readBack(peer, progress);
-      this.#sendBatches(peer, progress, batches);
+      this.#sendBatches(peer, progress, batches, mayWait);
     }
   }
 
@@ -128,7 +134,14 @@ export class Followers {
     this.#append(peer, progress, progress.next - 1, null);
   }
 
-  #append(peer: NodeId, progress: Progress, previousIndex: Index, batch: Batch | null, quiet = false): void {
+  #append(
+    peer: NodeId,
+    progress: Progress,
+    previousIndex: Index,
+    batch: Batch | null,
+    quiet = false,
+    mayWait = false,
+  ): void {
     const { log, clock } = this.#core;
     if (!quiet) progress.sent(batch?.endIndex ?? previousIndex, batch?.bytes.length ?? 0, clock.now());
     progress.told = this.#commitFor(peer, progress);
@@ -140,6 +153,7 @@ export class Followers {
       commit: progress.told,
       readRound: this.#reads.round,
       quiet,
+      mayWait,
       batch,
       ...(begins && { begins }),
     });
@@ -171,8 +185,13 @@ export class Followers {
     const progress = this.#progress.get(peer);
     return progress !== undefined && progress.match >= index && (progress.told >= index || progress.canHear);
   }
+  /** A3: to all, for their readers; only to those where somebody wrote while the next batch is about to tell the others (A2). */
+  tellDurable(writers: ReadonlySet<NodeId>): void {
+    const isSoon = this.haste.isStreaming || (this.#isBusy && this.#atOnce === 0 && this.haste.isNear);
+    this.tellAhead(isSoon ? writers : this.#progress.keys());
+  }
   /** A3: to those who wait for it, once. */
-  tellAhead(peers: ReadonlySet<NodeId>): void {
+  tellAhead(peers: Iterable<NodeId>): void {
     for (const peer of peers) {
       const progress = this.#progress.get(peer);
       if (!progress?.canHear) continue;
@@ -181,10 +200,10 @@ export class Followers {
     }
   }
 
-  #sendBatches(peer: NodeId, progress: Progress, batches: readonly Batch[]): void {
+  #sendBatches(peer: NodeId, progress: Progress, batches: readonly Batch[], mayWait = false): void {
     for (const batch of batches) {
       if (progress.room === 0) return;
-      this.#append(peer, progress, batch.baseIndex - 1, batch);
+      this.#append(peer, progress, batch.baseIndex - 1, batch, false, mayWait);
     }
   }
 
@@ -219,16 +238,20 @@ export class Followers {
   }
   /** Now or soon (A2). */
   tellCommit(): void {
-    const waits = this.#isBusy && this.#atOnce === 0;
+    const waits = this.haste.isStreaming || (this.#isBusy && this.#atOnce === 0);
     if (this.#atOnce > 0) this.#atOnce--;
-    if (waits) this.#news.by(this.#committedAt + newsWaitMs);
+    if (waits) this.#news.by(this.#newsDueAt);
     else this.#tellCommit();
+  }
+  get #newsDueAt(): number {
+    return this.#committedAt + (this.haste.isStreaming ? newsInStreamMs : newsWaitMs);
   }
   /** No batch has taken the news along, or the commit is younger than the timer. */
   commitUntold(): void {
     if (this.#toldCommit >= this.#core.log.commit) return;
-    const dueAt = this.#committedAt + newsWaitMs;
+    const dueAt = this.#newsDueAt;
     if (this.#core.clock.now() < dueAt) return this.#news.by(dueAt);
+    this.haste.paused();
     this.#atOnce = Math.min(atOnceMax, 2 ** ++this.#inVain);
     this.#tellCommit();
   }

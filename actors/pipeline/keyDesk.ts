@@ -90,6 +90,7 @@ export class KeyDesk {
       this.#marks -= marks;
       for (const key of keys) {
         this.#underWay.delete(key);
+        if (this.#joined.size === 0) continue;
         for (const submission of this.#joined.get(key) ?? []) committed.push({ submission, batch: begin });
         this.#joined.delete(key);
       }

@@ -14,6 +14,7 @@ import { Configuration } from '../protocol/configuration.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { ForwardedWrite, ForwardResult, ReadIndex, Refusal } from '../protocol/frames.ts';
 import type { KeyedWrite } from '../protocol/keyedWrites.ts';
+import { gatheredBytes } from '../protocol/window.ts';
 import { tell } from '../system.ts';
 import { Changes } from './changes.ts';
 import type { Core, Office } from './core.ts';
@@ -46,6 +47,8 @@ interface Led {
   readonly bytes: number;
   readonly messages: number;
   readonly at: number;
+  /** Where its writes came. */
+  readonly origins: readonly NodeId[];
   readonly answers: readonly { readonly origin: NodeId; readonly boot: number; readonly result: ForwardResult }[];
 }
 
@@ -126,11 +129,18 @@ export class Leader implements Office {
       if (isHeld() || this.changes.trimmer.isClosing) return;
       if (this.#hearsOfKeys && !this.established) return;
       if (this.#barrierIndex === 0 || this.#uncommittedBytes > maxUncommittedBytes) return;
-      if (this.#led.length >= maxUncommittedBatches) return;
+      if (this.#led.length >= maxUncommittedBatches || this.#isGathering) return;
       const taken = this.#submissions.take(room);
       const writes = taken.filter((submission) => this.#isNew(submission));
       if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null });
     }
+  }
+
+  /** Behind writes of its own clients; followers gather theirs themselves (ingress.ts). */
+  get #isGathering(): boolean {
+    const { haste } = this.followers;
+    const isBehindOwn = this.#led.at(-1)?.origins.includes(this.#core.self) === true;
+    return isBehindOwn && this.#submissions.bytes < gatheredBytes && haste.isStreaming && haste.isNear;
   }
 
   /** Answers, joins or refuses a write whose key is known; true when it is to be appended. */
@@ -197,14 +207,15 @@ export class Leader implements Office {
     core.failpoints.reach(entry === 'barrier' ? 'barrier.appended' : 'batch.encoded');
     core.append(previous, batch);
     if (entry === 'barrier') this.#barrierIndex = batch.endIndex;
-    this.#note(batch, forming);
+    const origins = originsOf(forming.writes);
+    this.#note(batch, forming, origins);
     // The way to a follower's disk is longer than the one to this node's.
-    this.followers.feedAll(batch);
+    this.followers.feedAll(batch, origins);
     core.persist(this.epoch, previous, batch);
     core.failpoints.reach('batch.sent');
   }
 
-  #note(batch: Batch, { writes }: Forming): void {
+  #note(batch: Batch, { writes }: Forming, origins: readonly NodeId[]): void {
     let firstId = batch.firstId;
     let firstLamport = batch.baseLamport;
     const answers: { origin: NodeId; boot: number; result: ForwardResult }[] = [];
@@ -226,6 +237,7 @@ export class Leader implements Office {
       bytes: batch.bytes.length,
       messages: batch.messageCount,
       at: this.#core.clock.now(),
+      origins,
       answers,
     });
   }
@@ -278,17 +290,17 @@ export class Leader implements Office {
   persisted(): void {
     const { durableTicket, self } = this.#core;
     const writers = new Set<NodeId>();
-    for (const { ticket, end, answers } of this.#led) {
+    for (const { ticket, end, origins } of this.#led) {
       if (ticket > durableTicket) break;
       if (end <= this.#durable) continue;
       this.#durable = end;
-      for (const { origin } of answers) if (origin !== self) writers.add(origin);
+      for (const origin of origins) if (origin !== self) writers.add(origin);
     }
     this.followers.durable(this.#durable);
     this.#advance();
     this.flush();
     // A batch that is about to leave tells them, too.
-    if (!this.#forming) this.followers.tellAhead(writers);
+    if (!this.#forming) this.followers.tellDurable(writers);
   }
 
   #advance(): void {
@@ -359,6 +371,7 @@ export class Leader implements Office {
   /** R6: only with the barrier committed. R6a: where this node and the asker are a majority, nobody else is asked. */
   readIndex(peer: NodeId, { nonce, epoch }: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
     if (!this.established) return this.#noRead(peer, nonce);
+    if (this.followers.haste.isStreaming) this.followers.tellAhead([peer]); // Else the news may be held back.
     const index = Math.max(this.#core.log.commit, this.followers.toldAhead);
     if (epoch === this.epoch && this.#isMajorityWith(peer)) return this.#serve([{ peer, nonce, index }]);
     this.reads.ask(peer, nonce, index);
@@ -439,6 +452,14 @@ export class Leader implements Office {
   }
 }
 
-const keysOf = (writes: readonly Submission[]): readonly string[] =>
-  writes.flatMap(({ write }) => write.key?.key ?? []);
+function keysOf(writes: readonly Submission[]): readonly string[] {
+  const keys: string[] = [];
+  for (const { write } of writes) if (write.key) keys.push(write.key.key);
+  return keys;
+}
+function originsOf(writes: readonly Submission[]): readonly NodeId[] {
+  const origins: NodeId[] = [];
+  for (const { origin } of writes) if (!origins.includes(origin)) origins.push(origin);
+  return origins;
+}
 const countOf = (writes: readonly Submission[]): number => writes.reduce((sum, { write }) => sum + write.count, 0);

@@ -61,7 +61,7 @@ export interface ProducerFields {
 export interface Write {
   readonly tag: WriteTag;
   readonly stream: string;
-  readonly key?: WriteKey;
+  readonly key?: WriteKey | undefined;
   readonly producer?: ProducerFields;
   /** The newest id that the origin had committed when it took the write (PROTOCOL §8, `seen`). */
   readonly seen: number;
@@ -81,7 +81,7 @@ const batchHasKeys = 1;
 export function encodeWrite(write: Write): Buffer {
   const { tag, key, producer } = write;
   const ownStream = write.stream !== defaultStream;
-  let size = 64 + write.contents.length * 4;
+  let size = 40 + write.contents.length * 3 + (key ? 2 + key.key.length + bodyHashBytes : 0);
   for (const content of write.contents) size += content.length;
   const out = new ByteWriter(size);
   out.u8((ownStream ? hasStream : 0) | (key ? hasKey : 0) | (producer ? hasProducer : 0));
@@ -100,7 +100,7 @@ export function readWrite(reader: ByteReader): Write {
   if (flags > 7) reader.fail();
   const tag = { origin: reader.u16(), boot: reader.varint(), n: reader.varint() };
   const stream = flags & hasStream ? reader.text(maxStreamBytes) : defaultStream;
-  const key = flags & hasKey ? { key: reader.text(maxKeyBytes), bodyHash: reader.raw(bodyHashBytes) } : undefined;
+  const key = flags & hasKey ? readKey(reader) : undefined;
   const producer =
     flags & hasProducer ? { id: reader.varint(), epoch: reader.varint(), sequence: reader.varint() } : undefined;
   const seen = reader.varint();
@@ -120,21 +120,47 @@ export function readWrite(reader: ByteReader): Write {
   };
 }
 
-/** The key of the next write, of which nothing else is read. */
-function readKey(reader: ByteReader): string | undefined {
+/** What most who read a write want of it. */
+interface Outline {
+  readonly tag: WriteTag;
+  /** Of messages. */
+  readonly count: number;
+  /** Where its key stands, with the digest behind it; 0 without one. */
+  readonly keyAt: number;
+}
+
+/** Passes over one write. It finds the faults that `readWrite` finds, and makes nothing for a message. */
+function skimWrite(reader: ByteReader): Outline {
   const flags = reader.u8();
-  reader.skip(2);
-  reader.varint();
-  reader.varint();
-  if (flags & hasStream) reader.skip(reader.varint());
-  const key = flags & hasKey ? reader.text(maxKeyBytes) : undefined;
-  if (flags & hasKey) reader.skip(bodyHashBytes);
+  if (flags > 7) reader.fail();
+  const tag = { origin: reader.u16(), boot: reader.varint(), n: reader.varint() };
+  if (flags & hasStream) reader.skipText(maxStreamBytes);
+  const keyAt = flags & hasKey ? reader.at : 0;
+  if (keyAt > 0) {
+    reader.skipText(maxKeyBytes);
+    reader.skip(bodyHashBytes);
+  }
   for (let left = flags & hasProducer ? 3 : 0; left > 0; left--) reader.varint();
   reader.varint();
-  reader.skip(8);
-  for (let left = reader.varint(); left > 0 && reader.ok; left--) reader.skip(reader.varint());
-  return key;
+  reader.finite();
+  const count = reader.varint();
+  if (count < 1 || count > maxMessagesInWrite) reader.fail();
+  for (let left = count; left > 0 && reader.ok; left--) reader.skip(reader.varint());
+  return { tag, count, keyAt };
 }
+
+/** Of exactly one write. */
+export function checkWrite(bytes: Buffer): EncodedWrite | 'malformed' {
+  const reader = new ByteReader(bytes);
+  const { tag, count, keyAt } = skimWrite(reader);
+  if (!reader.done) return 'malformed';
+  return keyAt === 0 ? { bytes, tag, count } : { bytes, tag, count, key: readKey(new ByteReader(bytes, keyAt)) };
+}
+
+const readKey = (reader: ByteReader): WriteKey => ({
+  key: reader.text(maxKeyBytes),
+  bodyHash: reader.raw(bodyHashBytes),
+});
 
 /** The encoded form of a write, with what its leader has to know to append it. */
 export interface EncodedWrite {
@@ -234,15 +260,19 @@ export class Batch implements BatchHeader {
     }
   }
 
+  /** The same without their messages. */
+  outlines(): readonly Outline[] {
+    const reader = new ByteReader(this.bytes, batchHeaderBytes);
+    const outlines: Outline[] = [];
+    for (let i = 0; i < this.writeCount; i++) outlines.push(skimWrite(reader));
+    return outlines;
+  }
+
   /** The keys of its writes, in order. */
   keys(): readonly string[] {
     const keys: string[] = [];
     if (!this.hasKeys) return keys;
-    const reader = new ByteReader(this.bytes, batchHeaderBytes);
-    for (let i = 0; i < this.writeCount; i++) {
-      const key = readKey(reader);
-      if (key !== undefined) keys.push(key);
-    }
+    for (const { keyAt } of this.outlines()) if (keyAt > 0) keys.push(new ByteReader(this.bytes, keyAt).text());
     return keys;
   }
 }
@@ -317,9 +347,9 @@ export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
   let count = 0;
   let flags = 0;
   for (let i = 0; i < batch.writeCount && reader.ok; i++) {
-    const { contents, key } = readWrite(reader);
-    count += contents.length;
-    if (key) flags = batchHasKeys;
+    const write = skimWrite(reader);
+    count += write.count;
+    if (write.keyAt > 0) flags = batchHasKeys;
   }
   return reader.done && count === batch.count && flags === bytes.readUInt16BE(10) ? batch : 'malformed';
 }

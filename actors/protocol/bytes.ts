@@ -76,7 +76,10 @@ export class ByteWriter {
     return this.varint(bytes.length).raw(bytes);
   }
   text(text: string): this {
-    return this.bytes(Buffer.from(text, 'utf8'));
+    const length = Buffer.byteLength(text);
+    const at = this.varint(length).#reserve(length);
+    this.#bytes.write(text, at);
+    return this;
   }
 
   /** The bytes written so far; the writer must not be used afterwards. */
@@ -192,8 +195,23 @@ export class ByteReader {
     return nothing;
   }
   text(maxBytes?: number): string {
-    const bytes = this.bytes(maxBytes);
-    if (!isUtf8(bytes)) this.fail();
-    return this.#ok ? bytes.toString('utf8') : '';
+    const at = this.skipText(maxBytes);
+    return this.#ok ? this.#bytes.toString('utf8', at, this.#at) : '';
   }
+  /** Checks it all the same; gives where it begins. */
+  skipText(maxBytes = this.left): number {
+    const count = this.varint();
+    if (count > maxBytes) this.fail();
+    const at = this.#take(count);
+    if (this.#ok && !isShortAscii(this.#bytes, at, this.#at) && !isUtf8(this.#bytes.subarray(at, this.#at)))
+      this.fail();
+    return at;
+  }
+}
+
+/** As keys are: to look at them costs less than a view of them does. */
+function isShortAscii(bytes: Buffer, from: number, to: number): boolean {
+  if (to - from > 128) return false;
+  for (let at = from; at < to; at++) if ((bytes[at] as number) > 0x7f) return false;
+  return true;
 }

@@ -41,5 +41,13 @@ export const samePosition = (a: Position, b: Position): boolean => a.epoch === b
 export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
 /** The highest value that a majority has reached (R9). `reached` holds one value a voter. */
-export const reachedByMajority = (reached: readonly number[]): number =>
-  [...reached].sort((a, b) => b - a)[majorityOf(reached.length) - 1] ?? 0;
+export function reachedByMajority(reached: readonly number[]): number {
+  // By counting: it is asked several times for each batch, and to sort so few takes longer.
+  let best = 0;
+  for (const value of reached) {
+    let have = 0;
+    for (const other of reached) if (other >= value) have++;
+    if (value > best && have >= majorityOf(reached.length)) best = value;
+  }
+  return best;
+}

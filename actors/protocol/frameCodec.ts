@@ -8,7 +8,7 @@
  * throws: what it cannot read in full is 'malformed', and the link that brought it is closed.
  */
 import { crc32 } from 'node:zlib';
-import { Batch, decodeBatch, type EncodedWrite, readWrite } from './batch.ts';
+import { Batch, checkWrite, decodeBatch, type EncodedWrite } from './batch.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { type Order, orderIn } from './changes.ts';
 import {
@@ -100,11 +100,9 @@ function withWrites(
   const writes: ForwardedWrite[] = [];
   const all = new ByteReader(tail);
   for (const { firstTry, write } of fields.writes) {
-    const bytes = all.raw(write.count);
-    const from = new ByteReader(bytes);
-    const { tag, contents, key } = readWrite(from);
-    if (!from.done) return 'malformed';
-    writes.push({ firstTry, write: { bytes, tag, count: contents.length, ...(key && { key }) } });
+    const checked = checkWrite(all.raw(write.count));
+    if (checked === 'malformed') return checked;
+    writes.push({ firstTry, write: checked });
   }
   return all.done ? { epoch: fields.epoch, writes } : 'malformed';
 }
@@ -330,9 +328,12 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     },
     tail: (f) => (f.batch ? [f.batch.bytes] : []),
     readTail: (fields, tail) => {
-      if (fields.batch) return withBatch(fields, tail);
-      const { crc, ...more } = fields as typeof fields & { readonly crc?: number };
-      return tail.length === 0 && crc === 0 ? more : 'malformed';
+      // Field by field: for each batch, a copy of "the rest" would cost more than all that is read.
+      const { epoch, previous, commit, readRound, quiet, begins, crc } = fields as typeof fields & { crc?: number };
+      const batch = fields.batch && decodeBatch(tail);
+      if (batch === 'malformed' || crc !== (batch?.crc ?? 0) || (!batch && tail.length > 0)) return 'malformed';
+      const whole = { epoch, previous, commit, readRound, quiet, batch };
+      return begins ? { ...whole, begins } : whole;
     },
   },
   ack: {
@@ -553,5 +554,6 @@ export function decodeFrame(bytes: Buffer): Received | 'malformed' {
   if (codec.readTail) fields = codec.readTail(fields, bytes.subarray(from.at));
   else if (from.left > 0) return 'malformed';
   if (fields === 'malformed') return 'malformed';
-  return { frame: { kind, ...fields } as Frame, lamport };
+  (fields as { kind?: FrameKind }).kind = kind;
+  return { frame: fields as Frame, lamport };
 }

@@ -82,8 +82,15 @@ export class KeyTable {
   /** Where the batch begins that holds the key's write; 0 when the key is not known. */
   find(key: string): Index {
     const place = placeOf(key);
-    const [a = 0, b = 0, c = 0] = this.#digest(stemOf(key, place));
-    return this.#parts[c % parts]?.find(a, b, place, this.floor.index) ?? 0;
+    const words = this.#digest(stemOf(key, place));
+    return (
+      this.#parts[(words[2] as number) % parts]?.find(
+        words[0] as number,
+        words[1] as number,
+        place,
+        this.floor.index,
+      ) ?? 0
+    );
   }
 
   /** K2: the keys of that time. */
@@ -117,7 +124,7 @@ export class KeyTable {
 
   /** The next committed batch. */
   commit(batch: Batch): { readonly count: number } {
-    return { count: this.add(this.marksOf(batch)) };
+    return { count: batch.hasKeys || batch.type === 'keys' ? this.add(this.marksOf(batch)) : 0 };
   }
   /** How many marks are new. */
   add(marks: BatchMarks): number {

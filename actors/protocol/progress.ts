@@ -89,6 +89,9 @@ export class Progress {
   get quickestMs(): number {
     return this.#window.quickestMs;
   }
+  get isNear(): boolean {
+    return this.#window.isNear;
+  }
   /** A3. */
   noteRoundTrip(rttMs: number): void {
     this.#window.noteRoundTrip(rttMs);

@@ -11,6 +11,10 @@ export const windowBytesMax = 4 * 1024 * 1024;
 /** Beyond twice the quickest round trip: a queue. Within half as much again: none. */
 const queuedMs = 60;
 const promptMs = 25;
+/** A round trip within one rack or machine. */
+const nearMs = 0.5;
+/** A batch costs the nodes what some twenty small writes do. So where the way is short, less than this waits for the one before. */
+export const gatheredBytes = 16 * 1024;
 
 export class Window {
   bytes: number;
@@ -25,6 +29,10 @@ export class Window {
   /** How long the way there and back is when nothing waits on it; 0 before the first. */
   get quickestMs(): number {
     return Number.isFinite(this.#quickestMs) ? this.#quickestMs : 0;
+  }
+
+  get isNear(): boolean {
+    return this.#quickestMs < nearMs;
   }
 
   /** More would be sent if it were wider. */

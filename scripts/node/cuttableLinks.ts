@@ -109,10 +109,10 @@ class CuttableConnection implements Connection {
     this.#isCut = isCut;
   }
 
-  send(frame: Buffer): void {
+  send(frame: Buffer, isFollowed?: boolean): void {
     if (this.hasLost || this.#isCut())
       this.hasLost = true; // U2.
-    else this.#connection.send(frame);
+    else this.#connection.send(frame, isFollowed);
   }
   get bufferedBytes(): number {
     return this.#connection.bufferedBytes;

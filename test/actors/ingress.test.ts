@@ -22,6 +22,19 @@ Sending('nowhere before the leader has greeted on this connection', () => {
   assert.equal(desk.sends, [1]);
 });
 
+Sending('to a near leader together, once those before are done or late (A3)', () => {
+  const desk = aDesk();
+  const sizes = (): number[] => desk.ear.framesOf('forward', 3).map(({ writes }) => writes.length);
+  desk.receive({ type: 'leader.measured', rttMs: 0.1 });
+  for (let i = 0; i < 3; i++) desk.ask();
+  assert.equal(sizes(), [1]);
+  desk.commit(e1, [{ n: 1 }]);
+  desk.ask();
+  assert.equal(sizes(), [1, 2]);
+  desk.advance(3);
+  assert.equal(sizes(), [1, 2, 1]);
+});
+
 Sending('stamped with the leader’s epoch, with a tag of its own', () => {
   const desk = aDesk();
   desk.ask({ text: 'hello' });

@@ -236,7 +236,7 @@ Links(
     world.send({ type: 'peer.lives', rival: 8 } as never);
     const double = { node: 2, first: 'at old', second: 'at new' };
     assert.equal(world.ear.told, [{ to: 'doubles', event: { type: 'double.found', double } }]);
-    assert.match(world.told[0] ?? '', JSON.stringify({ kind: 'doubled', ...double, toSecond: true }));
+    assert.match(world.told[0] ?? '', JSON.stringify({ ...double, toSecond: true, kind: 'doubled' }));
     assert.equal(world.told.slice(1), ['another process runs as this node']);
     assert.is(world.state(), 'up');
     // It is known now, whether the present one lives or not.

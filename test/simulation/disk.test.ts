@@ -107,6 +107,7 @@ Disks('refuses writes while all disks are full, keeps showing what it has, and c
   while (!refused() && rounds < 60) rounds++;
   assert.ok(rounds < 60, scenario.because('the disks never got full'));
   assert.equal(cluster.failures, [], 'a full disk is no failure');
+  scenario.run(20); // What is under way arrives.
   const shown = scenario.read(1);
   assert.ok(shown.kind === 'ready' && shown.lastId >= scenario.done().length - 1);
   assert.ok(cluster.messages(1).length > 10, 'it keeps reading, from the disk too');

@@ -16,6 +16,7 @@ function aNodeBehind(): Scenario {
   const scenario = Scenario.up({ segmentBytes: 128 * 1024, tailBytes: 64 * 1024 });
   const { cluster } = scenario;
   for (let i = 0; i < 40; i++) scenario.written(2, twenty);
+  scenario.run(20); // It has them all.
   cluster.disk(1).faults.freeBytes = 0;
   for (let i = 0; i < 20; i++) scenario.written(2, twenty);
   cluster.kill(1); // When it comes back it is sent no more than a few messages, until it has written them.

@@ -94,7 +94,9 @@ Late('a new leader answers no linearizable read before its barrier is committed 
     const scenario = Scenario.up({ timing: calm, seed, latencyMs: 2 });
     const { cluster } = scenario;
     for (let i = 0; i < 3; i++) assert.is(scenario.written(3).kind, 'done');
-    // Acknowledged this very moment; that it is committed nobody but node 3 knows, and nobody hears of it.
+    // Acknowledged this very moment; that it is committed nobody but node 3 knows, and nobody hears of it. Its disk
+    // is the last one: else the others would know first (R8a).
+    cluster.disk(3).faults.slowFsyncMs = 20;
     const told = scenario.write(3);
     assert.ok(cluster.runUntil(isDone(told), 1000));
     cluster.network.isolate(3);

@@ -209,6 +209,10 @@ export class PipelineWorld {
     const frame: Ack = { kind: 'ack', epoch, match, readRound: 0, learner: false, ...more };
     this.receive({ type: 'ack.received', peer, connection: 1, frame });
   }
+  /** Pings of all its peers have taken so long. */
+  measure(rttMs: number): void {
+    for (const peer of this.others) this.receive({ type: 'ping.noted', peer, ping: aPing(), rttMs });
+  }
   /** A heartbeat of this node. */
   beat(quorumConnected = true): void {
     this.receive({ type: 'ping.fill', ping: aPing(), timing, quorumConnected });

@@ -29,6 +29,17 @@ Following('appends behind what both logs hold, and says so only when it is durab
   assert.equal(acks(world), [5]);
 });
 
+Following('acknowledges once what became durable together', () => {
+  const world = aFollower();
+  const barrier = aBatch(aLogOf([e1, 0], [e1, 1], [e1, 2])[2] as Batch, e2, 'barrier');
+  const second = aBatch(barrier, e2, [aWrite({ n: 1 })]);
+  world.append(e2, at(e1, 4), barrier);
+  world.append(e2, barrier.end, second);
+  world.append(e2, second.end, aBatch(second, e2, [aWrite({ n: 2 })]));
+  world.persist(2);
+  assert.equal(acks(world), [6]);
+});
+
 Following('replaces entries of another epoch', () => {
   const world = aFollower();
   const [, second] = aLogOf([e1, 0], [e1, 1]) as [Batch, Batch];

@@ -93,9 +93,11 @@ Leading('tells of a commit at once, and while writes follow on each other with t
     submit(world, { n });
     world.persist();
   };
+  world.measure(0.1);
   world.turn(10);
-  write(1);
+  submit(world, { n: 1 });
   world.forget();
+  world.persist();
   world.ack(2, e1, 2);
   assert.equal(told(), [[2, null]], 'nothing else was to come soon');
 
@@ -115,13 +117,14 @@ Leading('tells of a commit at once, and while writes follow on each other with t
   world.turn(0.25);
   assert.equal(told(), [[4, null]], 'no batch came');
 
-  write(4);
+  submit(world, { n: 4 });
   world.forget();
+  world.persist();
   world.ack(2, e1, 5);
   assert.equal(told(), [[5, null]], 'its writer may have waited for the last news');
 });
 
-Leading('tells who wrote what is committed once it has that, as soon as its own disk has it (R8a)', () => {
+Leading('tells each what is committed once it has that, as soon as its own disk has it (R8a)', () => {
   const world = aLeader();
   const toldTo = (peer: NodeId): number[] => world.ear.framesOf('append', peer).map(({ commit }) => commit);
   world.ack(2, e1, 1);
@@ -133,12 +136,12 @@ Leading('tells who wrote what is committed once it has that, as soon as its own 
   assert.equal([toldTo(2), toldTo(3)], [[1], [1]], 'nothing ahead of its own disk');
   world.forget();
   world.persist();
-  assert.equal([toldTo(2), toldTo(3)], [[2], []]);
+  assert.equal([toldTo(2), toldTo(3)], [[2], [2]]);
   world.forget();
   world.ack(2, e1, 2);
   assert.equal(world.ear.framesOf('forwardOk', 2), [], 'it finds its write in its own log');
   world.turn(1);
-  assert.equal([toldTo(2), toldTo(3)], [[], [2]], 'each once');
+  assert.equal([toldTo(2), toldTo(3)], [[], []], 'each once');
 
   forward(world, 2, { n: 6 });
   world.persist();

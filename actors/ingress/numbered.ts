@@ -1,0 +1,75 @@
+/**
+ * Things by their number, where numbers mostly rise and the oldest mostly go first: two arrays.
+ *
+ * Not a `Map`. One through which much passes makes new tables again and again, and V8 links each to the next: so all that they held
+ * outlives the collections of young objects.
+ */
+export class Numbered<Thing extends object> {
+  #numbers: number[] = [];
+  /** Undefined where one has gone. */
+  #things: (Thing | undefined)[] = [];
+  /** All before it have. */
+  #from = 0;
+  #isSorted = true;
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+  get all(): readonly Thing[] {
+    return [...this.inOrder()];
+  }
+  /** Meanwhile things may go, and none may come. */
+  *inOrder(): Iterable<Thing> {
+    if (!this.#isSorted) this.#tidy();
+    for (let at = this.#from; at < this.#things.length; at++) {
+      const thing = this.#things[at];
+      if (thing) yield thing;
+    }
+  }
+
+  /** Of a number that is not here. */
+  set(number: number, thing: Thing): void {
+    if (this.#things.length > 4 * this.#size + 64) this.#tidy();
+    const { length } = this.#numbers;
+    if (length > 0 && number <= (this.#numbers[length - 1] as number)) this.#isSorted = false;
+    this.#numbers.push(number);
+    this.#things.push(thing);
+    this.#size++;
+  }
+  get(number: number): Thing | undefined {
+    const at = this.#placeOf(number);
+    return at < 0 ? undefined : this.#things[at];
+  }
+  delete(number: number): void {
+    const at = this.#placeOf(number);
+    if (at < 0 || !this.#things[at]) return;
+    this.#things[at] = undefined;
+    this.#size--;
+    while (this.#from < this.#things.length && !this.#things[this.#from]) this.#from++;
+  }
+
+  #placeOf(number: number): number {
+    if (!this.#isSorted) this.#tidy();
+    let low = this.#from;
+    let high = this.#numbers.length;
+    for (let at = low; low < high; at = (low + high) >>> 1) {
+      const there = this.#numbers[at] as number;
+      if (there === number) return at;
+      if (there < number) low = at + 1;
+      else high = at;
+    }
+    return -1;
+  }
+
+  #tidy(): void {
+    const [numbers, things] = [this.#numbers, this.#things];
+    const places: number[] = [];
+    for (let at = this.#from; at < things.length; at++) if (things[at]) places.push(at);
+    if (!this.#isSorted) places.sort((a, b) => (numbers[a] as number) - (numbers[b] as number));
+    this.#numbers = places.map((at) => numbers[at] as number);
+    this.#things = places.map((at) => things[at]);
+    this.#from = 0;
+    this.#isSorted = true;
+  }
+}

@@ -1,0 +1,89 @@
+/** Which followers get a batch at once, and when a leader gathers the next one. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { aLeader, e1, forward, type PipelineWorld, submit } from '../../support/pipelineWorld.ts';
+
+const Haste = suite('a stream of writes');
+
+function commit(world: PipelineWorld, by: readonly NodeId[]): void {
+  world.persist();
+  for (const peer of by) world.ack(peer, e1, world.log.last.index);
+}
+/** Twenty writes at the leader, each acknowledged by the `quick` ones. */
+function aStream({ voters = [1, 2, 3], quick = [2], rttMs = 0.1, pauseMs = 0.5 } = {}): PipelineWorld {
+  const world = aLeader({ voters });
+  world.measure(rttMs);
+  for (let n = 1; n <= 20; n++) {
+    submit(world, { n });
+    commit(world, quick);
+    world.turn(pauseMs);
+  }
+  world.forget();
+  return world;
+}
+/** For whom the newest frame may wait. */
+const spared = (world: PipelineWorld): NodeId[] =>
+  world.others.filter((peer) => world.ear.framesOf('append', peer).at(-1)?.mayWait);
+function sparedNext(world: PipelineWorld): NodeId[] {
+  submit(world, { n: 100 });
+  return spared(world);
+}
+
+Haste('goes at once to the quickest majority alone', () => {
+  assert.equal(sparedNext(aStream()), [3]);
+  assert.equal(sparedNext(aStream({ quick: [3] })), [2]);
+  assert.equal(sparedNext(aStream({ voters: [1, 2, 3, 4, 5], quick: [3, 5] })), [2, 4]);
+});
+
+Haste('is none with pauses between them', () => {
+  assert.equal(sparedNext(aStream({ pauseMs: 2 })), []);
+});
+
+Haste('goes at once to where somebody wrote, however slow that is', () => {
+  const world = aStream();
+  forward(world, 3, { n: 1 });
+  assert.equal(spared(world), [2]);
+});
+
+Haste('turns to the other follower when the quick one stalls, or is gone', () => {
+  const stalled = aStream();
+  submit(stalled, { n: 21 });
+  commit(stalled, [3]);
+  assert.equal(sparedNext(stalled), [2]);
+  const gone = aStream();
+  gone.disconnect(2);
+  assert.equal(sparedNext(gone), []);
+});
+
+Haste('ends with news for all, which take along what was held back', () => {
+  const world = aStream();
+  world.turn(3);
+  const news = world.ear.framesOf('append', 3).map(({ commit, mayWait }) => [commit, mayWait]);
+  assert.equal(news, [[world.log.last.index, false]]);
+  assert.equal(sparedNext(world), []);
+});
+
+Haste('holds back nothing that a linearizable read needs', () => {
+  const world = aStream();
+  const frame = { kind: 'readIndex', nonce: 1, epoch: e1 } as const;
+  world.receive({ type: 'readIndex.received', peer: 3, connection: 1, frame });
+  assert.is(world.ear.framesOf('append', 3)[0]?.commit, world.log.commit);
+  assert.is(world.ear.framesOf('readIndexOk', 3)[0]?.index, world.log.commit);
+});
+
+Haste('is gathered until a near commit, never for a far one', () => {
+  const sizes = (rttMs: number): number[] => {
+    const world = aStream({ rttMs });
+    for (const n of [21, 22, 23]) {
+      submit(world, { n });
+      world.persist();
+    }
+    commit(world, [2]);
+    return world.written.map(({ batch }) => batch.count);
+  };
+  assert.equal(sizes(0.1), [1, 2]);
+  assert.equal(sizes(2), [1, 1, 1]);
+});
+
+Haste.run();
