@@ -14,11 +14,13 @@ import { catchUp } from './catchUp.ts';
 import { changeover } from './changeover.ts';
 import { client } from './client.ts';
 import { type Choice, understand, usage, type Wanted } from './commandLine.ts';
+import { follower } from './follower.ts';
 import { keep } from './keep.ts';
 import { keyed } from './keyed.ts';
 import { learner } from './learner.ts';
 import { longScenarios } from './longScenarios.ts';
 import { machineOf } from './machine.ts';
+import { page } from './page.ts';
 import { pictureOf } from './picture.ts';
 import { profile } from './profile.ts';
 import { inRegions } from './regions.ts';
@@ -34,6 +36,9 @@ import { viewers } from './viewers.ts';
 import { voters } from './voters.ts';
 import { wan } from './wan.ts';
 import { way } from './way.ts';
+
+/** These name the systems that they run with. */
+const ownScenarios = [wan, inRegions, profile, way, viewers, page, follower, tls, strangers, changeover];
 
 const say = (line: string): void => {
   process.stdout.write(`${line}\n`);
@@ -60,14 +65,7 @@ const choice: Choice = {
     voters,
     keep,
     catchUp,
-    wan,
-    inRegions,
-    profile,
-    way,
-    viewers,
-    tls,
-    strangers,
-    changeover,
+    ...ownScenarios,
   ],
   systems: comparedSystems.map(({ name }) => name),
 };
@@ -131,9 +129,7 @@ async function runAll(bench: Bench, missing: ReadonlyMap<string, string>): Promi
       for (const run of runs) await staged(bench, system, scenario.name, run);
     }
   }
-  for (const { name, systems, run } of [wan, inRegions, profile, way, viewers, tls, strangers, changeover].filter(
-    (each) => wanted.scenarios.includes(each.name),
-  ))
+  for (const { name, systems, run } of ownScenarios.filter((each) => wanted.scenarios.includes(each.name)))
     for (const system of systems) await staged(bench, system, name, run);
   if (!wanted.scenarios.includes(limits.name)) return;
   for (const system of limits.systems) await staged(bench, system, limits.name, limits.runServer);

@@ -1,0 +1,25 @@
+/** What a follower's clients get on one machine, beside the release in which their writes took two round trips. */
+import { ours } from './ours.ts';
+import { compare } from './pairs.ts';
+import type { Stage } from './stage.ts';
+
+const release = '0.1.0';
+const loads = ['socket', 'http'].flatMap((way) =>
+  [16, 64, 1].map((clients) => ({ name: `${clients} at a follower, ${way}`, way, clients, window: 1, batch: 1 })),
+);
+
+export const follower = {
+  name: 'follower',
+  words: `closed loop at a follower, by turns with release ${release}`,
+  isLong: true,
+  systems: [ours],
+  run: (stage: Stage): Promise<void> =>
+    compare(stage, {
+      scenario: 'follower',
+      names: ['this release', release],
+      makeOther: (node) => Object.assign(node, { release }),
+      at: 'follower',
+      loads,
+      least: 1.1,
+    }),
+};

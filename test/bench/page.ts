@@ -1,0 +1,77 @@
+/** The dashboard in a real browser, at a node with a long log: how soon it shows the newest message, and what it costs while open. */
+import type { Browser } from 'playwright-core';
+import { median } from './book.ts';
+import { LoadProcess } from './load.ts';
+import { ours } from './ours.ts';
+import { clusterOf, Judge, untilAcknowledged } from './own.ts';
+import { pause, type Stage, textBytes, times, words } from './stage.ts';
+import { cpuMs } from './usage.ts';
+
+const newest = 'the newest of all';
+const firstViewMostMs = 1000;
+const mostPercent = 1;
+const windowMs = 8000;
+
+async function fill({ system, running, wanted }: Stage): Promise<number> {
+  const { leader } = await running.endpoints();
+  const job = { at: [leader], clients: 4, window: 4, batch: 512, bytes: textBytes };
+  const load = await LoadProcess.start(system.name, 'socket', job);
+  return (await untilAcknowledged(load, wanted.messages ?? wanted.million).finally(() => load.end())).acknowledged;
+}
+
+/** Of one core. */
+async function percentOf(pid: number): Promise<number> {
+  await pause(2000);
+  const before = cpuMs(pid);
+  await pause(windowMs);
+  return ((cpuMs(pid) - before) * 100) / windowMs;
+}
+
+/** With nothing in its cache. */
+async function visit(browser: Browser, port: number, pid: number): Promise<{ ms: number; percent: number }> {
+  const alone = await percentOf(pid);
+  const tab = await browser.newPage();
+  await tab.goto(`http://127.0.0.1:${port}/dashboard`, { waitUntil: 'commit' });
+  const shown = await tab.waitForFunction(
+    (text: string) =>
+      (globalThis as { document?: { body?: { textContent: string } } }).document?.body?.textContent.includes(text) &&
+      performance.now(),
+    newest,
+  );
+  const ms = Number(await shown.jsonValue());
+  const watched = await percentOf(pid);
+  await tab.close();
+  return { ms, percent: watched - alone };
+}
+
+export const page = {
+  name: 'page',
+  words: 'the dashboard in a browser, with a million messages: first view, and what it costs its node',
+  isLong: true,
+  systems: [ours],
+  run: async (stage: Stage): Promise<void> => {
+    const { system, wanted, book, say } = stage;
+    const { hasBrowser, inBrowser } = await import('../support/browser.ts');
+    if (!hasBrowser()) throw new Error('chromium is not installed (apt-get install chromium)');
+    const count = await fill(stage);
+    const node = await clusterOf(stage).leader();
+    await pause(10_000); // Summaries of its files are made.
+    await node.post(newest);
+    const visits: { ms: number; percent: number }[] = [];
+    await inBrowser(async (browser) => {
+      for (const _ of times(wanted.runs)) {
+        const { ms, percent } = await visit(browser, node.port, node.process?.pid ?? 0);
+        visits.push({ ms, percent });
+        say(`    first view after ${words(ms)} ms; ${percent.toFixed(2)} % of a core`);
+      }
+    });
+    const [ms, percent] = [median(visits.map((one) => one.ms)), median(visits.map((one) => one.percent))];
+    const judge = new Judge();
+    judge.look(
+      ms <= firstViewMostMs,
+      `first view of ${words(count)} messages: ${words(ms)} ms, allowed ${firstViewMostMs}`,
+    );
+    judge.look(percent < mostPercent, `an open page: ${percent.toFixed(2)} % of a core, allowed ${mostPercent}`);
+    book.verdicts.push(judge.verdict('page', system.name));
+  },
+};

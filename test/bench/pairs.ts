@@ -1,0 +1,85 @@
+/**
+ * Two clusters side by side, loaded by turns of a fraction of a second: A B, B A, … A shared machine changes its speed from one
+ * second to the next, so what counts is the median of the ratios within each pair of turns.
+ */
+import type { RealNode } from '../support/realCluster.ts';
+import { median } from './book.ts';
+import { LoadProcess } from './load.ts';
+import { startOurs } from './ours.ts';
+import { Judge } from './own.ts';
+import { pause, perSecond, type Stage, textBytes, times, words } from './stage.ts';
+import type { Endpoint, Load } from './systems.ts';
+
+const turnMs = 300;
+const settleMs = 50;
+
+type NamedLoad = Load & { readonly name: string; readonly way: string };
+
+export interface Comparison {
+  readonly scenario: string;
+  /** Of the stage's cluster, and of the other one. */
+  readonly names: readonly [string, string];
+  makeOther(node: RealNode): void;
+  readonly at: 'leader' | 'follower';
+  readonly loads: readonly NamedLoad[];
+  /** What the stage's cluster must take, as a part of what the other one does. */
+  readonly least: number;
+}
+
+async function turnOf(load: LoadProcess, ms: number): Promise<number> {
+  process.kill(load.pid, 'SIGCONT');
+  await pause(settleMs);
+  await load.mark();
+  await pause(ms);
+  const seen = await load.look();
+  process.kill(load.pid, 'SIGSTOP');
+  return perSecond(seen);
+}
+
+/** Messages a second at each of them, in each turn. */
+async function byTurns({ system, wanted }: Stage, places: readonly Endpoint[], load: NamedLoad): Promise<number[][]> {
+  const sides: { readonly writer: LoadProcess; readonly rates: number[] }[] = [];
+  try {
+    for (const at of places) {
+      const job = { ...load, at: [at], bytes: textBytes, patienceMs: 60_000 };
+      const writer = await LoadProcess.start(system.name, load.way, job);
+      sides.push({ writer, rates: [] });
+      await turnOf(writer, 3 * wanted.warmMs);
+    }
+    for (const pair of times(Math.ceil((wanted.runs * wanted.seconds * 1000) / turnMs)))
+      for (const { writer, rates } of pair % 2 === 0 ? sides : sides.toReversed())
+        rates.push(await turnOf(writer, turnMs));
+    return sides.map(({ rates }) => rates);
+  } finally {
+    for (const { writer } of sides) await writer.end();
+  }
+}
+
+export async function compare(
+  stage: Stage,
+  { scenario, names, makeOther, at, loads, least }: Comparison,
+): Promise<void> {
+  const { system, running, folder, book, say } = stage;
+  const other = await startOurs(folder, {}, undefined, ({ nodes }) => nodes.forEach(makeOther));
+  const judge = new Judge();
+  try {
+    for (const [n, load] of loads.entries()) {
+      const both = [await running.endpoints(), await other.endpoints()];
+      const places = both.map(({ leader, others }) => (at === 'leader' ? leader : others[0]!));
+      const [own = [], others = []] = await byTurns(stage, places, load);
+      for (const [side, rates] of [own, others].entries()) {
+        const row = { id: `${scenario}-${n}-${side}`, scenario, words: `${load.name}, ${names[side]}` };
+        for (const rate of rates) book.add({ ...row, unit: 'messages/s', best: 'high' }, system.name, rate);
+        say(`    ${row.words}: ${words(median(rates))}/s`);
+      }
+      const ratio = median(own.map((rate, pair) => rate / others[pair]!));
+      judge.look(
+        ratio >= least,
+        `${load.name}: ${ratio.toFixed(2)} of ${names[1]} in ${own.length} pairs, wanted ${least}`,
+      );
+    }
+  } finally {
+    await other.stop();
+  }
+  book.verdicts.push(judge.verdict(scenario, system.name));
+}
