@@ -248,7 +248,7 @@ export class Metrics {
     const now = clock.now();
     this.#turnBuckets();
     const samples = this.#samples.filter(({ at }) => now - at <= latencyWindowMs);
-    const sorted = samples.map(({ ms }) => ms).sort((a, b) => a - b);
+    const sorted = new Float64Array(samples.map(({ ms }) => ms)).sort();
     const windowMs = Math.min(throughputWindowMs, Math.max(1000, now - this.#startedAt));
     return {
       uptimeSeconds: (now - this.#startedAt) / 1000,

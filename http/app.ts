@@ -132,7 +132,8 @@ function careFor(edge: Edge): Care {
     const begun = performance.now();
     const { req, res, state } = exchange;
     const waits = waitsFor(diary, req);
-    const arrivedAt = eventLoop.arrivedAt(begun);
+    const { socket } = req;
+    const arrivedAt = eventLoop.arrivedAt(begun, socket);
     waits?.begin(arrivedAt);
     try {
       const refusal = guard(req, res);
@@ -144,6 +145,7 @@ function careFor(edge: Edge): Care {
       refuse(exchange, new Refusal('INTERNAL'));
     }
     const now = performance.now();
+    eventLoop.answered(now, socket);
     if (res.headersSent) discardRest(req); // What no route wanted of its body.
     // 499: the client went away before there was an answer.
     const status = state.status ?? (res.headersSent ? res.statusCode : 499);

@@ -9,6 +9,8 @@ import { Durations } from './durations.ts';
 
 const everyMs = 20;
 const readRounds = 4;
+/** Later than this, what was not read meanwhile has waited long enough to be counted. */
+const unreadMs = 20;
 /** Later than this it is no everyday delay. */
 export const pauseMs = 100;
 
@@ -17,6 +19,7 @@ export class EventLoop {
   #timer: NodeJS.Timeout | undefined;
   #last = Number.POSITIVE_INFINITY;
   #stillSince: number | null = null;
+  readonly #answeredAt = new WeakMap<object, number>();
 
   /** `late`: hears each time how late the timer came, in milliseconds. */
   watch(late: (ms: number) => void = () => {}): void {
@@ -25,15 +28,23 @@ export class EventLoop {
       const now = performance.now();
       const ms = Math.max(0, now - this.#last - everyMs);
       this.lag.add(ms / 1000);
-      if (ms > pauseMs) this.#noteStill();
+      if (ms > unreadMs && this.#stillSince === null) this.#noteStill();
       this.#last = now;
       late(ms);
     }, everyMs).unref();
   }
 
   /** Since when a request that is read now may have been waiting: what came while the process stood still is read only then. */
-  arrivedAt(now: number): number {
-    return this.#stillSince ?? (now - this.#last > pauseMs ? this.#last : now);
+  arrivedAt(now: number, connection: object): number {
+    const since = this.#unreadSince(now);
+    return since === null ? now : Math.max(since, this.#answeredAt.get(connection) ?? 0);
+  }
+  /** What its client sends in turn has not waited longer than since now. */
+  answered(now: number, connection: object): void {
+    if (this.#unreadSince(now) !== null) this.#answeredAt.set(connection, now);
+  }
+  #unreadSince(now: number): number | null {
+    return this.#stillSince ?? (now - this.#last > everyMs + unreadMs ? this.#last : null);
   }
 
   /** The timer may come before the sockets are read: a new connection is taken in one round of the loop, and read in the next. */

@@ -90,7 +90,12 @@ export class Diary {
   }
 
   start(): void {
-    this.#timer = setInterval(() => this.tick(), tickMs).unref();
+    let isPutOff = false;
+    this.#timer = setInterval(() => {
+      // What came while the process stood still is not read yet: without it, that time would pass for a quick one.
+      isPutOff = !isPutOff && this.#now() - this.#sliceFrom > 1.5 * tickMs;
+      if (!isPutOff) this.tick();
+    }, tickMs).unref();
   }
   stopping(): void {
     this.#keep({ kind: 'stopping' });

@@ -14,6 +14,8 @@ export type Calls = 'writes' | 'reads';
 const longMs = 100;
 const tooLongMs = 1000;
 const timesUsual = 3;
+/** So few may all be of one trouble: there a long wait with a known cause counts, however usual it seems. */
+const fewSlices = 300;
 const enough = 0.5;
 /** A write waits for the one before it, and for its own. */
 const writesInTurn = 3;
@@ -74,7 +76,7 @@ function reasonsFor({ nodes, leaders, vacancies }: Known, node: NodePast, during
     if (kind === 'started')
       add({ kind: 'started', node: node.id }, overlap({ from: at, to: metLeader(node, at) }, during));
     if (kind === 'stopping')
-      add({ kind: 'stopped', node: node.id }, overlap({ from: at, to: at + stoppingMs }, during));
+      add({ kind: 'stopped', node: node.id }, overlap({ from: at, to: stoppedBy(node, at) }, during));
   }
   for (const { from, to, cause } of vacancies) {
     const own = cause.kind === 'paused' && cause.node === node.id; // It stood still itself, and says so above.
@@ -108,6 +110,10 @@ function isolationOf(
   const to = Math.min(during.to, ...cuts.map((cut) => cut.to));
   return { peers: cuts.map(({ id }) => id), ms: 2 * cuts.length > voters.length ? to - from : 0 };
 }
+
+/** A stop explains nothing once the node has started again. */
+const stoppedBy = ({ events }: NodePast, askedAt: number): number =>
+  Math.min(askedAt + stoppingMs, events.find(({ kind, at }) => kind === 'started' && at > askedAt)?.at ?? Infinity);
 
 /** After a start a node meets its peers first, and who leads them. */
 const metLeader = ({ events }: NodePast, startedAt: number): number =>
@@ -175,12 +181,14 @@ function isFull({ events }: NodePast, during: Span): boolean {
 /** Times in which clients of a node waited longer than usual; what follows on each other for one cause is one. */
 export function waitsAt(known: Known, node: NodePast, calls: Calls, until: number): readonly Incident[] {
   const usualMs = usualOf(node.slices, calls);
+  const leastMs = node.slices.length <= fewSlices ? 0 : usualMs;
   const found: Incident[] = [];
   for (const slice of node.slices) {
-    if (slice.from >= until || !isUnusual(slice[calls], usualMs)) continue;
+    if (slice.from >= until || !isUnusual(slice[calls], leastMs)) continue;
     const to = Math.min(until, slice.from + slice.ms);
     const { max_ms, failed } = slice[calls];
     const cause = whyWaited(known, node, slice, calls);
+    if (cause.kind === 'unknown' && !isUnusual(slice[calls], usualMs)) continue;
     const last = found.at(-1);
     const isMore = last?.kind === calls && slice.from - last.to <= slice.ms && isSame(last.cause, cause);
     const before = isMore ? last : null;
@@ -190,7 +198,7 @@ export function waitsAt(known: Known, node: NodePast, calls: Calls, until: numbe
       node: node.id,
       from: before?.from ?? slice.from,
       to,
-      goes_on: to === until && slice[calls].waiting > 0,
+      goes_on: (to === until || (slice === node.slices.at(-1) && until - to < slice.ms)) && slice[calls].waiting > 0,
       max_ms: Math.max(before?.max_ms ?? 0, max_ms ?? 0),
       failed: (before?.failed ?? 0) + failed,
       cause: before && sizeOf(before.cause) > sizeOf(cause) ? before.cause : cause,

@@ -68,8 +68,8 @@ export const english: Words = {
   because: (what, why) => `${what}: ${why}`,
 };
 
-const waited = ({ max_ms, failed }: { readonly max_ms: number; readonly failed: number }): string =>
-  `took up to ${duration(max_ms)}${failed > 0 ? `, and ${failed} failed` : ''}`;
+const waited = ({ max_ms, failed, goes_on }: Extract<Incident, { failed: number }>): string =>
+  `took up to ${duration(max_ms)}${goes_on ? ' so far' : ''}${failed > 0 ? `, and ${failed} failed` : ''}`;
 
 /** Of these nobody asks why unless somebody knows it. */
 const facts: ReadonlySet<Incident['kind']> = new Set<Incident['kind']>([

@@ -162,7 +162,7 @@ export class AppendStream {
 
   #gather(contents: Buffer[], bytes: number): void {
     const n = this.#next;
-    const arrivedAt = this.#edge.eventLoop.arrivedAt(performance.now());
+    const arrivedAt = this.#edge.eventLoop.arrivedAt(performance.now(), this);
     this.#edge.diary.waits.writes.begin(arrivedAt);
     this.#gathered.push({ first: n, last: n, contents, bytes, arrivedAt });
   }
@@ -271,6 +271,7 @@ export class AppendStream {
     if (place > 0) {
       this.#lamportTime = undefined; // The node has reached it.
       this.#asked.splice(0, place);
+      this.#edge.eventLoop.answered(now, this);
       this.#edge.metrics.framesSent++;
       this.#webSocket.say(lines + lineOf(last, firstId, count, firstLamport), this.#taken);
     }

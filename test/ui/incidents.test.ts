@@ -134,8 +134,9 @@ Answers('is found again by the name of each thing that happened', () => {
 });
 
 Answers('are many where all is slow for a moment: those of less than a second are asked for', () => {
-  const brief = view.incidents.filter(isBrief).map(({ kind }) => kind);
-  assert.equal(brief, ['link_slow'], 'what stood still for two seconds, and what clients felt, is shown at once');
+  assert.equal(view.incidents.filter(isBrief), [], 'a link that was a little slow for ten seconds is shown at once');
+  const brief = view.incidents.filter((one) => isBrief({ ...one, to: one.from + 400 })).map(({ kind }) => kind);
+  assert.equal(brief, ['node_paused', 'link_slow'], 'and so is what clients felt, however short');
 });
 
 Answers('exist in both languages', () => {

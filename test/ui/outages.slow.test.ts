@@ -1,114 +1,192 @@
-/**
- * Outages of real processes, as dashboards show them: what a page says while it lasts must be so, and afterwards the page of
- * incidents says what it was. DASHBOARD_PICTURES names a folder for pictures of all moments.
- */
-import { join } from 'node:path';
+/** Ten outages of real processes, as dashboards show them: while they last, and afterwards (outageStory.ts). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hasBrowser, inBrowser, type Visit, visitOf } from '../support/browser.ts';
+import type { Cause, Incident, IncidentsView } from '../../http/incidents/view.ts';
+import { run } from '../command/running.ts';
+import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { builtPage } from '../support/fakeFeed.ts';
-import { byDefault, pause, type RealCluster, tell, until, withRunningCluster } from '../support/realCluster.ts';
+import { allowed } from '../support/needs.ts';
+import { pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { reasonAgainstTracing, refuseRoom, slowSyncs } from '../torture/root/tracing.ts';
+import { pageSays, picture, Story } from './outageStory.ts';
 
-const Outages = suite('dashboards in an outage');
+const Outages = suite('ten outages');
 const test = hasBrowser() ? Outages : Outages.skip;
 
-/** Writes one after the other at each node, and knows how long each has taken. */
-function writers(cluster: RealCluster): { readonly longest: ReadonlyMap<number, number>; stop(): Promise<void> } {
-  const longest = new Map<number, number>();
-  let isOn = true;
-  const write = async (id: number): Promise<void> => {
-    while (isOn) {
-      const beganAt = performance.now();
-      await cluster
-        .node(id)
-        .post('x', { timeoutMs: 30_000 })
-        .catch(() => undefined);
-      longest.set(id, Math.max(longest.get(id) ?? 0, performance.now() - beganAt));
-      await pause(50);
-    }
-  };
-  const all = cluster.ids.map(write);
-  return {
-    longest,
-    stop: async () => {
-      isOn = false;
-      await Promise.all(all);
-    },
-  };
+const causesOf = ({ incidents }: IncidentsView, kind: Incident['kind']): readonly Cause[] =>
+  incidents.filter((one) => one.kind === kind).map(({ cause }) => cause);
+function says(view: IncidentsView, kind: Incident['kind'], cause: Partial<Cause>): void {
+  const found = causesOf(view, kind);
+  const fits = (one: Cause): boolean =>
+    Object.entries(cause).every(([name, value]) => JSON.stringify(one[name as 'kind']) === JSON.stringify(value));
+  assert.ok(found.some(fits), `${kind}: ${JSON.stringify(found)}, not ${JSON.stringify(cause)}`);
 }
+const ledOn = ({ leaders }: IncidentsView): void =>
+  assert.equal(new Set(leaders.map(({ leader }) => leader)), new Set([3]));
 
-async function picture({ page }: Visit, name: string): Promise<void> {
-  const folder = process.env.DASHBOARD_PICTURES;
-  if (folder) await page.screenshot({ path: join(folder, `outage-${name}.png`), fullPage: true });
-}
-const textOf = ({ page }: Visit, place: string): Promise<string> => page.locator(place).innerText();
-const says = (visit: Visit, place: string, wanted: RegExp): Promise<true> =>
-  until(
-    `the page to say ${wanted}`,
-    async () => (wanted.test(await textOf(visit, place).catch(() => '')) ? true : undefined),
-    60_000,
-    100,
-  ).catch(async (error: Error) => {
-    throw new Error(`${error.message}; it says: ${await textOf(visit, place)}`);
-  });
-
-test('say whose view it is while a leader stands still, a link is cut, and a leader dies; and afterwards what it was', async () => {
+test('are shown as what they are, each with its cause', async () => {
   builtPage();
-  await withRunningCluster({ cables: true, env: byDefault }, (cluster) =>
+  await withRunningCluster({ cables: true }, (cluster) =>
     inBrowser(async (browser) => {
-      const pageOf = (id: number, hash: string): Promise<Visit> =>
-        visitOf(browser, `http://127.0.0.1:${cluster.node(id).port}/dashboard?lang=en#${hash}`);
-      const [overview, incidents] = [await pageOf(1, 'overview'), await pageOf(1, 'incidents')];
-      const load = writers(cluster);
+      const pageOf = async (hash: string) =>
+        (await visitOf(browser, `http://127.0.0.1:${cluster.node(1).port}/dashboard?lang=en#${hash}`)).page;
+      const story = new Story(cluster, await pageOf('overview'), await pageOf('incidents'));
       try {
-        await says(overview, '.cards', /Write latency\s+\d/);
-
-        cluster.pause(3);
-        await says(overview, 'main', /Node 1 does not hear 3, last figures/);
-        await says(overview, 'header', /Leader\s*★ 2/);
-        await picture(overview, 'frozen-overview');
-        await says(incidents, '.happened', /Nobody led for .*: 3 is not heard by/);
-        await picture(incidents, 'frozen-incidents');
-        cluster.resume(3);
-        await says(incidents, '.happened', /Nobody led for .*: the process of 3 stood still for/);
+        await story.begin();
         await cluster.leads(3);
-        await picture(incidents, 'frozen-after');
-
-        cluster.trouble({ cut: true }, 3, 1);
-        await says(overview, 'main', /Node 1 has known no leader for .*, but 2 says that 3 leads/);
-        await says(overview, 'main', /Node 1 does not hear 3, .*but 2 does: it runs, and the link is the matter/);
-        await says(overview, '.cards', /Write latency\s+\d[\d.]* sec/);
-        await picture(overview, 'cut-overview');
-        await says(incidents, '.happened', /Writes at 1 took .*1 was cut off from 3/);
-        await incidents.page
-          .getByRole('button', { name: /Writes at 1 took .*1 was cut off from 3/ })
-          .first()
-          .click();
-        await says(incidents, '.why', /Writes at 1 took up to .*: 1 was cut off from 3/);
-        await picture(incidents, 'cut-incidents');
-        const isLed = await textOf(incidents, '.happened');
-        assert.not.match(isLed, /so far: 3 is not heard/, 'the leader took writes all the time');
-        cluster.heal();
-        await says(overview, 'header', /Leader\s*★ 3/);
-
-        await incidents.page.getByRole('button', { name: 'Now' }).click();
-        await cluster.kill(3);
-        await says(overview, 'header', /Leader\s*★ 2/);
-        await says(incidents, '.told', /3 did not answer/);
-        await picture(incidents, 'killed-incidents');
-        cluster.start(3);
-        await cluster.ready(3);
-        await says(incidents, '.happened', /Nobody led for .*: the process of 3 ended, and nobody had asked it to/);
-        await picture(incidents, 'killed-after');
+        await silences(story);
+        if (allowed(reasonAgainstTracing())) await disks(story);
+        await comingsAndGoings(story);
       } finally {
-        await load.stop();
+        await story.end();
       }
-      for (const id of cluster.ids)
-        tell(`longest write at ${id}, by its client: ${Math.round(load.longest.get(id) ?? 0)} ms`);
-      await overview.close();
-      await incidents.close();
     }),
   );
 });
+
+async function silences(story: Story): Promise<void> {
+  const { cluster, overview } = story;
+  const frozen = await story.outage(
+    'a leader that is frozen',
+    /Nobody led for .*: the process of 3 stood still for/,
+    async () => {
+      cluster.pause(3);
+      await pause(2000);
+      await pageSays(overview, 'main', /Node 1 does not hear 3, last figures/);
+      await pageSays(overview, 'header', /Leader\s*★ 2/);
+      await picture(overview, 'frozen meanwhile');
+      cluster.resume(3);
+      await cluster.leads(3);
+    },
+  );
+  says(frozen, 'no_leader', { kind: 'paused', node: 3 });
+  says(frozen, 'writes', { kind: 'paused', node: 3 });
+
+  const cutOff = /Writes at 1 took .*: 1 was cut off from 3/;
+  const deaf = await story.outage('a leader that one follower does not hear', cutOff, async () => {
+    const lift = cluster.silence(3, 1);
+    await pause(2500);
+    lift();
+  });
+  ledOn(deaf);
+  says(deaf, 'writes', { kind: 'cut_off', node: 1, peers: [3] });
+
+  const cut = await story.outage('a follower that is cut off from its leader alone', cutOff, async () => {
+    const lift = cluster.trouble({ cut: true }, 3, 1);
+    await pause(2500);
+    await pageSays(overview, 'main', /Node 1 has known no leader for .*, but 2 says that 3 leads/);
+    await pageSays(overview, 'main', /Node 1 does not hear 3, .*but 2 does: it runs, and the link is the matter/);
+    await pageSays(overview, '.cards', /Write latency\s+\d[\d.]* sec/);
+    await picture(overview, 'cut meanwhile');
+    lift();
+  });
+  ledOn(cut);
+  assert.ok(cut.incidents.some((one) => one.kind === 'link_lost' && one.node === 1 && one.peer === 3));
+  says(cut, 'writes', { kind: 'cut_off', node: 1, peers: [3] });
+
+  const alone = await story.outage(
+    'a leader that is cut off from both',
+    /Nobody led for .*: 3 was cut off from 1 and 2/,
+    async () => {
+      const lift = cluster.trouble({ cut: true }, 3);
+      await pause(2000);
+      lift();
+      await cluster.leads(3);
+    },
+  );
+  says(alone, 'no_leader', { kind: 'cut_off', node: 3, peers: [1, 2] });
+
+  const far = await story.outage(
+    'a link that is slow',
+    /Writes at 1 took .*: answers between 1 and 3 took up to/,
+    async () => {
+      const lift = cluster.trouble({ delayMs: 150 }, 3, 1);
+      await pause(4000);
+      lift();
+    },
+  );
+  ledOn(far);
+  assert.ok(far.incidents.some((one) => one.kind === 'link_slow' && one.node === 1 && one.peer === 3));
+}
+
+async function disks(story: Story): Promise<void> {
+  const { cluster } = story;
+  const { pid } = cluster.node(3).process as { pid: number };
+  const slow = await story.outage(
+    'a disk that syncs slowly',
+    /Writes at \d took .*: the disk of 3 took up to/,
+    async () => {
+      const tracer = await slowSyncs(pid, 300);
+      await pause(3000);
+      await tracer.detach();
+      await cluster.leads(3);
+    },
+  );
+  assert.ok(slow.incidents.some((one) => one.kind === 'disk_slow' && one.node === 3));
+
+  const full = await story.outage('a full disk', /Nobody led for .*: the disk of 3 was full/, async () => {
+    const tracer = await refuseRoom(pid);
+    await cluster.leader(1, 2);
+    await tracer.detach();
+    await cluster.leads(3);
+  });
+  assert.ok(full.incidents.some((one) => one.kind === 'disk_full' && one.node === 3));
+  says(full, 'no_leader', { kind: 'disk_full', nodes: [3] });
+}
+
+async function comingsAndGoings(story: Story): Promise<void> {
+  const { cluster, overview, incidents } = story;
+  const killed = await story.outage(
+    'a leader that is killed',
+    /Nobody led for .*: the process of 3 ended/,
+    async () => {
+      await cluster.kill(3);
+      await pageSays(overview, 'header', /Leader\s*★ 2/);
+      await story.follow();
+      await pageSays(incidents, '.told', /3 did not answer/);
+      await pageSays(incidents, '.happened', /Nobody led for .*: 3 is not heard by/);
+      await picture(incidents, 'killed meanwhile');
+      cluster.start(3);
+      await cluster.leads(3);
+    },
+  );
+  says(killed, 'no_leader', { kind: 'died', node: 3 });
+  says(killed, 'node_away', { kind: 'died', node: 3 });
+
+  const restarted = await story.outage('a rolling restart', /Nobody led for .*: 3 was asked to stop/, async () => {
+    for (const id of cluster.ids) {
+      await cluster.kill(id, 'SIGTERM');
+      cluster.start(id);
+      await cluster.ready(id);
+    }
+    await cluster.leads(3);
+  });
+  says(restarted, 'no_leader', { kind: 'stopped', node: 3 });
+  for (const node of cluster.ids) says(restarted, 'node_away', { kind: 'stopped', node });
+
+  const fourth = await cluster.join(4);
+  fourth.start();
+  // Whoever is asked to let it vote must hear it.
+  await untilTrue('4 to copy', async () => {
+    const views = await Promise.all([1, 2, 3].map((id) => cluster.node(id).call('/cluster')));
+    return views.every(({ body }) => /"role":"copies"[^}]*"is_up":true/.test(`${body}`));
+  });
+  const changed = await story.outage(
+    'a change of voters',
+    /Nobody led for .*: the voters changed to 1, 2 and 4/,
+    async () => {
+      const urls = cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`);
+      const { code, err } = await run(urls, ['voters', '1,2,4', '--yes']);
+      assert.is(code, 0, err);
+      await cluster.leads(4);
+    },
+  );
+  assert.ok(changed.incidents.some((one) => one.kind === 'voters_changed' && `${one.voters}` === '1,2,4'));
+  says(changed, 'no_leader', { kind: 'voters_changed', voters: [1, 2, 4] });
+
+  const urls = cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`);
+  const { out } = await run(urls, ['incidents', '--since', '1h']);
+  assert.match(out, /the process of 3 ended, and nobody had asked it to/);
+}
 
 Outages.run();

@@ -29,8 +29,8 @@ function waitAt(view: IncidentsView, node: number, at: number, kind: Calls): Ans
   const found = explain(view, node, at, kind);
   if (found === null) return null;
   const { slice, cause } = found;
-  const { max_ms, failed, waiting } = slice[kind];
-  const span = { from: slice.from, to: slice.from + slice.ms, goes_on: waiting > 0 };
+  const { max_ms, failed, done, waiting } = slice[kind];
+  const span = { from: slice.from, to: slice.from + slice.ms, goes_on: waiting > 0 && done === 0 };
   return { incident: { kind, node, ...span, max_ms: max_ms ?? 0, failed, cause, seen_by: [node] }, slice };
 }
 
@@ -39,7 +39,7 @@ const briefMs = 1000;
 export const isBrief = (one: Incident): boolean =>
   one.kind === 'node_paused' || one.kind === 'link_lost'
     ? one.to - one.from < briefMs
-    : (one.kind === 'disk_slow' || one.kind === 'link_slow') && one.max_ms < briefMs;
+    : (one.kind === 'disk_slow' || one.kind === 'link_slow') && Math.max(one.max_ms, one.to - one.from) < briefMs;
 
 /** How the address names it; of a time in which clients waited its worst moment. */
 export function nameOf(incident: Incident, nodes: readonly NodePast[]): Chosen {

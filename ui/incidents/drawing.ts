@@ -95,6 +95,8 @@ export interface Lane {
 const toneOf = ({ kind }: Incident): Bar['tone'] =>
   kind === 'disk_slow' || kind === 'link_slow' ? 'warn' : kind === 'no_leader' ? 'none' : 'bad';
 
+const lostAbove = (a: Bar, b: Bar): number => Number(a.tone === 'bad') - Number(b.tone === 'bad');
+
 /** When each node led and what became of it, which links were lost or slow, and what people changed. */
 export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly Lane[] {
   const troubles = new Map<string, Bar[]>();
@@ -122,7 +124,7 @@ export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly 
       const name = `${id}`;
       return { kind: 'node', name, bars: [...vacancies, ...ledBy(id), ...(troubles.get(name) ?? [])] };
     }),
-    ...[...links].sort().map(([name, bars]): Lane => ({ kind: 'link', name, bars })),
+    ...[...links].sort().map(([name, bars]): Lane => ({ kind: 'link', name, bars: bars.sort(lostAbove) })),
     ...(changes.length > 0 ? [{ kind: 'changes', name: '', bars: changes } as const] : []),
   ];
 }

@@ -8,8 +8,8 @@ const list = (all: readonly number[]): string =>
   all.length < 2 ? `${all[0] ?? ''}` : `${all.slice(0, -1).join(', ')} y ${all.at(-1)}`;
 const time = (ms: number): string => duration(ms, ',');
 const lasted = ({ from, to, goes_on }: Incident): string => `${time(to - from)}${goes_on ? ' hasta ahora' : ''}`;
-const waited = ({ max_ms, failed }: { readonly max_ms: number; readonly failed: number }): string =>
-  `tardaron hasta ${time(max_ms)}${failed > 0 ? `, y ${failed} fallaron` : ''}`;
+const waited = ({ max_ms, failed, goes_on }: Extract<Incident, { failed: number }>): string =>
+  `tardaron hasta ${time(max_ms)}${goes_on ? ' por ahora' : ''}${failed > 0 ? `, y ${failed} fallaron` : ''}`;
 
 const spanish: Words = {
   what: {

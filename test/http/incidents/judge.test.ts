@@ -199,4 +199,29 @@ Judge('explains a hand-over by no stop that is over', () => {
   assert.equal(found, [{ kind: 'handed_over', node: 2, to: 3 }]);
 });
 
+/** What is said of writes at node 1, which took so long in the second from 3000 on. */
+function ofWrites(ms: number, events: readonly PastEvent[], waiting = 0): readonly string[] {
+  const reads = { done: 0, failed: 0, waiting: 0, p50_ms: null, p99_ms: null, max_ms: null };
+  const writes = { done: 1, failed: 0, waiting, p50_ms: ms, p99_ms: ms, max_ms: ms };
+  const first = { ...past(1, [led(1, 500, 1, 3), ...events]), slices: [{ from: 3000, ms: 1000, writes, reads }] };
+  const { incidents } = judge([first, past(2, [led(2, 500, 1, 3)]), past(3, [led(3, 500, 1, 3)])], 3000, 4500);
+  return incidents.filter(({ kind }) => kind === 'writes').map((one) => sentence(one));
+}
+
+Judge('names slow writes though all of a short time was slow, where something explains them', () => {
+  assert.equal(ofWrites(310, [{ at: 2000, until: 5000, kind: 'link_slow', peer: 3, ms: 300 }]), [
+    'writes at 1 took up to 310 ms: answers between 1 and 3 took up to 300 ms',
+  ]);
+  assert.equal(ofWrites(310, []), [], 'as across an ocean');
+});
+
+Judge('explains a wait behind a restart by the start, not by the stop', () => {
+  const restart: PastEvent[] = [{ at: 2000, kind: 'stopping' }, { at: 2900, kind: 'started' }, led(1, 3400, 1, 3)];
+  assert.equal(ofWrites(500, restart), ['writes at 1 took up to 500 ms: 1 had only just started']);
+});
+
+Judge('does not give a wait that goes on for the whole one', () => {
+  assert.match(ofWrites(2000, [], 1)[0] ?? '', 'took up to 2.0 s so far');
+});
+
 Judge.run();

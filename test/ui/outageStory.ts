@@ -1,0 +1,153 @@
+/**
+ * Outages with their witnesses: a writer at each node, the nodes' logs, and two pages of node 1 in a browser.
+ *
+ * What the pages say is judged. How exactly the times agree depends on the machine: that is told. DASHBOARD_PICTURES names a folder
+ * for pictures.
+ */
+import { join } from 'node:path';
+import type { Page } from 'playwright-core';
+import * as assert from 'uvu/assert';
+import type { IncidentsView } from '../../http/incidents/view.ts';
+import { sentence } from '../../http/incidents/words.ts';
+import { pause, type RealCluster, type RealNode, tell, until } from '../support/realCluster.ts';
+
+/** One write after the other, each waited for. */
+class Writer {
+  readonly #waits: { readonly endedAt: number; readonly ms: number }[] = [];
+  readonly #done: Promise<void>;
+  #writes = true;
+
+  constructor(node: RealNode) {
+    this.#done = this.#write(node);
+  }
+  async #write(node: RealNode): Promise<void> {
+    while (this.#writes) {
+      const at = Date.now();
+      const answer = await node.post('tea', { timeoutMs: 15_000 }).catch(() => undefined);
+      if (answer) this.#waits.push({ endedAt: Date.now(), ms: Date.now() - at });
+      await pause(answer?.status === 200 ? 10 : 25);
+    }
+  }
+  longest(from: number, to: number): number {
+    return Math.max(0, ...this.#waits.filter(({ endedAt }) => endedAt >= from && endedAt < to).map(({ ms }) => ms));
+  }
+  stop(): Promise<void> {
+    this.#writes = false;
+    return this.#done;
+  }
+}
+
+/** Each leader that the head of the page names, however shortly, and since when. */
+const keepLeaders = `(() => {
+  const named = (window.leadersNamed = []);
+  const header = document.querySelector('header');
+  new MutationObserver(() => {
+    const leader = Number(/★ (\\d+)/.exec(header.textContent)?.[1]);
+    if (leader && leader !== named.at(-1)?.leader) named.push({ leader, at: Date.now() });
+  }).observe(header, { subtree: true, childList: true, characterData: true });
+})()`;
+
+const electionsAt = (node: RealNode) =>
+  node
+    .logLines()
+    .filter(({ event }) => event === 'leader_elected')
+    .map(({ leader, epoch, time }) => ({ leader, epoch, at: Date.parse(`${time}`) }));
+
+export async function pageSays(page: Page, place: string, wanted: RegExp): Promise<void> {
+  let text = '';
+  const isSaid = async (): Promise<true | undefined> => {
+    text = (await page.locator(place).allInnerTexts()).join('\n');
+    return wanted.test(text) || undefined;
+  };
+  await until(`the page to say ${wanted}`, isSaid, 30_000, 200).catch((error: Error) => {
+    throw new Error(`${error.message}; it says: ${text}`);
+  });
+}
+
+export async function picture(page: Page, name: string): Promise<void> {
+  const folder = process.env.DASHBOARD_PICTURES;
+  if (folder) await page.screenshot({ path: join(folder, `outage-${name.replaceAll(' ', '-')}.png`), fullPage: true });
+}
+
+export class Story {
+  readonly cluster: RealCluster;
+  readonly overview: Page;
+  readonly incidents: Page;
+  readonly #writers: ReadonlyMap<number, Writer>;
+
+  constructor(cluster: RealCluster, overview: Page, incidents: Page) {
+    this.cluster = cluster;
+    this.overview = overview;
+    this.incidents = incidents;
+    this.#writers = new Map(cluster.nodes.map((node) => [node.id, new Writer(node)]));
+  }
+
+  async begin(): Promise<void> {
+    await pageSays(this.overview, '.cards', /Write latency\s+\d/);
+    await this.overview.evaluate(keepLeaders);
+  }
+  async end(): Promise<void> {
+    await Promise.all([...this.#writers.values()].map((writer) => writer.stop()));
+  }
+
+  /** Once it is over, the page of its time must offer `explained`, and say that when it is chosen. */
+  async outage(name: string, explained: RegExp, act: () => Promise<void>): Promise<IncidentsView> {
+    const page = this.incidents;
+    const from = Date.now();
+    await act();
+    await this.cluster.ready(1, 2);
+    const to = Date.now();
+    const view = await until(`what is known of ${name}`, () => this.#knownOf(from, to), 30_000, 250);
+    tell(`${name}:`);
+    for (const one of view.incidents) tell(`  ${one.from - from} to ${one.to - from} ms: ${sentence(one)}`);
+    this.#compare(view);
+    await this.#judgeOverview();
+
+    const span = [from - 500, view.to].map((at) => new Date(at).toISOString()).join('/');
+    await page.evaluate(`location.hash = '#incidents/${span}'`);
+    await pageSays(page, '.happened', explained);
+    await page.locator('.happened').getByRole('button', { name: explained }).first().click();
+    await pageSays(page, '.why', explained);
+    await picture(page, name);
+    return view;
+  }
+
+  /** The page of incidents goes with the time again. */
+  async follow(): Promise<void> {
+    await this.incidents.evaluate(`location.hash = '#incidents'`);
+  }
+
+  async #knownOf(from: number, to: number): Promise<IncidentsView | undefined> {
+    const view = (await this.cluster.node(1).call(`/incidents?from=${from}`)).json as unknown as IncidentsView;
+    return view.known_until > to + 1000 && view.nodes.every(({ heard }) => heard !== 'unreachable') ? view : undefined;
+  }
+
+  #compare({ nodes, leaders, from }: IncidentsView): void {
+    for (const [id, writer] of this.#writers) {
+      const slices = nodes.find((node) => node.id === id)?.slices ?? [];
+      const shown = Math.round(Math.max(0, ...slices.map(({ writes }) => writes.max_ms ?? 0)));
+      const had = writer.longest(slices[0]?.from ?? from, Math.max(...slices.map((slice) => slice.from + slice.ms)));
+      tell(`  longest write at ${id}: ${had} ms for its client, ${shown} shown; ${Math.abs(had - shown)} apart`);
+    }
+    for (const reign of leaders) {
+      if (reign.leader === null) continue;
+      const logged = electionsAt(this.cluster.node(reign.leader)).find(({ epoch }) => epoch === reign.epoch);
+      assert.is(logged?.leader, reign.leader, `its log knows nothing of ${JSON.stringify(reign)}`);
+      if (logged && logged.at > from)
+        tell(
+          `  ${reign.leader} leads from ${logged.at - from} ms by its log; ${Math.abs(reign.from - logged.at)} apart`,
+        );
+    }
+  }
+
+  /** It has named no leader but those that its node has followed, in their order, and none too soon. */
+  async #judgeOverview(): Promise<void> {
+    const named = await this.overview.evaluate<{ leader: number; at: number }[]>('leadersNamed');
+    await until(`the log of 1 to have ${JSON.stringify(named)}`, () => {
+      let found = 0;
+      for (const { leader, at } of electionsAt(this.cluster.node(1)))
+        if (leader === named[found]?.leader && at <= (named[found]?.at ?? 0)) found++;
+      return found === named.length || undefined;
+    });
+  }
+}
