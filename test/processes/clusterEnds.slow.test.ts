@@ -1,6 +1,8 @@
+import { spawnSync } from 'node:child_process';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aCluster } from '../support/clusterScript.ts';
+import { untilTrue } from '../support/waiting.ts';
 
 const Cluster = suite('cluster process, as it ends');
 
@@ -11,23 +13,19 @@ Cluster('stops its nodes in peace also while they begin', async () => {
   assert.is(await cluster.ends(), 0, cluster.text());
 });
 
+/** Also where nobody has asked for its exit code yet. */
+const hasEnded = (pid: string): boolean =>
+  /^(?:Z|$)/.test(spawnSync('ps', ['-o', 'stat=', '-p', pid], { encoding: 'utf8' }).stdout.trim());
+
 Cluster('takes its nodes along when it is killed', async () => {
-  const { cluster, port } = await aCluster();
+  const { cluster } = await aCluster();
   await cluster.says(/ready in/);
   cluster.child.kill('SIGKILL');
   await cluster.ends();
-  const deadline = Date.now() + 40_000;
-  const answers = (id: number): Promise<boolean> =>
-    fetch(`http://127.0.0.1:${id}/health`).then(
-      () => true,
-      () => false,
-    );
-  for (const id of [port, port + 1, port + 2]) {
-    while (await answers(id)) {
-      assert.ok(Date.now() < deadline, `node ${id} outlives the cluster`);
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
-  }
+  const pids = [...cluster.text().matchAll(/ pid (\d+) /g)].map(([, pid = '']) => pid);
+  assert.is(pids.length, 3);
+  // Their ports close some time before they end.
+  for (const pid of pids) await untilTrue(`process ${pid} to end`, () => hasEnded(pid));
 });
 
 Cluster.run();

@@ -1,0 +1,62 @@
+/** Faults in a dense stream of writes, while frames are held back and writes gathered (pipeline/haste.ts). */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { Scenario } from '../support/scenario.ts';
+import { assertAgrees } from '../support/scenes.ts';
+import { seeds } from '../support/seeds.ts';
+
+const Streams = suite('a dense stream of writes');
+
+function stream(scenario: Scenario, at: NodeId, count: number): void {
+  for (let i = 0; i < count; i++) {
+    if (scenario.cluster.isUp(at)) scenario.write(at);
+    scenario.run(0.25);
+  }
+}
+
+/** Up to a moment in which one follower has much more than the other; gives that one. */
+function aStream(seed: number, at: NodeId): { readonly scenario: Scenario; readonly quick: NodeId } {
+  const scenario = Scenario.up({ seed, latencyMs: 0.1 });
+  scenario.run(200);
+  stream(scenario, at, 100 + seed);
+  const lastAt = (id: NodeId): number => scenario.cluster.node(id).facade.status().lastIndex;
+  for (let i = 0; Math.abs(lastAt(1) - lastAt(2)) < 10; i++) {
+    assert.ok(i < 200, 'nothing is held back');
+    stream(scenario, at, 1);
+  }
+  return { scenario, quick: lastAt(1) > lastAt(2) ? 1 : 2 };
+}
+
+const faults: Readonly<Record<string, (scenario: Scenario, quick: NodeId) => void>> = {
+  'the leader loses power': ({ cluster }) => cluster.crash(3),
+  'the quick follower loses power': ({ cluster }, quick) => cluster.crash(quick),
+  'both do': ({ cluster }, quick) => {
+    for (const id of [3, quick]) cluster.crash(id);
+  },
+  'the connections are reset': ({ cluster }) => {
+    for (const id of [1, 2]) cluster.network.reset(3, id);
+  },
+};
+for (const [when, happens] of Object.entries(faults))
+  Streams(`loses nothing when ${when}`, () => {
+    for (const seed of seeds(6))
+      for (const at of [1, 3]) {
+        const { scenario, quick } = aStream(seed, at);
+        happens(scenario, quick);
+        stream(scenario, at, 40);
+        scenario.run(1000);
+        assertAgrees(scenario, `seed ${seed}, writes at ${at}`);
+      }
+  });
+
+Streams('goes on with the other follower within milliseconds when the quick one falls silent', () => {
+  const { scenario, quick } = aStream(1, 3);
+  const since = scenario.now;
+  scenario.cluster.network.isolate(quick);
+  stream(scenario, 3, 200);
+  assert.ok(scenario.longestPauseMs(since) < 7, `${scenario.longestPauseMs(since)}`);
+  assert.ok(scenario.longestPauseMs(since + 15) < 2, 'and holds back nothing for that one');
+});
+
+Streams.run();
