@@ -22,7 +22,7 @@ import { Followers } from './followers.ts';
 import { isSame, KeyDesk } from './keyDesk.ts';
 import { KeyRecall } from './keyRecall.ts';
 import { type ConfirmedRead, ReadRounds } from './readRounds.ts';
-import { type Submission, Submissions } from './submissions.ts';
+import { countOf, keysOf, originsOf, type Submission, Submissions } from './submissions.ts';
 import type { OwnEntry } from './trimmer.ts';
 
 /** A batch is appended, committed and answered in one go each: that must not keep the node from its peers. */
@@ -441,25 +441,10 @@ export class Leader implements Office {
   }
 
   #refuseAll(submissions: readonly Submission[], reason: Refusal): void {
-    const waiting = new Map<NodeId, Submission[]>();
-    for (const submission of submissions)
-      if (this.#isListening(submission.origin, submission.write.tag.boot)) {
-        const those = waiting.get(submission.origin);
-        if (those) those.push(submission);
-        else waiting.set(submission.origin, [submission]);
-      }
-    for (const [origin, those] of waiting) this.#refuse(origin, those, reason);
+    const heard = submissions.filter(({ origin, write }) => this.#isListening(origin, write.tag.boot));
+    for (const origin of originsOf(heard)) {
+      const those = heard.filter((one) => one.origin === origin);
+      this.#refuse(origin, those, reason);
+    }
   }
 }
-
-function keysOf(writes: readonly Submission[]): readonly string[] {
-  const keys: string[] = [];
-  for (const { write } of writes) if (write.key) keys.push(write.key.key);
-  return keys;
-}
-function originsOf(writes: readonly Submission[]): readonly NodeId[] {
-  const origins: NodeId[] = [];
-  for (const { origin } of writes) if (!origins.includes(origin)) origins.push(origin);
-  return origins;
-}
-const countOf = (writes: readonly Submission[]): number => writes.reduce((sum, { write }) => sum + write.count, 0);

@@ -80,3 +80,16 @@ export class Submissions {
     this.#bytes = this.#waiting.reduce((sum, { write }) => sum + write.bytes.length, 0);
   }
 }
+
+export function keysOf(writes: readonly Submission[]): readonly string[] {
+  const keys: string[] = [];
+  for (const { write } of writes) if (write.key) keys.push(write.key.key);
+  return keys;
+}
+export function originsOf(writes: readonly Submission[]): readonly NodeId[] {
+  const origins: NodeId[] = [];
+  for (const { origin } of writes) if (!origins.includes(origin)) origins.push(origin);
+  return origins;
+}
+export const countOf = (writes: readonly Submission[]): number =>
+  writes.reduce((sum, { write }) => sum + write.count, 0);
