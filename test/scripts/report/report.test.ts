@@ -147,7 +147,8 @@ Data('become definitions under the name and the way', () => {
 Data('of pages are read from what stands around them, and pages that no longer say so are named', () => {
   const facts = factsOf(file);
   assert.match(String(facts.etcdVersion), /^\d+\.\d+$/);
-  assert.ok((facts.clients64Ours as number) > (facts.clients64OursHttp as number));
+  const [http, socket] = [facts.clients64OursHttp, facts.clients64Ours].map((rate) => rate?.toLocaleString('en-US'));
+  assert.match(file('docs/speed.md'), `| 64 clients (over HTTP ${http}) | ${socket} |`);
   assert.match(
     messageOf(() => factsOf(() => 'nothing of the kind')),
     'docs/testing.md no longer says',
