@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { aLeader, e1, forward, type PipelineWorld, submit } from '../../support/pipelineWorld.ts';
+import { aLeader, done, e1, forward, type PipelineWorld, submit } from '../../support/pipelineWorld.ts';
 
 const Haste = suite('a stream of writes');
 
@@ -84,6 +84,44 @@ Haste('is gathered until a near commit, never for a far one', () => {
   };
   assert.equal(sizes(0.1), [1, 2]);
   assert.equal(sizes(2), [1, 1, 1]);
+});
+
+Haste('has its commits told by the next batch, and at once after a pause (R8)', () => {
+  const world = aLeader();
+  const told = () => world.ear.framesOf('append', 2).map(({ commit, batch }) => [commit, batch?.endIndex ?? null]);
+  const write = (n: number) => {
+    submit(world, { n });
+    world.persist();
+  };
+  world.measure(0.1);
+  world.turn(10);
+  submit(world, { n: 1 });
+  world.forget();
+  world.persist();
+  world.ack(2, e1, 2);
+  assert.equal(told(), [[2, null]], 'nothing else was to come soon');
+
+  write(2);
+  world.forget();
+  world.ack(2, e1, 3);
+  assert.is(done(world).length, 1);
+  assert.equal(told(), []);
+  write(3);
+  assert.equal(told(), [[3, 4]], 'one frame for both');
+
+  world.forget();
+  world.turn(0.5);
+  world.ack(2, e1, 4);
+  world.turn(0.75);
+  assert.equal(told(), [], 'a timer set for an earlier commit is too early for this one');
+  world.turn(0.25);
+  assert.equal(told(), [[4, null]], 'no batch came');
+
+  submit(world, { n: 4 });
+  world.forget();
+  world.persist();
+  world.ack(2, e1, 5);
+  assert.equal(told(), [[5, null]], 'its writer may have waited for the last news');
 });
 
 Haste.run();

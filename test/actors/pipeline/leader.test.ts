@@ -86,44 +86,6 @@ Leading('does not count a learner (R-D3)', () => {
   assert.is(world.log.commit, 1);
 });
 
-Leading('tells of a commit at once, and while writes follow on each other with the next batch (R8)', () => {
-  const world = aLeader();
-  const told = () => world.ear.framesOf('append', 2).map(({ commit, batch }) => [commit, batch?.endIndex ?? null]);
-  const write = (n: number) => {
-    submit(world, { n });
-    world.persist();
-  };
-  world.measure(0.1);
-  world.turn(10);
-  submit(world, { n: 1 });
-  world.forget();
-  world.persist();
-  world.ack(2, e1, 2);
-  assert.equal(told(), [[2, null]], 'nothing else was to come soon');
-
-  write(2);
-  world.forget();
-  world.ack(2, e1, 3);
-  assert.is(done(world).length, 1);
-  assert.equal(told(), []);
-  write(3);
-  assert.equal(told(), [[3, 4]], 'one frame for both');
-
-  world.forget();
-  world.turn(0.5);
-  world.ack(2, e1, 4);
-  world.turn(0.75);
-  assert.equal(told(), [], 'a timer set for an earlier commit is too early for this one');
-  world.turn(0.25);
-  assert.equal(told(), [[4, null]], 'no batch came');
-
-  submit(world, { n: 4 });
-  world.forget();
-  world.persist();
-  world.ack(2, e1, 5);
-  assert.equal(told(), [[5, null]], 'its writer may have waited for the last news');
-});
-
 Leading('tells each what is committed once it has that, as soon as its own disk has it (R8a)', () => {
   const world = aLeader();
   const toldTo = (peer: NodeId): number[] => world.ear.framesOf('append', peer).map(({ commit }) => commit);
