@@ -3,7 +3,17 @@
  *
  * Frames from peers reach the actor that handles them as `<kind>.received`; see `deliveredTo` in clock.ts.
  */
-import type { Appended, AppendRequest, OrderOutcome, PastOfPeer, ReadPoint, ReadRequest, Trouble } from './facade.ts';
+import type {
+  Appended,
+  AppendRequest,
+  OrderOutcome,
+  PastOfPeer,
+  ReadPoint,
+  ReadRequest,
+  RunOutcomes,
+  RunRequest,
+  Trouble,
+} from './facade.ts';
 import type { SeenView, Wanted } from './observation.ts';
 import type { CloseReason, Connection } from './ports.ts';
 import type { Batch } from './protocol/batch.ts';
@@ -229,6 +239,7 @@ export type PipelineEvent =
   | { readonly type: 'log.persisted'; readonly ticket: number; readonly ms: number }
   /** By the leading pipeline itself: clients have their answers, now the followers hear of the commit. */
   | { readonly type: 'commit.untold' }
+  | { readonly type: 'writes.due' }
   | LogReadBack
   | { readonly type: 'write.submitted'; readonly epoch: Epoch; readonly writes: readonly ForwardedWrite[] }
   /** The election's part of a ping; the pipeline adds what it owns and passes it on. */
@@ -339,6 +350,7 @@ export type GatewayEvent =
 export type Gate = 'open' | 'waiting' | 'throttled' | 'shedding' | 'diskFull';
 
 export type IngressEvent =
+  | { readonly type: 'run.requested'; readonly request: RunRequest; readonly settle: (outcomes: RunOutcomes) => void }
   | {
       readonly type: 'write.requested';
       readonly request: AppendRequest;

@@ -31,6 +31,14 @@ export interface AppendRequest {
   readonly lane?: object;
 }
 
+/** So many writes of one message each, at the price of one: message i has the key `session:first + i` (R10e). */
+export interface RunRequest extends Omit<AppendRequest, 'key'> {
+  readonly session: string;
+  readonly first: number;
+}
+/** One for all its messages, or one for each. */
+export type RunOutcomes = readonly (Appended | Trouble)[];
+
 /** Message i of the request has id `firstId + i` and Lamport time `firstLamport + i`. */
 export interface Appended {
   readonly kind: 'done';
@@ -158,6 +166,7 @@ export type OrderOutcome =
 
 export interface NodeFacade {
   append(request: AppendRequest): Promise<Appended | Trouble>;
+  appendRun(request: RunRequest): Promise<RunOutcomes>;
   /** Why a write of so many bytes would be refused now, or, without a size, any at all: to be asked before a body is read. */
   writeRefusal(bytes?: number): Trouble | null;
   /** Waits until the request's conditions hold. */

@@ -8,21 +8,24 @@
  * A1. Each request is settled exactly once, at its deadline at the latest.
  * A2. Writes of one lane keep their order (lane.ts): what was taken back goes before what came later.
  * A3. Behind a few writes that a near leader has just been sent, the next ones wait until those are done, and go together.
+ * A4. A run is divided into its writes where the log's format has no runs, and when the leader has divided it (R10e).
  */
 
 import type { ConnectionKey, IngressEvent } from './events.ts';
-import type { Appended, AppendRequest, Trouble } from './facade.ts';
+import type { Appended, AppendRequest, RunRequest, Trouble } from './facade.ts';
 import { Admission } from './ingress/admission.ts';
 import { Lane, type Way } from './ingress/lane.ts';
 import { Numbered } from './ingress/numbered.ts';
-import type { Pending } from './ingress/pending.ts';
+import { numbersFor, type Pending, type PendingRun, partsOf } from './ingress/pending.ts';
 import { Sends } from './ingress/sends.ts';
 import { refused, stopped, stopping, tooLate } from './ingress/troubles.ts';
 import type { Clock, WallClock } from './ports.ts';
 import { send } from './post.ts';
-import { type Batch, defaultStream, type EncodedWrite, encodeWrite } from './protocol/batch.ts';
+import type { Batch } from './protocol/batch.ts';
 import type { Epoch, Index, Lamport, NodeId } from './protocol/epoch.ts';
 import { type ForwardedWrite, type ForwardNo, type ForwardOk, type ForwardResult, triedAt } from './protocol/frames.ts';
+import { formatOfRuns } from './protocol/keys.ts';
+import { defaultStream, type EncodedWrite, encodeWrite } from './protocol/write.ts';
 import { type Scope, type ServiceLogic, service, tell } from './system.ts';
 import { absurdToken } from './token.ts';
 import { Wake } from './wake.ts';
@@ -35,6 +38,8 @@ export interface IngressInput {
   readonly commit: Index;
   readonly commitLamport: Lamport;
   readonly lastId: number;
+  /** Of the log, as far as it is committed. */
+  readonly format: number;
 }
 
 /** Of one frame, or one write when that alone is more. */
@@ -62,6 +67,7 @@ export class Ingress {
   #commit: Index;
   #commitLamport: Lamport;
   #lastId: number;
+  #format: number;
   #stopping = false;
 
   constructor(input: IngressInput, scope: Scope) {
@@ -70,6 +76,7 @@ export class Ingress {
     this.#commit = input.commit;
     this.#commitLamport = input.commitLamport;
     this.#lastId = input.lastId;
+    this.#format = input.format;
     this.#admission = new Admission((flow) => tell(scope, 'gateway', { type: `flow.${flow}` }));
     this.#sends = new Sends(input.self);
     this.#deadlines = new Wake(input.clock, () => tell(scope, 'ingress', { type: 'deadline.due' }));
@@ -84,6 +91,8 @@ export class Ingress {
     switch (event.type) {
       case 'write.requested':
         return this.#take(event.request, event.settle);
+      case 'run.requested':
+        return this.#takeRun(event.request, event.settle);
       case 'send.due':
         return this.#sendHeld();
       case 'write.done':
@@ -139,7 +148,12 @@ export class Ingress {
 
   // --------------------------------------------------------------------------------------------------- taking
 
-  #take(request: AppendRequest, settle: Pending['settle']): void {
+  #takeRun(request: RunRequest, settleParts: PendingRun['settleParts']): void {
+    const keys = { session: request.session, first: request.first, count: request.contents.length };
+    this.#take(request, (outcome) => settleParts([outcome]), { keys, settleParts });
+  }
+
+  #take(request: AppendRequest, settle: Pending['settle'], run: PendingRun | null = null): void {
     const { clock, wallClock } = this.#input;
     const waitsFor = request.lamportTime ?? 0;
     const bytes = request.contents.reduce((sum, content) => sum + content.length, 0);
@@ -151,8 +165,9 @@ export class Ingress {
     }
     const pending: Pending = {
       request,
+      run,
       lane,
-      arrival: ++this.#arrivals,
+      arrival: this.#arrivals + 1,
       settle,
       bytes,
       waitsFor,
@@ -164,10 +179,22 @@ export class Ingress {
       isDoubtful: false,
       notBefore: 0,
     };
+    this.#arrivals += numbersFor(pending);
     this.#held.set(pending.arrival, pending);
     this.#admission.came(bytes);
+    if (run && this.#format < formatOfRuns) this.#divide(pending, run);
     this.#deadlines.by(pending.deadlineAt);
     this.#sendSoon();
+  }
+
+  /** A4. */
+  #divide(whole: Pending, run: PendingRun): void {
+    const parts = partsOf(whole, run);
+    if (whole.send) this.#sends.addParts(parts, whole.send);
+    else for (const part of parts) this.#held.set(part.arrival, part);
+    this.#forget(whole);
+    for (const { bytes } of parts) this.#admission.came(bytes);
+    this.#admission.went(whole.bytes);
   }
 
   #laneOf(name: object | undefined): Lane | null {
@@ -250,7 +277,8 @@ export class Ingress {
   #encode(pending: Pending, way: Way): EncodedWrite {
     const { self, boot } = this.#input;
     const { contents, key } = pending.request;
-    const tag = { origin: self, boot, n: this.#sends.nextN() };
+    const tag = { origin: self, boot, n: this.#sends.nextN(numbersFor(pending)) };
+    const run = pending.run?.keys;
     const bytes = encodeWrite({
       tag,
       stream: defaultStream,
@@ -258,19 +286,30 @@ export class Ingress {
       physicalSeconds: pending.physicalSeconds,
       contents,
       key,
+      run,
     });
     this.#held.delete(pending.arrival);
     this.#sends.add(pending, way, tag.n, bytes.length);
     const count = contents.length;
+    if (run) return { bytes, tag, count, run };
     return key ? { bytes, tag, count, key } : { bytes, tag, count };
   }
 
   // ------------------------------------------------------------------------------------------------ resolving
 
+  /** Who speaks of a part of a run has divided it. */
+  #sentAs(n: number): Pending | undefined {
+    const pending = this.#sends.of(n);
+    const whole = pending ? undefined : this.#sends.runAround(n);
+    if (!whole?.run) return pending;
+    this.#divide(whole, whole.run);
+    return this.#sends.of(n);
+  }
+
   #done({ results }: ForwardOk): void {
     let taken = 0;
     for (const { n, firstId, firstLamport, earlier } of results) {
-      const pending = this.#sends.of(n);
+      const pending = this.#sentAs(n);
       if (!pending) continue;
       this.#settle(pending, {
         kind: 'done',
@@ -290,7 +329,7 @@ export class Ingress {
 
   #refused({ ns, certain, reason }: ForwardNo): void {
     for (const n of ns) {
-      const pending = this.#sends.of(n);
+      const pending = this.#sentAs(n);
       if (!pending) continue;
       if (reason === 'notLeader') {
         if (certain) this.#hold(pending, this.#input.clock.now() + retryMs);
@@ -316,6 +355,7 @@ export class Ingress {
 
   #committed(batches: readonly Batch[]): void {
     const { self } = this.#input;
+    for (const { format } of batches) this.#format = Math.max(this.#format, format);
     if (this.#sends.size > 0) {
       for (const batch of batches) {
         if (batch.type === 'barrier') this.#holdAll(this.#sends.before(batch.epoch));
@@ -329,7 +369,7 @@ export class Ingress {
   /** R36: entries that were never seen here may hold them. With a key they can be sent again all the same. */
   #missed(): void {
     for (const pending of this.#sends.all) {
-      if (pending.request.key) {
+      if (pending.request.key || pending.run) {
         pending.isDoubtful = true;
         this.#hold(pending);
       } else this.#sends.noteMissed(pending);
@@ -343,8 +383,7 @@ export class Ingress {
     const results: ForwardResult[] = [];
     let { firstId, baseLamport: firstLamport } = batch;
     for (const { tag, count } of batch.outlines()) {
-      if (tag.origin === self && tag.boot === boot && this.#sends.of(tag.n))
-        results.push({ n: tag.n, firstId, firstLamport, earlier: null });
+      if (tag.origin === self && tag.boot === boot) results.push({ n: tag.n, firstId, firstLamport, earlier: null });
       firstId += count;
       firstLamport += count;
     }

@@ -349,7 +349,8 @@ function ingressInput(context: NodeContext) {
   const { commit, commitLamport, lastCommittedId: lastId } = logOf(context);
   const { clock: time, wallClock } = context.ports;
   const { boot } = recoveredOf(context).identity;
-  return { self: context.nodeId, boot, clock: time, wallClock, commit, commitLamport, lastId };
+  const { format } = committedIn(logOf(context));
+  return { self: context.nodeId, boot, clock: time, wallClock, commit, commitLamport, lastId, format };
 }
 function sessionsInput(context: NodeContext) {
   const log = logOf(context);

@@ -4,7 +4,8 @@ import { chartsOf } from './chart.ts';
 import type { Viewer } from './events.ts';
 import type { Appended, AppendRequest, NodeFacade, ReadPoint, Trouble } from './facade.ts';
 import type { Look } from './look.ts';
-import { maxKeyBytes, maxMessagesInWrite } from './protocol/batch.ts';
+import { isRun, maxKeyBytes } from './protocol/keys.ts';
+import { maxMessagesInWrite } from './protocol/write.ts';
 import { type Scope, tell } from './system.ts';
 
 /** What no reader of the log would take back. The edge checks it first, so that it has words for the client. */
@@ -24,6 +25,15 @@ export function makeFacade(scope: Scope, machine: AnyStateMachine, look: Look): 
         const refusal = look.trouble;
         if (refusal) settle(refusal);
         else tell(scope, 'ingress', { type: 'write.requested', request, settle });
+      });
+    },
+    appendRun: (request) => {
+      const run = { session: request.session, first: request.first, count: request.contents.length };
+      if (!isRun(run)) throw new RangeError(`no log takes the run ${JSON.stringify(run)}`);
+      return new Promise((settle) => {
+        const refusal = look.trouble;
+        if (refusal) settle([refusal]);
+        else tell(scope, 'ingress', { type: 'run.requested', request, settle });
       });
     },
 

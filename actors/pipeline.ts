@@ -80,7 +80,8 @@ export class Pipeline {
           },
         });
       case 'commit.untold':
-        if (office instanceof Leader) office.commitUntold();
+      case 'writes.due':
+        if (office instanceof Leader) office.woken(event.type);
         return;
       case 'forward.received':
         return this.#forwarded(event);

@@ -14,6 +14,10 @@ export class Wake {
     this.#fire = fire;
   }
 
+  get isSet(): boolean {
+    return this.#at !== Number.POSITIVE_INFINITY;
+  }
+
   /** Fires at `time` or before: whoever is woken looks at what is due, and sets the next time. */
   by(time: number): void {
     if (time >= this.#at) return;
@@ -30,7 +34,7 @@ export class Wake {
   }
 
   cancel(): void {
-    if (this.#at !== Number.POSITIVE_INFINITY) this.#clock.clearTimeout(this.#timer);
+    if (this.isSet) this.#clock.clearTimeout(this.#timer);
     this.#at = Number.POSITIVE_INFINITY;
   }
 }

@@ -49,6 +49,7 @@ const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
 /** The first one that fits a file holds. */
 const rules: readonly Rule[] = [
+  { of: 'actors/protocol/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For a digest, never for chance.
   { of: 'actors/protocol/', may: ['actors/protocol/', 'node:buffer', 'node:zlib'] },
   { of: 'actors/ports.ts', may: ['actors/protocol/'] },
   { of: 'actors/status.ts', may: ['actors/protocol/'] },

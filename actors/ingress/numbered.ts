@@ -39,16 +39,22 @@ export class Numbered<Thing extends object> {
   }
   get(number: number): Thing | undefined {
     const at = this.#placeOf(number);
+    return at >= 0 && this.#numbers[at] === number ? this.#things[at] : undefined;
+  }
+  /** The nearest one up to this number; maybe none where a nearer one has gone. */
+  upTo(number: number): Thing | undefined {
+    const at = this.#placeOf(number);
     return at < 0 ? undefined : this.#things[at];
   }
   delete(number: number): void {
     const at = this.#placeOf(number);
-    if (at < 0 || !this.#things[at]) return;
+    if (at < 0 || this.#numbers[at] !== number || !this.#things[at]) return;
     this.#things[at] = undefined;
     this.#size--;
     while (this.#from < this.#things.length && !this.#things[this.#from]) this.#from++;
   }
 
+  /** Or that of the number before it. */
   #placeOf(number: number): number {
     if (!this.#isSorted) this.#tidy();
     let low = this.#from;
@@ -59,7 +65,7 @@ export class Numbered<Thing extends object> {
       if (there < number) low = at + 1;
       else high = at;
     }
-    return -1;
+    return low - 1;
   }
 
   #tidy(): void {

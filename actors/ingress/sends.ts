@@ -11,7 +11,7 @@ import type { Greeted } from '../protocol/frames.ts';
 import { gatheredBytes, Window } from '../protocol/window.ts';
 import type { Way } from './lane.ts';
 import { Numbered } from './numbered.ts';
-import type { Pending } from './pending.ts';
+import { numbersFor, type Pending, type Send } from './pending.ts';
 
 export class Sends {
   readonly #self: NodeId;
@@ -35,16 +35,32 @@ export class Sends {
   of(n: number): Pending | undefined {
     return this.#byN.get(n);
   }
+  /** The run that this send is a part of, while that is not divided here. */
+  runAround(n: number): Pending | undefined {
+    const pending = this.#byN.upTo(n);
+    return pending?.send && n > pending.send.n && n < pending.send.n + numbersFor(pending) ? pending : undefined;
+  }
 
-  nextN(): number {
-    return ++this.#n;
+  /** The first of so many. */
+  nextN(count = 1): number {
+    const n = this.#n + 1;
+    this.#n += count;
+    return n;
   }
   add(pending: Pending, way: Way, n: number, bytes: number): void {
     const { epoch, to, connection } = way;
-    pending.send = { epoch, to, connection, n, bytes, provenAt: null, isMissed: false };
-    pending.lane?.sent(way);
-    this.#byN.set(n, pending);
-    if (way.to !== this.#self) this.#forwardedBytes += bytes;
+    this.#add(pending, { epoch, to, connection, n, bytes, provenAt: null, isMissed: false });
+  }
+  /** What is known of the send of a run holds for each of its parts (R10e). */
+  addParts(parts: readonly Pending[], send: Send): void {
+    for (const [i, part] of parts.entries()) this.#add(part, { ...send, n: send.n + 1 + i, bytes: part.bytes });
+  }
+  #add(pending: Pending, send: Send): void {
+    pending.send = send;
+    pending.lane?.sent(send);
+    this.#byN.set(send.n, pending);
+    if (send.provenAt !== null) this.#provable.add(pending);
+    if (send.to !== this.#self) this.#forwardedBytes += send.bytes;
   }
   /** Whatever became of it. */
   remove(pending: Pending): void {

@@ -5,11 +5,13 @@
  */
 import type { Batch } from '../protocol/batch.ts';
 import type { Epoch, Index } from '../protocol/epoch.ts';
-import type { KeyedWrite, KeyedWrites } from '../protocol/keyedWrites.ts';
+import { finderIn, type KeyedWrite } from '../protocol/keyedWrites.ts';
 import { keyedWrites } from '../protocol/telling.ts';
 import { tell } from '../system.ts';
 import type { Core } from './core.ts';
 import type { Submission } from './submissions.ts';
+
+type Finder = ReturnType<typeof finderIn>;
 
 /** Sessions that go on at the same time, each in a batch of its own. */
 const rememberedBatches = 16;
@@ -19,7 +21,7 @@ export class KeyRecall {
   readonly #epoch: Epoch;
   readonly #found: (submission: Submission, earlier: KeyedWrite | undefined) => void;
   /** By where their batch begins; the one that was needed last is the last one. */
-  readonly #batches = new Map<Index, KeyedWrites>();
+  readonly #batches = new Map<Index, Finder>();
   readonly #waiting = new Map<Index, Submission[]>();
 
   constructor(core: Core, epoch: Epoch, answer: (submission: Submission, earlier: KeyedWrite | undefined) => void) {
@@ -41,10 +43,10 @@ export class KeyRecall {
       waiting.push(submission);
       return;
     }
-    const writes = this.#batches.get(batch) ?? this.#inMemory(batch);
-    if (writes) {
-      this.#keep(batch, writes);
-      return this.#answer(submission, writes);
+    const find = this.#batches.get(batch) ?? this.#inMemory(batch);
+    if (find) {
+      this.#keep(batch, find);
+      return this.#answer(submission, find);
     }
     this.#waiting.set(batch, [submission]);
     const epoch = this.#epoch;
@@ -63,29 +65,29 @@ export class KeyRecall {
     const waiting = this.#waiting.get(batch) ?? [];
     this.#waiting.delete(batch);
     if (!found) return; // The disk has failed, and with it the node.
-    const writes = writesIn(found);
-    this.#keep(batch, writes);
-    for (const submission of waiting) this.#answer(submission, writes);
+    const find = finderOf(found);
+    this.#keep(batch, find);
+    for (const submission of waiting) this.#answer(submission, find);
   }
 
-  #inMemory(batch: Index): KeyedWrites | undefined {
+  #inMemory(batch: Index): Finder | undefined {
     const found = this.#core.log.batchesAfter(batch - 1, 1);
-    return found === 'cold' || !found[0] ? undefined : writesIn(found[0]);
+    return found === 'cold' || !found[0] ? undefined : finderOf(found[0]);
   }
 
-  #keep(batch: Index, writes: KeyedWrites): void {
+  #keep(batch: Index, find: Finder): void {
     this.#batches.delete(batch);
-    this.#batches.set(batch, writes);
+    this.#batches.set(batch, find);
     const [oldest] = this.#batches.keys();
     if (this.#batches.size > rememberedBatches && oldest !== undefined) this.#batches.delete(oldest);
   }
 
-  #answer(submission: Submission, writes: KeyedWrites): void {
-    this.#found(submission, writes.get(submission.write.key?.key ?? ''));
+  #answer(submission: Submission, find: Finder): void {
+    this.#found(submission, find(submission.write.key?.key ?? ''));
   }
 }
 
-function writesIn(batch: Batch): KeyedWrites {
+function finderOf(batch: Batch): Finder {
   const { told } = batch;
-  return told ? new Map(told.batches.flatMap(({ writes }) => [...writes])) : keyedWrites(batch);
+  return finderIn(told ? new Map(told.batches.flatMap(({ writes }) => [...writes])) : keyedWrites(batch));
 }

@@ -7,22 +7,25 @@
  * A1. A write is appended only in this epoch, by the leader whom its sender meant (R24).
  * A2. The leader counts itself only after its own fsync, and commits only what it appended itself (R9).
  * A3. While draining nothing is appended; what comes waits, bounded.
+ * A4. The parts of a run take its place among what waits (R10e). They are much work, so peers and timers have their turn first.
  */
 import type { FrameReceived, LogReadBack } from '../events.ts';
-import { type Batch, type EncodedWrite, encodeBatch } from '../protocol/batch.ts';
+import { type Batch, encodeBatch } from '../protocol/batch.ts';
 import { Configuration } from '../protocol/configuration.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
-import type { ForwardedWrite, ForwardResult, ReadIndex, Refusal } from '../protocol/frames.ts';
-import type { KeyedWrite } from '../protocol/keyedWrites.ts';
+import type { ForwardedWrite, ForwardResult, ReadIndex } from '../protocol/frames.ts';
 import { gatheredBytes } from '../protocol/window.ts';
+import { partsOfRun } from '../protocol/write.ts';
 import { tell } from '../system.ts';
+import { Wake } from '../wake.ts';
+import { Answers } from './answers.ts';
 import { Changes } from './changes.ts';
 import type { Core, Office } from './core.ts';
 import { Followers } from './followers.ts';
-import { isSame, KeyDesk } from './keyDesk.ts';
+import { KeyDesk, type KeyJudgement } from './keyDesk.ts';
 import { KeyRecall } from './keyRecall.ts';
 import { type ConfirmedRead, ReadRounds } from './readRounds.ts';
-import { countOf, keysOf, originsOf, type Submission, Submissions } from './submissions.ts';
+import { countOf, originsOf, type Submission, Submissions } from './submissions.ts';
 import type { OwnEntry } from './trimmer.ts';
 
 /** A batch is appended, committed and answered in one go each: that must not keep the node from its peers. */
@@ -59,6 +62,9 @@ export class Leader implements Office {
   readonly reads: ReadRounds;
   readonly followers: Followers;
   readonly #submissions = new Submissions();
+  readonly #answers: Answers;
+  /** A4. */
+  readonly #nextTurn: Wake;
   readonly #led: Led[] = [];
   #uncommittedBytes = 0;
   #durable: Index = 0;
@@ -80,6 +86,8 @@ export class Leader implements Office {
   constructor(core: Core, epoch: Epoch, connected: ReadonlySet<NodeId>, near: ReadonlySet<NodeId>) {
     this.#core = core;
     this.epoch = epoch;
+    this.#answers = new Answers(core);
+    this.#nextTurn = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'writes.due' }));
     this.reads = new ReadRounds(core);
     this.followers = new Followers(core, epoch, this.reads);
     this.movedAt = core.clock.now();
@@ -87,7 +95,7 @@ export class Leader implements Office {
     const uncommitted = core.log.batchesAfter(core.log.commit, Number.POSITIVE_INFINITY);
     this.#keys = new KeyDesk(core, uncommitted === 'cold' ? [] : uncommitted);
     this.#hearsOfKeys = uncommitted !== 'cold' && uncommitted.some(({ type }) => type === 'keys');
-    this.#recall = new KeyRecall(core, epoch, (submission, earlier) => this.#repeated(submission, earlier));
+    this.#recall = new KeyRecall(core, epoch, (submission, earlier) => this.#answers.repeated(submission, earlier));
     this.changes = new Changes(core, epoch, () => core.candidates(this.followers.progress.keys(), near));
     this.#form({ writes: [], count: 1, entry: 'barrier' });
   }
@@ -99,23 +107,16 @@ export class Leader implements Office {
   // ------------------------------------------------------------------------------------------- taking writes
 
   forwarded(origin: NodeId, epoch: Epoch, writes: readonly ForwardedWrite[]): void {
-    if (epoch !== this.epoch) return this.#refuse(origin, writes, 'notLeader');
-    if (this.#core.diskFull) return this.#refuse(origin, writes, 'diskFull');
-    if (this.#submissions.bytes > maxWaitingBytes) return this.#refuse(origin, writes, 'overloaded');
+    if (epoch !== this.epoch) return this.#answers.refuse(origin, writes, 'notLeader');
+    if (this.#core.diskFull) return this.#answers.refuse(origin, writes, 'diskFull');
+    if (this.#submissions.bytes > maxWaitingBytes) return this.#answers.refuse(origin, writes, 'overloaded');
     for (const { write, firstTry } of writes) this.#submissions.add({ origin, write, firstTry });
     this.flush();
   }
 
   /** No majority has room any more: what waits here is in no log, and never will be. */
   refuseWaiting(): void {
-    this.#refuseAll(this.#submissions.takeAll(), 'diskFull');
-  }
-
-  #refuse(origin: NodeId, writes: readonly { readonly write: EncodedWrite }[], reason: Refusal, certain = true): void {
-    if (writes.length === 0) return;
-    const answer = { kind: 'forwardNo', ns: writes.map(({ write }) => write.tag.n), certain, reason } as const;
-    if (origin === this.#core.self) tell(this.#core.scope, 'ingress', { type: 'write.refused', answer });
-    else this.#core.send(origin, answer);
+    this.#answers.refuseAll(this.#submissions.takeAll(), 'diskFull');
   }
 
   /** Puts what waits into the next batch, when nothing is in its way. */
@@ -126,12 +127,11 @@ export class Leader implements Office {
     if (entry) return this.#form({ writes: [], count: 1, entry });
     if (this.changes.isBeginning) return;
     while (!this.#submissions.isEmpty) {
-      if (isHeld() || this.changes.trimmer.isClosing) return;
+      if (isHeld() || this.#nextTurn.isSet || this.changes.trimmer.isClosing) return;
       if (this.#hearsOfKeys && !this.established) return;
       if (this.#barrierIndex === 0 || this.#uncommittedBytes > maxUncommittedBytes) return;
       if (this.#led.length >= maxUncommittedBatches || this.#isGathering) return;
-      const taken = this.#submissions.take(room);
-      const writes = taken.filter((submission) => this.#isNew(submission));
+      const writes = this.#newOf(this.#submissions.take(room));
       if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null });
     }
   }
@@ -143,28 +143,32 @@ export class Leader implements Office {
     return isBehindOwn && this.#submissions.bytes < gatheredBytes && haste.isStreaming && haste.isNear;
   }
 
-  /** Answers, joins or refuses a write whose key is known; true when it is to be appended. */
-  #isNew(submission: Submission): boolean {
+  /** Those that are to be appended, up to the first run that must be divided. */
+  #newOf(taken: readonly Submission[]): readonly Submission[] {
+    const writes: Submission[] = [];
+    for (const submission of taken) {
+      const kind = this.#judge(submission);
+      if (kind === 'new') writes.push(submission);
+      if (kind !== 'divide') continue;
+      const parts = partsOfRun(submission.write).map((write) => ({ ...submission, write }));
+      this.#submissions.putBack([...parts, ...taken.slice(taken.indexOf(submission) + 1)]);
+      this.#nextTurn.by(this.#core.clock.now());
+      break;
+    }
+    return writes;
+  }
+
+  /** Answers, joins or refuses a write whose key is known. */
+  #judge(submission: Submission): KeyJudgement['kind'] {
     const { origin } = submission;
     const judgement = this.#keys.judge(submission);
     if (judgement.kind === 'known') this.#recall.ask(submission, judgement.batch);
-    if (judgement.kind === 'reused') this.#refuse(origin, [submission], 'keyReused');
-    if (judgement.kind === 'expired') this.#refuse(origin, [submission], 'keyExpired', false);
-    if (judgement.kind === 'full') this.#refuse(origin, [submission], 'keysFull');
-    return judgement.kind === 'new';
+    if (judgement.kind === 'reused') this.#answers.refuse(origin, [submission], 'keyReused');
+    if (judgement.kind === 'expired') this.#answers.refuse(origin, [submission], 'keyExpired', false);
+    if (judgement.kind === 'full') this.#answers.refuse(origin, [submission], 'keysFull');
+    return judgement.kind;
   }
 
-  /** By a write that is committed. If that is not there, another key had the same digest: nobody knows of this one. */
-  #repeated(submission: Submission, earlier: KeyedWrite | undefined): void {
-    const { origin, write } = submission;
-    if (!this.#isListening(origin, write.tag.boot)) return;
-    if (!earlier) return this.#refuse(origin, [submission], 'keyExpired', false);
-    if (!isSame(earlier, write)) return this.#refuse(origin, [submission], 'keyReused');
-    const { firstId, firstLamport, origin: first, seen, physicalSeconds } = earlier;
-    this.#answer(origin, [
-      { n: write.tag.n, firstId, firstLamport, earlier: { origin: first, seen, physicalSeconds } },
-    ]);
-  }
   readBack({ purpose, peer, after, batches }: LogReadBack): void {
     if (purpose === 'key') this.#recall.readBack(after + 1, batches);
     else if (purpose === 'trim') {
@@ -227,7 +231,7 @@ export class Leader implements Office {
       // One that had joined another's write may come after a younger one of its origin.
       this.#appended.set(origin, { boot, n: Math.max(n, this.appendedFrom(origin, boot)) });
     }
-    this.#keys.appended(batch, keysOf(writes));
+    this.#keys.appended(batch);
     this.#uncommittedBytes += batch.bytes.length;
     // What was idle is not stuck: the time until something must have moved begins now (R23).
     if (this.#led.length === 0) this.movedAt = this.#core.clock.now();
@@ -259,7 +263,7 @@ export class Leader implements Office {
     if (!this.#forming || this.#forming.entry !== null) return;
     // Who had joined a write that goes takes its place: it stays before what its own client sent later.
     const writes = this.#forming.writes.flatMap((one) =>
-      one.origin === peer ? this.#keys.free(one).filter((joined) => this.#isNew(joined)) : one,
+      one.origin === peer ? this.#newOf(this.#keys.free(one)) : one,
     );
     this.#forming = { entry: null, writes, count: countOf(writes) };
   }
@@ -282,8 +286,10 @@ export class Leader implements Office {
   receiving(peer: NodeId): void {
     if (this.followers.receiving(peer)) this.movedAt = this.#core.clock.now();
   }
-  commitUntold(): void {
-    if (!this.#forming) this.followers.commitUntold();
+  /** By its own timers. */
+  woken(why: 'writes.due' | 'commit.untold'): void {
+    if (why === 'writes.due') this.flush();
+    else if (!this.#forming) this.followers.commitUntold();
   }
 
   /** The leader's own fsync (R9). */
@@ -340,7 +346,7 @@ export class Leader implements Office {
       settled++;
       this.#uncommittedBytes -= led.bytes;
       for (const { origin, boot, result } of led.answers) {
-        if (!this.#isListening(origin, boot)) continue;
+        if (!this.#answers.isListening(origin, boot)) continue;
         if (origin !== this.#core.self) writers.add(origin);
         if (this.followers.needsNoAnswer(origin, led.end)) continue;
         const list = results.get(origin);
@@ -350,20 +356,9 @@ export class Leader implements Office {
       tell(this.#core.scope, 'metrics', { type: 'batch.led', messages: led.messages, ms: now - led.at });
     }
     this.#led.splice(0, settled);
-    for (const [origin, list] of results) this.#answer(origin, list);
+    for (const [origin, list] of results) this.#answers.done(origin, list);
     for (const { submission, batch } of this.#keys.committedTo(commit)) this.#recall.ask(submission, batch);
     return writers;
-  }
-
-  /** A node counts its sends anew in each boot: what an earlier one asked for is not answered to a later one. */
-  #isListening(origin: NodeId, boot: number): boolean {
-    return origin === this.#core.self || this.#core.greetings.get(origin)?.boot === boot;
-  }
-
-  #answer(origin: NodeId, results: readonly ForwardResult[]): void {
-    const answer = { kind: 'forwardOk', results } as const;
-    if (origin === this.#core.self) tell(this.#core.scope, 'ingress', { type: 'write.done', answer });
-    else this.#core.send(origin, answer);
   }
 
   // ------------------------------------------------------------------------------------------------- reading
@@ -433,18 +428,11 @@ export class Leader implements Office {
   end(): void {
     this.followers.end();
     this.changes.end();
+    this.#nextTurn.cancel();
     const forming = this.#forming?.writes ?? [];
     this.#forming = null;
     const waiting = [...this.#submissions.takeAll(), ...this.#keys.waiting, ...this.#recall.waiting];
-    this.#refuseAll([...forming, ...waiting], 'notLeader');
+    this.#answers.refuseAll([...forming, ...waiting], 'notLeader');
     for (const { peer, nonce } of this.reads.abandon()) this.#noRead(peer, nonce);
-  }
-
-  #refuseAll(submissions: readonly Submission[], reason: Refusal): void {
-    const heard = submissions.filter(({ origin, write }) => this.#isListening(origin, write.tag.boot));
-    for (const origin of originsOf(heard)) {
-      const those = heard.filter((one) => one.origin === origin);
-      this.#refuse(origin, those, reason);
-    }
   }
 }

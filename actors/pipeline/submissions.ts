@@ -4,9 +4,10 @@
  * A1. Of a write that is still here it can be said with certainty that it is in no log (R24).
  * A2. What came over a connection goes when that connection does, before the next one's HELLO is answered.
  */
-import type { EncodedWrite } from '../protocol/batch.ts';
+
 import type { NodeId } from '../protocol/epoch.ts';
 import type { FirstTry } from '../protocol/frames.ts';
+import type { EncodedWrite } from '../protocol/write.ts';
 
 export interface Submission {
   /** Who asked: this node itself, or a peer over a connection. */
@@ -57,6 +58,13 @@ export class Submissions {
     return taken;
   }
 
+  /** They are the next ones. */
+  putBack(submissions: readonly Submission[]): void {
+    this.#waiting = submissions.concat(this.#waiting.slice(this.#from));
+    this.#from = 0;
+    for (const { write } of submissions) this.#bytes += write.bytes.length;
+  }
+
   /** What was taken, also when there is always something that waits. Half at a time: each is moved once on average. */
   #letGo(): void {
     if (this.#from * 2 < this.#waiting.length) return;
@@ -81,11 +89,6 @@ export class Submissions {
   }
 }
 
-export function keysOf(writes: readonly Submission[]): readonly string[] {
-  const keys: string[] = [];
-  for (const { write } of writes) if (write.key) keys.push(write.key.key);
-  return keys;
-}
 export function originsOf(writes: readonly Submission[]): readonly NodeId[] {
   const origins: NodeId[] = [];
   for (const { origin } of writes) if (!origins.includes(origin)) origins.push(origin);

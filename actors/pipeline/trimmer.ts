@@ -27,6 +27,9 @@ export type Wish = { readonly id: number } | { readonly index: Index };
 const isSame = (a: Wish, b: Wish): boolean =>
   'id' in a ? 'id' in b && a.id === b.id : 'index' in b && a.index === b.index;
 
+/** Of messages: those of runs are hashed only now, and may be very short. */
+const keyedInOneGo = 10_000;
+
 interface Way {
   readonly wish: Wish;
   readonly telling: Telling;
@@ -159,8 +162,10 @@ export class Trimmer {
       if (first.baseIndex === start.index) way.isTold = true;
       return;
     }
+    let keyed = 0;
     for (const batch of batches) {
-      if (batch.baseIndex >= way.start.index) break;
+      if (batch.baseIndex >= way.start.index || keyed >= keyedInOneGo) break;
+      if (batch.hasKeys) keyed += batch.count;
       way.telling.add(batch);
       way.readTo = batch.endIndex;
     }

@@ -3,7 +3,7 @@
  * and commit (PROTOCOL §2); nothing splits one, and its bytes are the same on every node.
  *
  *   length u32 | crc u32 | version u8 | type u8 | flags u16 | epoch f64 | baseIndex f64 | baseLamport f64 | firstId f64
- *   | count u32 | writes u32 | then each write, one after the other; in a `config` entry, the configuration;
+ *   | count u32 | writes u32 | then each write (write.ts); in a `config` entry, the configuration;
  *   in a `keys` entry, what keyedWrites.ts says
  *
  * `crc` is CRC-32 (IEEE 802.3) over everything behind it. A batch holds the writes of many clients; a write holds the
@@ -12,163 +12,32 @@
  *
  * A1. A batch is never changed after it was made. `decodeBatch` accepts exactly what `encodeBatch` makes.
  * A2. `version` is the lowest that can say it, and the format that a node must know to read it (R40): 2 is an entry with a
- *     configuration, 3 one with an extent, and what is told of keys.
+ *     configuration, 3 one with an extent, and what is told of keys, 4 whatever holds a run.
  */
 import { crc32 } from 'node:zlib';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader } from './bytes.ts';
 import { Configuration, decodeConfiguration, encodeConfiguration } from './configuration.ts';
-import type { Epoch, Index, Lamport, NodeId, Position } from './epoch.ts';
-import { bodyHashBytes, encodeToldKeys, maxKeyBytes, readToldKeys, type ToldKeys } from './keyedWrites.ts';
+import type { Epoch, Index, Lamport, Position } from './epoch.ts';
+import { encodeToldKeys, hasRuns, readToldKeys, type ToldKeys } from './keyedWrites.ts';
+import { formatOfRuns, type Keys } from './keys.ts';
+import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
 
 const batchVersion = 1;
 const configurationVersion = 2;
 const extentVersion = 3;
-const versionOf = (content: Configuration | ToldKeys): number =>
-  content instanceof Configuration && !content.hasExtent ? configurationVersion : extentVersion;
+function versionOf(content: Configuration | ToldKeys): number {
+  if (content instanceof Configuration) return content.hasExtent ? extentVersion : configurationVersion;
+  return hasRuns(content) ? formatOfRuns : extentVersion;
+}
 export const batchHeaderBytes = 52;
 /** A client's batch is at most 4 MiB; a batch may hold one such and what came beside it. */
 export const maxBatchBytes = 8 * 1024 * 1024;
-export const maxMessagesInWrite = 10_000;
-export const maxStreamBytes = 255;
-export const defaultStream = 'messages';
-export { bodyHashBytes, maxKeyBytes };
 
 const batchTypes = ['data', 'barrier', 'config', 'keys'] as const;
 export type BatchType = (typeof batchTypes)[number];
 
-/** Says which client write this is: resends of a write have the same key, and another n. */
-export interface WriteTag {
-  readonly origin: NodeId;
-  readonly boot: number;
-  readonly n: number;
-}
-
-export interface WriteKey {
-  /** Chosen by the client; at most `maxKeyBytes` bytes of UTF-8. */
-  readonly key: string;
-  /** Digest of the body, `bodyHashBytes` long: the same key with another body is refused. */
-  readonly bodyHash: Buffer;
-}
-
-/** An idempotent producer's place in its own sequence: kept in the format, not used yet. */
-export interface ProducerFields {
-  readonly id: number;
-  readonly epoch: number;
-  readonly sequence: number;
-}
-
-/** What one client sent in one request. */
-export interface Write {
-  readonly tag: WriteTag;
-  readonly stream: string;
-  readonly key?: WriteKey | undefined;
-  readonly producer?: ProducerFields;
-  /** The newest id that the origin had committed when it took the write (PROTOCOL §8, `seen`). */
-  readonly seen: number;
-  /** Wall clock of the origin in seconds, for people only. */
-  readonly physicalSeconds: number;
-  /** UTF-8, one or more. */
-  readonly contents: readonly Buffer[];
-}
-
-const hasStream = 1;
-const hasKey = 2;
-const hasProducer = 4;
-/** Batch flag: at least one write has a key. */
+/** Flag: at least one write has a key, or a run of them. */
 const batchHasKeys = 1;
-
-/** The tag stands first and in fixed width, so that a resend only overwrites n. */
-export function encodeWrite(write: Write): Buffer {
-  const { tag, key, producer } = write;
-  const ownStream = write.stream !== defaultStream;
-  let size = 40 + write.contents.length * 3 + (key ? 2 + key.key.length + bodyHashBytes : 0);
-  for (const content of write.contents) size += content.length;
-  const out = new ByteWriter(size);
-  out.u8((ownStream ? hasStream : 0) | (key ? hasKey : 0) | (producer ? hasProducer : 0));
-  out.u16(tag.origin).varint(tag.boot).varint(tag.n);
-  if (ownStream) out.text(write.stream);
-  if (key) out.text(key.key).raw(key.bodyHash);
-  if (producer) out.varint(producer.id).varint(producer.epoch).varint(producer.sequence);
-  out.varint(write.seen).f64(write.physicalSeconds).varint(write.contents.length);
-  for (const content of write.contents) out.bytes(content);
-  return out.finish();
-}
-
-/** Reads one write; the messages are views of the same memory. Faults show in `reader.ok`. */
-export function readWrite(reader: ByteReader): Write {
-  const flags = reader.u8();
-  if (flags > 7) reader.fail();
-  const tag = { origin: reader.u16(), boot: reader.varint(), n: reader.varint() };
-  const stream = flags & hasStream ? reader.text(maxStreamBytes) : defaultStream;
-  const key = flags & hasKey ? readKey(reader) : undefined;
-  const producer =
-    flags & hasProducer ? { id: reader.varint(), epoch: reader.varint(), sequence: reader.varint() } : undefined;
-  const seen = reader.varint();
-  const physicalSeconds = reader.finite();
-  const count = reader.varint();
-  if (count < 1 || count > maxMessagesInWrite) reader.fail();
-  const contents: Buffer[] = [];
-  for (let i = 0; i < count && reader.ok; i++) contents.push(reader.bytes());
-  return {
-    tag,
-    stream,
-    seen,
-    physicalSeconds,
-    contents,
-    ...(key && { key }),
-    ...(producer && { producer }),
-  };
-}
-
-/** What most who read a write want of it. */
-interface Outline {
-  readonly tag: WriteTag;
-  /** Of messages. */
-  readonly count: number;
-  /** Where its key stands, with the digest behind it; 0 without one. */
-  readonly keyAt: number;
-}
-
-/** Passes over one write. It finds the faults that `readWrite` finds, and makes nothing for a message. */
-function skimWrite(reader: ByteReader): Outline {
-  const flags = reader.u8();
-  if (flags > 7) reader.fail();
-  const tag = { origin: reader.u16(), boot: reader.varint(), n: reader.varint() };
-  if (flags & hasStream) reader.skipText(maxStreamBytes);
-  const keyAt = flags & hasKey ? reader.at : 0;
-  if (keyAt > 0) {
-    reader.skipText(maxKeyBytes);
-    reader.skip(bodyHashBytes);
-  }
-  for (let left = flags & hasProducer ? 3 : 0; left > 0; left--) reader.varint();
-  reader.varint();
-  reader.finite();
-  const count = reader.varint();
-  if (count < 1 || count > maxMessagesInWrite) reader.fail();
-  for (let left = count; left > 0 && reader.ok; left--) reader.skip(reader.varint());
-  return { tag, count, keyAt };
-}
-
-/** Of exactly one write. */
-export function checkWrite(bytes: Buffer): EncodedWrite | 'malformed' {
-  const reader = new ByteReader(bytes);
-  const { tag, count, keyAt } = skimWrite(reader);
-  if (!reader.done) return 'malformed';
-  return keyAt === 0 ? { bytes, tag, count } : { bytes, tag, count, key: readKey(new ByteReader(bytes, keyAt)) };
-}
-
-const readKey = (reader: ByteReader): WriteKey => ({
-  key: reader.text(maxKeyBytes),
-  bodyHash: reader.raw(bodyHashBytes),
-});
-
-/** The encoded form of a write, with what its leader has to know to append it. */
-export interface EncodedWrite {
-  readonly bytes: Buffer;
-  readonly tag: WriteTag;
-  readonly count: number;
-  readonly key?: WriteKey;
-}
 
 export interface BatchHeader {
   readonly epoch: Epoch;
@@ -269,10 +138,13 @@ export class Batch implements BatchHeader {
   }
 
   /** The keys of its writes, in order. */
-  keys(): readonly string[] {
-    const keys: string[] = [];
+  keys(): readonly Keys[] {
+    const keys: Keys[] = [];
     if (!this.hasKeys) return keys;
-    for (const { keyAt } of this.outlines()) if (keyAt > 0) keys.push(new ByteReader(this.bytes, keyAt).text());
+    for (const { keyAt, run } of this.outlines()) {
+      if (run) keys.push(run);
+      else if (keyAt > 0) keys.push(new ByteReader(this.bytes, keyAt).text());
+    }
     return keys;
   }
 }
@@ -286,13 +158,15 @@ export function encodeBatch(
   const tail = content && (content instanceof Configuration ? encodeConfiguration(content) : encodeToldKeys(content));
   let length = batchHeaderBytes + (tail?.length ?? 0);
   let keys = 0;
+  let version = content ? versionOf(content) : batchVersion;
   for (const write of writes) {
     length += write.bytes.length;
-    if (write.key) keys = batchHasKeys;
+    if (write.key || write.run) keys = batchHasKeys;
+    if (write.run) version = formatOfRuns;
   }
   const bytes = Buffer.allocUnsafe(length);
   bytes.writeUInt32BE(length, 0);
-  bytes[8] = content ? versionOf(content) : batchVersion;
+  bytes[8] = version;
   bytes[9] = batchTypes.indexOf(header.type);
   bytes.writeUInt16BE(keys, 10);
   bytes.writeDoubleBE(header.epoch, 12);
@@ -332,12 +206,13 @@ export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
   if (bytes.length === 0 || batchLengthAt(bytes, 0) !== bytes.length) return 'malformed';
   if (crc32(bytes.subarray(8)) !== bytes.readUInt32BE(4)) return 'malformed';
   const version = bytes[8] as number;
-  if (version < 1 || version > extentVersion || (bytes[9] as number) >= batchTypes.length) return 'malformed';
+  if (version < 1 || version > formatOfRuns || (bytes[9] as number) >= batchTypes.length) return 'malformed';
   const batch = new Batch(bytes);
   if (!isCount(batch.epoch) || !isCount(batch.baseIndex) || !isCount(batch.baseLamport)) return 'malformed';
   if (!isCount(batch.firstId) || batch.count < 1 || batch.epoch < 1 || batch.baseIndex < 1) return 'malformed';
   const isOne = batch.count === 1 && batch.writeCount === 0 && !batch.hasKeys;
-  if (version >= configurationVersion) {
+  const saysRuns = version === formatOfRuns && batch.type === 'data' && batch.hasKeys;
+  if (version >= configurationVersion && !saysRuns) {
     const content = isOne ? (batch.configuration ?? batch.told) : null;
     return content && versionOf(content) === version ? batch : 'malformed';
   }
@@ -346,10 +221,13 @@ export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
   const reader = new ByteReader(bytes, batchHeaderBytes);
   let count = 0;
   let flags = 0;
+  let holdsRuns = false;
   for (let i = 0; i < batch.writeCount && reader.ok; i++) {
     const write = skimWrite(reader);
     count += write.count;
-    if (write.keyAt > 0) flags = batchHasKeys;
+    if (write.keyAt > 0 || write.run) flags = batchHasKeys;
+    if (write.run) holdsRuns = true;
   }
+  if (holdsRuns !== saysRuns) return 'malformed';
   return reader.done && count === batch.count && flags === bytes.readUInt16BE(10) ? batch : 'malformed';
 }

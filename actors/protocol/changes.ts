@@ -147,13 +147,14 @@ function judgeNextId(wanted: number, configuration: Configuration, nextId: numbe
 }
 
 /**
- * A cluster without messages begins with the newest format by itself (R40), once all its voters are there and know it. With one
- * of an older release among them a person decides later.
+ * A cluster without messages begins by itself with the newest format that all its voters know (R40), once they are all there. With
+ * one among them that does not know format 3, a person decides later.
  */
 export function judgeBeginning(configuration: Configuration, connected: readonly Candidate[]): Verdict {
-  const knows = ({ id, disk }: Voter): boolean =>
-    connected.some((one) => one.id === id && one.disk === disk && one.format >= newestFormat);
-  return configuration.voters.every(knows) ? judgeFormat(newestFormat, configuration, connected) : { kind: 'done' };
+  const knownTo = ({ id, disk }: Voter): number =>
+    connected.find((one) => one.id === id && one.disk === disk)?.format ?? 0;
+  const format = Math.min(newestFormat, ...configuration.voters.map(knownTo));
+  return format >= formatOfTrims ? judgeFormat(format, configuration, connected) : { kind: 'done' };
 }
 
 function judgeVoters(

@@ -23,8 +23,8 @@ export const maxVoters = 7;
 /** PEERS of a node that joins names them, and itself. */
 export const maxMembers = maxVoters + 1;
 export const maxAddressBytes = 300;
-/** What may be written to logs and folders (R40): 2 has configurations in the log, 3 logs that begin anywhere and have a gap. */
-export const newestFormat = 3;
+/** What may be written to logs and folders (R40): 2 has configurations in the log, 3 logs that begin anywhere and have a gap, 4 runs. */
+export const newestFormat = 4;
 
 export interface Voter {
   readonly id: NodeId;

@@ -8,7 +8,7 @@
  * throws: what it cannot read in full is 'malformed', and the link that brought it is closed.
  */
 import { crc32 } from 'node:zlib';
-import { Batch, checkWrite, decodeBatch, type EncodedWrite } from './batch.ts';
+import { Batch, decodeBatch } from './batch.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { type Order, orderIn } from './changes.ts';
 import {
@@ -33,6 +33,7 @@ import {
   unelectableReasons,
 } from './frames.ts';
 import { maxOneOf, maxPartBytes, maxQuestionBytes, maxViewBytes } from './watching.ts';
+import { checkWrite, type EncodedWrite } from './write.ts';
 
 type Writer<F> = (out: ByteWriter, frame: F) => void;
 type Reader<F> = (from: ByteReader) => Omit<F, 'kind'>;

@@ -1,9 +1,10 @@
 /** Frames between peers: the messages of PROTOCOL §3. Their binary form is in frameCodec.ts. */
-import { type Batch, type EncodedWrite, maxBatchBytes } from './batch.ts';
+import { type Batch, maxBatchBytes } from './batch.ts';
 import type { Order } from './changes.ts';
 import type { Configuration, Incarnation, Roster } from './configuration.ts';
 import type { Epoch, Index, Lamport, NodeId, Position } from './epoch.ts';
 import type { Wanted } from './watching.ts';
+import type { EncodedWrite } from './write.ts';
 
 export const protocolVersion = 1;
 /** Biggest frame: one batch, and room for the fields before it. */

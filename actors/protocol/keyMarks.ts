@@ -37,8 +37,8 @@ export class KeyMarks {
     this.#put(a, b, (Math.floor(batch / halfIndex) << 16) | places, batch % halfIndex);
   }
 
-  /** Where the newest batch begins that has this place of this stem; 0 for none above the floor. */
-  find(a: number, b: number, place: number, floor: Index): Index {
+  /** Where the newest batch begins that has one of these places of this stem; 0 for none above the floor. */
+  find(a: number, b: number, from: number, to: number, floor: Index): Index {
     if (this.#isRow) this.#layOut(floor, false);
     const slots = this.#slots;
     const mask = slots.length - 1;
@@ -48,7 +48,7 @@ export class KeyMarks {
       const batch = (third >>> 16) * halfIndex + (slots[at + 3] as number);
       if (batch === 0) return newest > floor ? newest : 0;
       if (slots[at] !== a || slots[at + 1] !== b) continue;
-      if (((third >>> 8) & 0xff) <= place && (third & 0xff) >= place) newest = Math.max(newest, batch);
+      if (((third >>> 8) & 0xff) <= to && (third & 0xff) >= from) newest = Math.max(newest, batch);
     }
   }
 

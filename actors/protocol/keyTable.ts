@@ -14,9 +14,10 @@
 import type { Batch } from './batch.ts';
 import type { Epoch, Index } from './epoch.ts';
 import { type FirstTry, isTriedBefore } from './frames.ts';
-import type { KeysMemory, LogPlace, ToldBatch } from './keyedWrites.ts';
+import { type KeysMemory, keysOf, type LogPlace, type ToldBatch } from './keyedWrites.ts';
 import { type HashSeed, KeyHash } from './keyHash.ts';
 import { KeyMarks } from './keyMarks.ts';
+import { type Keys, type Span, spanOf, spansOf } from './keys.ts';
 import { type BatchMarks, toldAt, wholeAt, wordsOfBatch, wordsOfMark } from './packedMarks.ts';
 
 /** What nodes remember of keys; all of a cluster the same. */
@@ -81,16 +82,13 @@ export class KeyTable {
 
   /** Where the batch begins that holds the key's write; 0 when the key is not known. */
   find(key: string): Index {
-    const place = placeOf(key);
-    const words = this.#digest(stemOf(key, place));
-    return (
-      this.#parts[(words[2] as number) % parts]?.find(
-        words[0] as number,
-        words[1] as number,
-        place,
-        this.floor.index,
-      ) ?? 0
-    );
+    return this.findAny(spanOf(key));
+  }
+  /** The same for any of these keys. */
+  findAny({ stem, from, to }: Span): Index {
+    const words = this.#digest(stem);
+    const part = this.#parts[(words[2] as number) % parts];
+    return part?.find(words[0] as number, words[1] as number, from, to, this.floor.index) ?? 0;
   }
 
   /** K2: the keys of that time. */
@@ -202,12 +200,11 @@ export class KeyTable {
     return next;
   }
 
-  /** Whoever made the batch knows its keys. */
-  marksOf(batch: Batch, keys?: readonly string[]): BatchMarks {
+  marksOf(batch: Batch): BatchMarks {
     const known = this.#marks.get(batch);
     if (known) return known;
     const { baseIndex, endIndex, endLamport } = batch;
-    const words = batch.hasKeys ? this.#wordsOf(keys ?? batch.keys()) : nothing;
+    const words = batch.hasKeys ? this.#wordsOf(batch.keys()) : nothing;
     const { told } = batch;
     const marks: BatchMarks = {
       baseIndex,
@@ -222,24 +219,22 @@ export class KeyTable {
   }
 
   #wordsToldOf({ baseIndex, writes }: ToldBatch): Pick<BatchMarks, 'baseIndex' | 'words'> {
-    return { baseIndex, words: this.#wordsOf([...writes.keys()]) };
+    return { baseIndex, words: this.#wordsOf(keysOf(writes)) };
   }
-  #wordsOf(keys: readonly string[]): Uint32Array {
-    const words = new Uint32Array(keys.length * wordsOfMark);
+  #wordsOf(keys: readonly Keys[]): Uint32Array {
+    const spans: Span[] = [];
+    for (const some of keys) spans.push(...spansOf(some));
+    const words = new Uint32Array(spans.length * wordsOfMark);
     let length = 0;
-    let stem: string | undefined;
-    let last = 0;
-    for (const key of keys) {
-      const place = placeOf(key);
-      const itsStem = stemOf(key, place);
-      if (itsStem !== stem || place !== last + 1) {
-        words.set(this.#digest(itsStem), length);
-        words[length + 3] = place << 8;
+    let last: Span | undefined;
+    for (const span of spans) {
+      if (span.stem !== last?.stem || span.from !== last.to + 1) {
+        words.set(this.#digest(span.stem), length);
+        words[length + 3] = span.from << 8;
         length += wordsOfMark;
-        stem = itsStem;
       }
-      words[length - 1] = ((words[length - 1] as number) & 0xff00) | place;
-      last = place;
+      words[length - 1] = ((words[length - 1] as number) & 0xff00) | span.to;
+      last = span;
     }
     return words.slice(0, length);
   }
@@ -252,20 +247,3 @@ export class KeyTable {
 }
 
 const nothing = new Uint32Array(0);
-
-/** The last two digits of a key: 0 to 99; only one: 100 to 109; none: 110. */
-function placeOf(key: string): number {
-  const ones = digitAt(key, key.length - 1);
-  if (ones < 0) return 110;
-  const tens = digitAt(key, key.length - 2);
-  return tens < 0 ? 100 + ones : tens * 10 + ones;
-}
-function digitAt(key: string, at: number): number {
-  const digit = key.charCodeAt(at) - 48;
-  return digit >= 0 && digit <= 9 ? digit : -1;
-}
-/** What stands before them. */
-const stemOf = (key: string, place: number): string => {
-  if (place === 110) return key;
-  return key.slice(0, place < 100 ? -2 : -1);
-};

@@ -7,28 +7,65 @@
  *   | hash of the body | first id, first Lamport time, messages varint | is as the previous one bool | else origin u16, seen varint,
  *   physical seconds f64
  *
- * Begins, ids and Lamport times are told by how much they rise. So a write of a session takes some twenty bytes and its hash.
+ * Of a run there stand 255 in place of that byte, the run in place of the rest, and a short hash of each message.
+ *
+ * Begins, ids and Lamport times are told by how much they rise. So a write of a session takes some twenty bytes and its hash, a
+ * message of a run eight.
  *
  * A1. A batch is told whole or not at all: so it leaves the same marks in every key table (keyTable.ts).
  */
 import { type ByteReader, ByteWriter } from './bytes.ts';
 import type { Epoch, Index, Lamport, NodeId } from './epoch.ts';
+import {
+  bodyHashBytes,
+  indexIn,
+  type KeyRun,
+  type Keys,
+  keyIn,
+  maxKeyBytes,
+  readRun,
+  spanOf,
+  spansOf,
+  writeRun,
+} from './keys.ts';
 
-export const maxKeyBytes = 128;
-export const bodyHashBytes = 16;
+/** The beginning of the whole one. */
+export const shortHashBytes = 8;
+const runMark = 255;
 
 export interface KeyedWrite {
   readonly firstId: number;
   readonly firstLamport: Lamport;
   readonly count: number;
-  /** As a text, which keeps nothing else in memory. */
+  /** As a text, which keeps nothing else in memory. Of a run, the short ones of all its messages. */
   readonly bodyHash: string;
   readonly origin: NodeId;
   readonly seen: number;
   readonly physicalSeconds: number;
+  readonly run?: KeyRun;
 }
-/** In the order of the log. */
+/** In the order of the log; a run under its first key. */
 export type KeyedWrites = ReadonlyMap<string, KeyedWrite>;
+
+export const keysOf = (writes: KeyedWrites): readonly Keys[] => [...writes].map(([key, { run }]) => run ?? key);
+
+/** Finds the write of any of their keys; of a run, as if its message had come alone. */
+export function finderIn(writes: KeyedWrites): (key: string) => KeyedWrite | undefined {
+  const runs = new Map<string, KeyedWrite[]>();
+  for (const write of writes.values()) {
+    for (const { stem } of write.run ? spansOf(write.run) : []) runs.set(stem, [...(runs.get(stem) ?? []), write]);
+  }
+  return (key) => {
+    const single = writes.get(key);
+    if (single && !single.run) return single;
+    const whole = runs.get(spanOf(key).stem)?.findLast(({ run }) => run && indexIn(run, key) >= 0);
+    if (!whole?.run) return undefined;
+    const { run, firstId, firstLamport, origin, seen, physicalSeconds } = whole;
+    const i = indexIn(run, key);
+    const bodyHash = whole.bodyHash.slice(i * shortHashBytes, (i + 1) * shortHashBytes);
+    return { firstId: firstId + i, firstLamport: firstLamport + i, count: 1, bodyHash, origin, seen, physicalSeconds };
+  };
+}
 
 export interface ToldBatch {
   readonly baseIndex: Index;
@@ -52,6 +89,9 @@ export interface ToldKeys {
   /** Ascending. */
   readonly batches: readonly ToldBatch[];
 }
+
+export const hasRuns = ({ batches }: ToldKeys): boolean =>
+  batches.some(({ writes }) => [...writes.values()].some(({ run }) => run));
 
 const maxVolumes = 1000;
 const writePlace = (out: ByteWriter, { index, lamport }: LogPlace): void => {
@@ -88,7 +128,9 @@ export function encodeToldKeys({ memory, batches }: ToldKeys): Buffer {
       const key = Buffer.from(text, 'utf8');
       const shared = sharedBytes(keyBefore, key);
       const { firstId, firstLamport, count, origin, seen, physicalSeconds } = write;
-      out.varint(shared).bytes(key.subarray(shared)).raw(Buffer.from(write.bodyHash, 'latin1'));
+      if (write.run) writeRun(out.varint(runMark), write.run);
+      else out.varint(shared).bytes(key.subarray(shared));
+      out.raw(Buffer.from(write.bodyHash, 'latin1'));
       out.varint(firstId - before.firstId).varint(firstLamport - before.firstLamport);
       out.varint(count);
       const isSame = origin === before.origin && seen === before.seen && physicalSeconds === before.physicalSeconds;
@@ -113,16 +155,20 @@ export function readToldKeys(from: ByteReader): ToldKeys {
     const writes = new Map<string, KeyedWrite>();
     for (let more = from.varint(); more > 0 && from.ok; more--) {
       const shared = from.varint();
-      if (shared > keyBefore.length) from.fail();
-      const key = Buffer.concat([keyBefore.subarray(0, shared), from.bytes(maxKeyBytes)]);
-      const bodyHash = from.raw(bodyHashBytes).toString('latin1');
+      const run = shared === runMark ? readRun(from) : undefined;
+      if (!run && shared > keyBefore.length) from.fail();
+      const key = run
+        ? Buffer.from(keyIn(run, 0))
+        : Buffer.concat([keyBefore.subarray(0, shared), from.bytes(maxKeyBytes)]);
+      const bodyHash = from.raw(run ? run.count * shortHashBytes : bodyHashBytes).toString('latin1');
       const firstId = before.firstId + from.varint();
       const firstLamport = before.firstLamport + from.varint();
       const count = from.varint();
+      if (run && run.count !== count) from.fail();
       const { origin, seen, physicalSeconds } = from.bool()
         ? before
         : { origin: from.u16(), seen: from.varint(), physicalSeconds: from.finite() };
-      before = { firstId, firstLamport, count, bodyHash, origin, seen, physicalSeconds };
+      before = { firstId, firstLamport, count, bodyHash, origin, seen, physicalSeconds, ...(run && { run }) };
       keyBefore = key;
       writes.set(key.toString('utf8'), before);
     }

@@ -41,7 +41,7 @@ export function rescued(identity: Identity, { gap, last, disk, suffix }: Choice)
     promised: nextEpoch(nodeId, Math.max(promised, last.epoch)),
     promisedTo: disk,
     damaged: false,
-    format: 3,
+    format: Math.max(3, identity.format ?? 1),
     rescue: gap,
   };
 }
@@ -56,7 +56,13 @@ export function entryOfRescue(
   const baseIndex = last.index + 1;
   const address = newest.voters.find(({ id }) => id === nodeId)?.address ?? '';
   const voters = [{ id: nodeId, disk, address, isNow: true, isBefore: true }];
-  const configuration = new Configuration({ ...newest, format: 3, revision: baseIndex, voters, gap });
+  const configuration = new Configuration({
+    ...newest,
+    format: Math.max(3, newest.format),
+    revision: baseIndex,
+    voters,
+    gap,
+  });
   const header = { epoch, type: 'config', baseIndex, baseLamport: leapFrom(lastLamport), count: 1 } as const;
   return encodeBatch({ ...header, firstId: gap.nextId }, [], configuration);
 }

@@ -8,13 +8,22 @@
  */
 import type { Batch } from './batch.ts';
 import type { Index } from './epoch.ts';
-import type { KeyedWrite, KeyedWrites, KeysMemory, LogPlace, ToldBatch, ToldKeys } from './keyedWrites.ts';
+import {
+  type KeyedWrite,
+  type KeyedWrites,
+  type KeysMemory,
+  type LogPlace,
+  shortHashBytes,
+  type ToldBatch,
+  type ToldKeys,
+} from './keyedWrites.ts';
+import { bodyHashOf, keyIn } from './keys.ts';
 import type { KeyTable } from './keyTable.ts';
 
 /** One entry tells about so much; a batch is not divided. */
 const entryBytes = 512 * 1024;
-/** Of a write beside its key. */
-const writeBytes = 48;
+/** Of a write beside its key and its hash. */
+const writeBytes = 32;
 /** A3. There is half a segment left. */
 const entriesWhenFull = 8;
 
@@ -23,14 +32,14 @@ export function keyedWrites(batch: Batch): KeyedWrites {
   const found = new Map<string, KeyedWrite>();
   if (!batch.hasKeys) return found;
   for (const { write, firstId, firstLamport } of batch.writes()) {
-    const { key, contents, tag, seen, physicalSeconds } = write;
-    if (!key) continue;
-    const count = contents.length;
-    const bodyHash = key.bodyHash.toString('latin1');
-    found.set(key.key, { firstId, firstLamport, count, bodyHash, origin: tag.origin, seen, physicalSeconds });
+    const { key, run, contents, tag, seen, physicalSeconds } = write;
+    const facts = { firstId, firstLamport, count: contents.length, origin: tag.origin, seen, physicalSeconds };
+    if (key) found.set(key.key, { ...facts, bodyHash: key.bodyHash.toString('latin1') });
+    else if (run) found.set(keyIn(run, 0), { ...facts, bodyHash: contents.map(shortHashOf).join(''), run });
   }
   return found;
 }
+const shortHashOf = (content: Buffer): string => bodyHashOf([content]).toString('latin1', 0, shortHashBytes);
 
 const nowhere: LogPlace = { index: 0, lamport: 0 };
 /** Behind its last key. */
@@ -108,7 +117,7 @@ export class Telling {
     if (batch.baseIndex <= this.#keys.floor.index) return;
     if (batch.baseIndex <= this.#old.index) return this.#forget(endOf(batch));
     this.#batches.push(batch);
-    for (const key of batch.writes.keys()) this.#bytes += key.length + writeBytes;
+    for (const [key, { bodyHash }] of batch.writes) this.#bytes += key.length + bodyHash.length + writeBytes;
     if (this.#bytes >= entryBytes) this.#close();
   }
 }

@@ -7,17 +7,18 @@
  * N2. What a stream holds is bounded: beyond its limits of frames, bytes and answers not taken, and while the node is
  *     overloaded, nothing more is read. One frame always gets through, and what came with it in one piece.
  * N3. In every turn of the event loop a stream asks and answers at most once, and asks for so much only; nothing costs a
- *     timer or a promise a frame. Without a session the frames of a turn are joined into writes.
+ *     timer or a promise a frame. Messages that come in one turn are joined into writes, those of a session into runs.
  */
-import type { Appended, AppendRequest, Trouble } from '../../actors/facade.ts';
-import { maxMessagesInWrite } from '../../actors/protocol/batch.ts';
+import type { Appended, RunOutcomes, Trouble } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { bodyHashOf, keyIn } from '../../actors/protocol/keys.ts';
+import { maxMessagesInWrite } from '../../actors/protocol/write.ts';
 import { type ErrorCode, Refusal, refusalOf } from '../answer/errors.ts';
 import { utf8Of } from '../door/text.ts';
 import type { ServerSocket } from '../door/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { judged } from './lamportTime.ts';
-import { bodyHashOf, maxMessageBytes, parseBatch } from './requests.ts';
+import { maxMessageBytes, parseBatch } from './requests.ts';
 
 export interface StreamSettings {
   /** `text`: a frame is a message. `ndjson`: a frame is a batch, and one write. */
@@ -33,7 +34,7 @@ export interface StreamSettings {
   readonly lamportTime: Lamport | undefined;
 }
 
-/** Frames `first` to `last`, which become one write. */
+/** Frames `first` to `last`, which become one write, or one run. */
 interface Gathered {
   readonly first: number;
   last: number;
@@ -61,7 +62,7 @@ const joinedBytesMax = 48 * 1024;
 /** What a message costs beside its bytes while it is here. */
 const messageOverheadBytes = 128;
 const lookAgainMs = 4;
-/** With a session each frame is one: thousands at once would keep the node from its peers. */
+/** With a session each frame may become one: thousands at once would keep the node from its peers. */
 const maxWritesInTurn = 256;
 
 export class AppendStream {
@@ -142,7 +143,8 @@ export class AppendStream {
     if (data.length > maxMessageBytes) return new Refusal('MESSAGE_TOO_LARGE', `it has ${data.length} bytes`);
     const bytes = data.length + messageOverheadBytes;
     this.#bytes += bytes;
-    const open = this.#settings.session === undefined ? this.#gathered.at(-1) : undefined;
+    // A run has one first try: what was never sent before begins another.
+    const open = this.#next - 1 === this.#settings.resent?.upTo ? undefined : this.#gathered.at(-1);
     if (open && open.bytes + bytes <= joinedBytesMax && open.contents.length < maxMessagesInWrite) {
       open.contents.push(data);
       open.last = this.#next;
@@ -198,8 +200,9 @@ export class AppendStream {
   /** The node's own answer to a write that it cannot take now would be its end; so it is asked before. */
   #submit(): void {
     let count = 0;
+    let writes = 0;
     for (const write of this.#gathered) {
-      if (count === maxWritesInTurn) {
+      if (writes >= maxWritesInTurn) {
         this.#turnSoon();
         break;
       }
@@ -211,6 +214,7 @@ export class AppendStream {
       }
       this.#append(write, Math.max(1, Math.ceil(leftMs)));
       count++;
+      writes += this.#settings.session === undefined ? 1 : write.last - write.first + 1;
     }
     if (count > 0) this.#gathered.splice(0, count);
   }
@@ -224,24 +228,42 @@ export class AppendStream {
   }
 
   #append({ first, last, contents, bytes, arrivedAt }: Gathered, timeoutMs: number): void {
-    const { session, resent } = this.#settings;
+    const { node } = this.#edge;
+    const { session, resent, format } = this.#settings;
     const asked: Asked = { first, last, bytes, arrivedAt, outcome: undefined };
     this.#asked.push(asked);
-    const request: AppendRequest = {
-      contents,
-      timeoutMs,
-      lane: this,
-      lamportTime: this.#lamportTime,
-      key: session === undefined ? undefined : { key: `${session}:${first}`, bodyHash: bodyHashOf(contents) },
-      keySince: resent && first <= resent.upTo ? resent.since : undefined,
-    };
-    this.#edge.node.append(request).then(
-      (outcome) => {
-        asked.outcome = outcome;
-        this.#turnSoon();
-      },
-      (bug: unknown) => this.#endForBug(bug),
-    );
+    const lamportTime = this.#lamportTime;
+    const keySince = resent && first <= resent.upTo ? resent.since : undefined;
+    if (session !== undefined && format === 'text') {
+      node
+        .appendRun({ contents, timeoutMs, lane: this, lamportTime, keySince, session, first })
+        .then((outcomes) => this.#settled(asked, outcomes), this.#endForBug);
+      return;
+    }
+    const key =
+      session === undefined ? undefined : { key: keyIn({ session, first }, 0), bodyHash: bodyHashOf(contents) };
+    node
+      .append({ contents, timeoutMs, lane: this, lamportTime, keySince, key })
+      .then((outcome) => this.#settled(asked, [outcome]), this.#endForBug);
+  }
+
+  /** Where each frame has an outcome of its own, it is as if each had been asked for alone. */
+  #settled(asked: Asked, outcomes: RunOutcomes): void {
+    if (this.#ended) return;
+    if (outcomes.length === 1) asked.outcome = outcomes[0];
+    else {
+      const { first, bytes, arrivedAt } = asked;
+      const parts = outcomes.map((outcome, i) => ({
+        first: first + i,
+        last: first + i,
+        bytes: i === 0 ? bytes : 0,
+        arrivedAt,
+        outcome,
+      }));
+      for (let more = parts.length - 1; more > 0; more--) this.#edge.diary.waits.writes.begin(arrivedAt);
+      this.#asked.splice(this.#asked.indexOf(asked), 1, ...parts);
+    }
+    this.#turnSoon();
   }
 
   // ----------------------------------------------------------------------------------------------- answers out
@@ -310,12 +332,12 @@ export class AppendStream {
     this.#turnSoon();
   }
 
-  #endForBug(bug: unknown): void {
+  readonly #endForBug = (bug: unknown): void => {
     const error = bug instanceof Error ? bug : new Error(String(bug));
     this.#edge.log.write('error', 'http_bug', error.message, { stack: error.stack ?? '', path: '/append' });
     const n = this.#asked[0]?.first ?? this.#next;
     this.#endNow({ n, refusal: unknown('INTERNAL') });
-  }
+  };
 
   #endNow({ n, refusal }: Ending): void {
     if (this.#ended) return;

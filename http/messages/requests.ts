@@ -6,8 +6,8 @@
  * M2. A fault names the element or line, and the position in it if that is within the first MiB.
  * M3. No body holds up the process for long, whatever is in it: what is quick to send and slow to parse is refused unparsed.
  */
-import { hash } from 'node:crypto';
-import { bodyHashBytes, maxKeyBytes, maxMessagesInWrite } from '../../actors/protocol/batch.ts';
+import { maxKeyBytes } from '../../actors/protocol/keys.ts';
+import { maxMessagesInWrite } from '../../actors/protocol/write.ts';
 import { type ErrorFields, Refusal } from '../answer/errors.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../door/query.ts';
 import { halfPair, utf8Of } from '../door/text.ts';
@@ -188,17 +188,4 @@ const bounded = (content: Buffer): Buffer | Refusal =>
 export function checkKey(key: string | string[]): string | Refusal {
   if (typeof key === 'string' && key.length >= 1 && key.length <= maxKeyBytes && /^[\x20-\x7e]+$/.test(key)) return key;
   return new Refusal('HEADER_INVALID', `Idempotency-Key is 1 to ${maxKeyBytes} characters of visible ASCII`);
-}
-
-/** Digest of the messages themselves, so that a retry may spell the same message in another way. */
-export function bodyHashOf(contents: readonly Buffer[]): Buffer {
-  const body = Buffer.allocUnsafe(contents.reduce((sum, { length }) => sum + 4 + length, 0));
-  let at = 0;
-  for (const content of contents) {
-    at = body.writeUInt32BE(content.length, at);
-    body.set(content, at);
-    at += content.length;
-  }
-  // In one call and by way of a text: a hash object, and a buffer outside the pool, cost more than the digest of a message.
-  return Buffer.from(hash('sha256', body, 'binary').slice(0, bodyHashBytes), 'latin1');
 }

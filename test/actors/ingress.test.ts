@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, Trouble } from '../../actors/facade.ts';
-import { readWrite } from '../../actors/protocol/batch.ts';
 import { ByteReader } from '../../actors/protocol/bytes.ts';
+import { readWrite } from '../../actors/protocol/write.ts';
 import { lamportGuard } from '../../actors/token.ts';
 import { e } from '../support/actorWorld.ts';
 import { aDesk, e1, WriteDesk } from '../support/writeDesk.ts';

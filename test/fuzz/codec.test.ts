@@ -3,11 +3,12 @@ import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decodeBatch, encodeBatch, encodeWrite, readWrite } from '../../actors/protocol/batch.ts';
+import { decodeBatch, encodeBatch } from '../../actors/protocol/batch.ts';
 import { ByteReader, ByteWriter } from '../../actors/protocol/bytes.ts';
 import { decodeFrame, encodeFrame } from '../../actors/protocol/frameCodec.ts';
 import type { Frame } from '../../actors/protocol/frames.ts';
 import { decodeSlot, encodeSlot, type Identity, slotBytes } from '../../actors/protocol/identityRecord.ts';
+import { encodeWrite, readWrite } from '../../actors/protocol/write.ts';
 import { dataBatch, encodedWrite, frameDraw, frameOf, kinds, nodeId, whole, writeDraw } from './frameDraws.ts';
 import { anyDamage, damaged, damageInPlace, holds, record } from './property.ts';
 
@@ -234,6 +235,7 @@ Batches('give back their writes', () => {
         tag: write.tag,
         count: write.contents.length,
         ...(write.key && { key: write.key }),
+        ...(write.run && { run: write.run }),
       }));
       const count = writes.reduce((sum, { contents }) => sum + contents.length, 0);
       const header = { epoch: 1, type: 'data', baseIndex: 1, baseLamport: 1, firstId, count } as const;
@@ -245,7 +247,7 @@ Batches('give back their writes', () => {
       );
       assert.is(
         read.hasKeys,
-        writes.some(({ key }) => key !== undefined),
+        writes.some(({ key, run }) => key !== undefined || run !== undefined),
       );
     }),
   );
@@ -272,6 +274,7 @@ Batches('that are sealed nonsense are malformed, or spelt as this program spells
         tag: write.tag,
         count: write.contents.length,
         ...(write.key && { key: write.key }),
+        ...(write.run && { run: write.run }),
       }));
       const { epoch, type, baseIndex, baseLamport, firstId, count } = read;
       const again = encodeBatch({ epoch, type, baseIndex, baseLamport, firstId, count }, writes);

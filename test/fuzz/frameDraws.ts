@@ -1,14 +1,6 @@
 /** Draws frames, batches and writes: every kind, every field over all that it may hold. */
 import fc from 'fast-check';
-import {
-  type Batch,
-  bodyHashBytes,
-  defaultStream,
-  type EncodedWrite,
-  encodeBatch,
-  encodeWrite,
-  type Write,
-} from '../../actors/protocol/batch.ts';
+import { type Batch, encodeBatch } from '../../actors/protocol/batch.ts';
 import { maxVoters } from '../../actors/protocol/configuration.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
 import {
@@ -19,7 +11,9 @@ import {
   refusals,
   unelectableReasons,
 } from '../../actors/protocol/frames.ts';
+import { bodyHashBytes } from '../../actors/protocol/keys.ts';
 import { maxOneOf } from '../../actors/protocol/watching.ts';
+import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../../actors/protocol/write.ts';
 import { record } from './property.ts';
 
 /** Small ones and the edges are likelier than in a plain draw. */
@@ -46,19 +40,25 @@ export const writeDraw: fc.Arbitrary<Write> = record({
     { nil: undefined },
   ),
   producer: fc.option(record({ id: whole, epoch: whole, sequence: whole }), { nil: undefined }),
+  run: fc.option(record({ session: fc.string({ maxLength: 100 }), first: fc.nat() }), { nil: undefined, freq: 3 }),
   seen: whole,
   physicalSeconds: time,
   contents: fc.array(
     fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)),
     { minLength: 1, maxLength: 5 },
   ),
-}).map(({ key, producer, ...write }) => ({ ...write, ...(key && { key }), ...(producer && { producer }) }));
+}).map(({ key, run, producer, ...write }) => ({
+  ...write,
+  ...(key ? { key } : run && { run: { ...run, count: write.contents.length } }),
+  ...(producer && { producer }),
+}));
 
 export const encodedWrite: fc.Arbitrary<EncodedWrite> = writeDraw.map((write) => ({
   bytes: encodeWrite(write),
   tag: write.tag,
   count: write.contents.length,
   ...(write.key && { key: write.key }),
+  ...(write.run && { run: write.run }),
 }));
 
 const base = record({ epoch: positive, baseIndex: positive, baseLamport: whole, firstId: whole });

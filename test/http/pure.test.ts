@@ -1,12 +1,13 @@
 /** The pure parts of the edge: numbers, queries, Accept, positions in JSON, message bodies. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { bodyHashOf } from '../../actors/protocol/keys.ts';
 import { Refusal } from '../../http/answer/errors.ts';
 import { negotiate } from '../../http/door/accept.ts';
 import { parseForm, parseInteger, parseQuery } from '../../http/door/query.ts';
 import { encodePieces, jsonArray } from '../../http/messages/encode.ts';
 import { jsonFaultAt } from '../../http/messages/json.ts';
-import { bodyHashOf, bodyTypeOf, checkKey, parseBatch, parseMessage } from '../../http/messages/requests.ts';
+import { bodyTypeOf, checkKey, parseBatch, parseMessage } from '../../http/messages/requests.ts';
 import { MemoryFacade } from '../support/memoryFacade.ts';
 
 const Numbers = suite('http integers');

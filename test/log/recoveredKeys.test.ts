@@ -6,6 +6,7 @@ import type { LogLines } from '../../actors/ports.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 import { start as nothing } from '../../actors/protocol/epoch.ts';
 import { type KeyMemory, KeyTable } from '../../actors/protocol/keyTable.ts';
+import { keyedWrites } from '../../actors/protocol/telling.ts';
 import { aBatch, aWrite, e, noFailpoints, nothingBefore } from '../support/actorWorld.ts';
 import { Author, aDiskWorld, call, type DiskWorld, smallSegments, writeGroup } from '../support/logWorld.ts';
 
@@ -64,7 +65,8 @@ for (const memory of [
       assert.is(keys.count, before.count);
       assert.equal(keys.floor, before.floor);
       assert.ok(before.count > 5);
-      for (const key of batches.flatMap((batch) => batch.keys())) assert.is(keys.find(key), before.find(key), key);
+      for (const key of batches.flatMap((batch) => [...keyedWrites(batch).keys()]))
+        assert.is(keys.find(key), before.find(key), key);
     }
   });
 

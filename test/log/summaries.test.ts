@@ -7,7 +7,7 @@ import type { Disk, LogLines } from '../../actors/ports.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 import { epochOf } from '../../actors/protocol/epoch.ts';
 import { KeyTable } from '../../actors/protocol/keyTable.ts';
-import { Telling } from '../../actors/protocol/telling.ts';
+import { keyedWrites, Telling } from '../../actors/protocol/telling.ts';
 import {
   Author,
   aDiskWorld,
@@ -116,7 +116,7 @@ function same(story: Story, one: Started, other: Started): void {
   assert.equal(namesOf(a.log.configurations), namesOf(b.log.configurations));
   assert.is(one.log.bytes, other.log.bytes);
   assert.equal([one.keys.count, one.keys.floor], [other.keys.count, other.keys.floor]);
-  for (const key of story.author.batches.flatMap((batch) => batch.keys()))
+  for (const key of story.author.batches.flatMap((batch) => [...keyedWrites(batch).keys()]))
     assert.is(one.keys.find(key), other.keys.find(key), key);
 }
 
@@ -243,7 +243,7 @@ Summaries('keys that are told again count as in the log that told them', () => {
     assert.ok(quick.read < without.read / 2, `${quick.read} of ${without.read} batches`);
     for (const { keys: found } of [quick, without])
       assert.equal(found.remembered(found.firstEpoch), keys.remembered(epochOf(1, 1)), `seed ${seed}`);
-    for (const key of author.batches.flatMap((batch) => batch.keys())) {
+    for (const key of author.batches.flatMap((batch) => [...keyedWrites(batch).keys()])) {
       assert.is(quick.keys.find(key), keys.find(key), `seed ${seed}: ${key}`);
       assert.is(quick.keys.placeOf(keys.find(key)), keys.placeOf(keys.find(key)));
     }

@@ -9,11 +9,12 @@
  * A2. What the node's code refuses as impossible (`InvariantViolation`), and a Lamport time that does not rise, are kept
  *     as the fault of the log that came of it; the models report it.
  */
-import { type Batch, encodeBatch, encodeWrite } from '../../actors/protocol/batch.ts';
+import { type Batch, encodeBatch } from '../../actors/protocol/batch.ts';
 import type { Configuration } from '../../actors/protocol/configuration.ts';
 import type { Configurations } from '../../actors/protocol/configurations.ts';
 import { type Epoch, ownerOf, type Position, roundOf } from '../../actors/protocol/epoch.ts';
 import { InvariantViolation, LogicalLog, logStart } from '../../actors/protocol/logicalLog.ts';
+import { encodeWrite } from '../../actors/protocol/write.ts';
 
 export type LogId = number;
 export const emptyLogId: LogId = 0;

@@ -130,7 +130,7 @@ for (const release of keptReleases.slice(0, 1)) {
 
         // This one has not heard of it: it runs, and nobody lets it take part.
         first.start();
-        await untilTrue('1 to hear why', () => first.logLines().some(({ msg }) => msg.includes('agreed on format 3')));
+        await untilTrue('1 to hear why', () => first.logLines().some(({ msg }) => msg.includes('agreed on format 4')));
         await write('without the first');
         await cluster.kill(1);
         first.release = undefined;

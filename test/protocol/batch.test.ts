@@ -5,17 +5,19 @@ import {
   type Batch,
   batchHeaderBytes,
   batchLengthAt,
-  bodyHashBytes,
   decodeBatch,
-  type EncodedWrite,
   encodeBatch,
-  encodeWrite,
   maxBatchBytes,
+} from '../../actors/protocol/batch.ts';
+import { ByteReader } from '../../actors/protocol/bytes.ts';
+import { bodyHashBytes } from '../../actors/protocol/keys.ts';
+import {
+  type EncodedWrite,
+  encodeWrite,
   maxMessagesInWrite,
   readWrite,
   type Write,
-} from '../../actors/protocol/batch.ts';
-import { ByteReader } from '../../actors/protocol/bytes.ts';
+} from '../../actors/protocol/write.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../support/actorWorld.ts';
 import { SeededDice } from '../support/dice.ts';
 

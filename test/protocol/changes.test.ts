@@ -40,6 +40,14 @@ Formats('a new cluster begins with the newest one, unless a founder is away or o
   assert.is(judgeBeginning(new Configuration({ ...formed, format: 3 }), connected(3, 3, 3)).kind, 'done');
 });
 
+Formats('founders of two releases begin with the newest one that both know', () => {
+  const begins = (...formats: readonly number[]): number | undefined => {
+    const verdict = judgeBeginning(new Configuration({ ...formed, format: 2 }), connected(...formats));
+    return verdict.kind === 'append' ? verdict.configuration(6)?.format : undefined;
+  };
+  assert.equal([begins(4, 3, 4), begins(4, 4, 4), begins(99, 99, 99)], [3, 4, newestFormat]);
+});
+
 Formats.run();
 
 const Ids = suite('the next id');

@@ -4,10 +4,17 @@ import * as assert from 'uvu/assert';
 import { type Batch, batchHeaderBytes, decodeBatch, encodeBatch } from '../../actors/protocol/batch.ts';
 import type { Index } from '../../actors/protocol/epoch.ts';
 import { KeyAge } from '../../actors/protocol/keyAge.ts';
-import type { KeyedWrite, LogPlace, ToldKeys } from '../../actors/protocol/keyedWrites.ts';
+import {
+  finderIn,
+  type KeyedWrite,
+  type LogPlace,
+  shortHashBytes,
+  type ToldKeys,
+} from '../../actors/protocol/keyedWrites.ts';
 import { KeyTable } from '../../actors/protocol/keyTable.ts';
 import { keyedWrites, Telling } from '../../actors/protocol/telling.ts';
-import { aBatch, aWrite, e, nothingBefore } from '../support/actorWorld.ts';
+import { partsOfRun } from '../../actors/protocol/write.ts';
+import { aBatch, aRun, aWrite, e, nothingBefore } from '../support/actorWorld.ts';
 import { SeededDice } from '../support/dice.ts';
 
 const Told = suite('keys that are told again (R33)');
@@ -28,6 +35,19 @@ class TrimmedLog {
   append(keys: readonly (string | undefined)[]): void {
     const writes = keys.map((key, n) => aWrite({ n, ...(key !== undefined && { key }) }));
     this.#take(aBatch(this.#last ?? nothingBefore, epoch, writes));
+  }
+  /** Its messages must be known as if they had come one by one. */
+  appendRun(session: string, first: number, count: number): void {
+    const before = this.#last ?? nothingBefore;
+    const run = aRun(
+      1,
+      session,
+      first,
+      Array.from({ length: count }, (_, i) => `text ${i}`),
+    );
+    this.#take(aBatch(before, epoch, [run]));
+    for (const [key, write] of keyedWrites(aBatch(before, epoch, partsOfRun(run))))
+      this.written.set(key, { ...write, bodyHash: write.bodyHash.slice(0, shortHashBytes) });
   }
   tell(told: ToldKeys): void {
     const { end, endLamport, nextId } = this.#last as Batch;
@@ -66,7 +86,8 @@ class TrimmedLog {
   recall(keys: KeyTable, key: string): KeyedWrite | undefined {
     const found = keys.find(key);
     const batch = this.batches.find(({ baseIndex }) => baseIndex === keys.placeOf(found));
-    return (batch?.told?.batches.find(({ writes }) => writes.has(key))?.writes ?? keyedWrites(batch as Batch)).get(key);
+    const all = batch?.told?.batches.map(({ writes }) => writes) ?? [keyedWrites(batch as Batch)];
+    return all.map((writes) => finderIn(writes)(key)).find(Boolean);
   }
 }
 
@@ -80,6 +101,7 @@ Told('whoever has only what is left knows the same keys, and the same of each', 
       const keys = Array.from({ length: 1 + dice.int(6) }, (_, i) =>
         dice.chance(0.2) ? undefined : dice.chance(0.6) ? `${session}${step}${from + i}` : `é${step}.${i}`,
       );
+      if (dice.chance(0.2)) log.appendRun(`run ${step}`, from, 1 + dice.int(12));
       log.append(keys);
       const most = log.batches.at(-1)?.baseIndex ?? 1;
       const starts = log.batches.map(({ baseIndex }) => baseIndex).filter((at) => at > log.start && at <= most);

@@ -80,7 +80,10 @@ Full('makes room by itself wherever a power cut comes between', () => {
     const disk = scenario.cluster.disk(1);
     const isWhole = disk.has('segment-0000000001');
     const slot = decodeSlot(disk.content('identity').subarray(0, slotBytes));
-    assert.ok(isWhole || (typeof slot === 'object' && slot.identity.format === 3), 'older releases refuse it (R41)');
+    assert.ok(
+      isWhole || (typeof slot === 'object' && (slot.identity.format ?? 1) >= 3),
+      'older releases refuse it (R41)',
+    );
     assertIsBack(scenario, allGone);
   }
 });

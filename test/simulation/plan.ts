@@ -18,6 +18,8 @@ export interface ClientPlan {
   readonly tails: number;
   /** Clients that send their writes without waiting for the answers, and count on their order. */
   readonly streams: number;
+  /** Clients whose streams have a session, and are sent again in other pieces. */
+  readonly resumers: number;
   /** Between two calls of a client: from, to. */
   readonly thinkMs: readonly [number, number];
   readonly textBytes: number;
@@ -149,6 +151,7 @@ export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOpti
       readers: dice.int(4),
       tails: dice.int(3),
       streams: dice.int(3),
+      resumers: calm ? 0 : dice.fork('resumers').pick([0, 0, 2]),
       thinkMs: [0, 40 * pace],
       // A segment holds a batch of everything that may wait at once.
       textBytes: Math.min(2000, segmentBytes / 512),

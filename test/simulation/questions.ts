@@ -6,7 +6,15 @@
  *
  * Q1. An answer counts when the life that was asked still runs. Whoever asked hears once: the answer, or null.
  */
-import type { Appended, AppendRequest, ReadPoint, ReadRequest, Trouble } from '../../actors/facade.ts';
+import type {
+  Appended,
+  AppendRequest,
+  ReadPoint,
+  ReadRequest,
+  RunOutcomes,
+  RunRequest,
+  Trouble,
+} from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -77,6 +85,24 @@ export class Questions {
           this.#cluster.invariants.toldDone(texts[0] ?? '', answer.firstId + texts.length - 1);
         then(answer);
       },
+    );
+  }
+
+  /** `then` hears an outcome for each message. */
+  run(node: NodeId, request: RunRequest, then: (outcomes: RunOutcomes | null) => void): void {
+    const texts = request.contents.map(String);
+    const ofMessage = (outcomes: RunOutcomes, i: number): Appended | Trouble => {
+      const [said, behind] = outcomes.length === 1 ? [outcomes[0]!, i] : [outcomes[i]!, 0];
+      if (said.kind === 'trouble') return said;
+      this.#cluster.invariants.toldDone(texts[i]!, said.firstId + behind);
+      return { ...said, count: 1, firstId: said.firstId + behind, firstLamport: said.firstLamport + behind };
+    };
+    this.#ask<RunOutcomes>(
+      node,
+      `the run from "${texts[0]}"`,
+      request.timeoutMs,
+      (settle) => this.#cluster.ask(node, 'ingress', { type: 'run.requested', request, settle }),
+      (outcomes) => then(outcomes && texts.map((_, i) => ofMessage(outcomes, i))),
     );
   }
 

@@ -12,10 +12,11 @@ import type { SeededDice } from '../support/dice.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import type { ClientPlan } from './plan.ts';
 import { Questions } from './questions.ts';
+import { ResumedStream } from './resumedStream.ts';
 
 interface Client {
   readonly number: number;
-  readonly kind: 'writer' | 'reader' | 'tail' | 'stream';
+  readonly kind: 'writer' | 'reader' | 'tail' | 'stream' | 'resumer';
   readonly keepsSession: boolean;
   token: number;
   /** The newest Lamport time that it was told, whether it sends that back or not. */
@@ -74,6 +75,7 @@ export class SimulatedClients {
       ...Array<'reader'>(plan.readers).fill('reader'),
       ...Array<'tail'>(plan.tails).fill('tail'),
       ...Array<'stream'>(plan.streams).fill('stream'),
+      ...Array<'resumer'>(plan.resumers).fill('resumer'),
     ];
     for (const kind of kinds)
       this.#clients.push({
@@ -132,7 +134,7 @@ export class SimulatedClients {
     const [from, to] = this.#plan.thinkMs;
     client.isIdle = true;
     // A stream is many writes, and they would be most of all.
-    const share = client.kind === 'stream' ? 15 : 1;
+    const share = client.kind === 'stream' || client.kind === 'resumer' ? 15 : 1;
     this.#cluster.clock.setTimeout(() => this.#act(client), this.#dice.between(from, to * share));
   }
 
@@ -147,6 +149,7 @@ export class SimulatedClients {
     if (client.kind === 'writer' && this.#dice.chance(0.85)) this.#write(client, node);
     else if (client.kind === 'tail') this.#tail(client, node);
     else if (client.kind === 'stream') this.#stream(client, node);
+    else if (client.kind === 'resumer') this.#resume(client);
     else this.#read(client, node);
   }
 
@@ -214,10 +217,7 @@ export class SimulatedClients {
         outcome: outcome ?? { kind: isUnknown || running > 0 ? 'unknown' : 'not_done', code },
         ...(repeats.length > 0 && { repeats }),
       };
-      this.events.push(append);
-      this.counted[
-        append.outcome.kind === 'not_done' ? 'notDone' : append.outcome.kind === 'done' ? 'acknowledged' : 'unknown'
-      ]++;
+      this.#record(append);
       this.#learn(client, append.tokenAfter ?? 0);
       this.#next(client);
     };
@@ -293,7 +293,7 @@ export class SimulatedClients {
     const close = (outcome: Outcome): void => {
       if (!this.#open.delete(never)) return;
       const [done] = outcome.kind === 'done' ? [outcome] : [];
-      this.events.push({
+      this.#record({
         kind: 'append',
         client: number,
         node,
@@ -304,7 +304,6 @@ export class SimulatedClients {
         lane: place,
         outcome,
       });
-      this.counted[outcome.kind === 'not_done' ? 'notDone' : outcome.kind === 'done' ? 'acknowledged' : 'unknown']++;
       then(outcome.kind === 'done');
     };
     const never = (): void => close({ kind: 'unknown', code: 'NO_ANSWER' });
@@ -315,6 +314,24 @@ export class SimulatedClients {
       const { firstId, firstLamport } = answer;
       close({ kind: 'done', firstId, firstLamport });
     });
+  }
+
+  #resume(client: Client): void {
+    const close = (): void => {
+      if (!this.#open.delete(close)) return;
+      for (const record of stream.records) this.#record({ ...record, client: ++this.#numbers });
+      this.#next(client);
+    };
+    const world = { cluster: this.#cluster, questions: this.questions, dice: this.#dice };
+    const since = Math.max(...this.#clients.map(({ heard }) => heard));
+    const stream = new ResumedStream(world, `${client.number}-${++this.#texts}`, since, close);
+    this.#open.add(close);
+  }
+
+  #record(append: Append): void {
+    const { kind } = append.outcome;
+    this.events.push(append);
+    this.counted[kind === 'not_done' ? 'notDone' : kind === 'done' ? 'acknowledged' : 'unknown']++;
   }
 
   #makeTexts({ number }: Pick<Client, 'number'>): readonly string[] {

@@ -7,19 +7,12 @@
 import { type AnyStateMachine, createActor, type EventObject, type InputFrom, type SnapshotFrom } from 'xstate';
 import type { Mailboxes } from '../../actors/events.ts';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
-import {
-  type Batch,
-  type BatchType,
-  bodyHashBytes,
-  defaultStream,
-  type EncodedWrite,
-  encodeBatch,
-  encodeWrite,
-  type Write,
-} from '../../actors/protocol/batch.ts';
+import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/batch.ts';
 import { type Epoch, epochOf, type NodeId, type Position, start } from '../../actors/protocol/epoch.ts';
 import type { Frame, FrameKind, FrameOf } from '../../actors/protocol/frames.ts';
+import { bodyHashBytes } from '../../actors/protocol/keys.ts';
 import { logStart, type RecoveredLog } from '../../actors/protocol/logicalLog.ts';
+import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../../actors/protocol/write.ts';
 import { deliverInOrder, type Scope } from '../../actors/system.ts';
 import { VirtualClock } from './virtualClock.ts';
 
@@ -177,6 +170,15 @@ export function aWrite({
     ...withKey,
   };
   return { bytes: encodeWrite(write), tag, count: contents.length, ...withKey };
+}
+
+/** Of node 1, as its send `n`. */
+export function aRun(n: number, session: string, first: number, texts: readonly string[]): EncodedWrite {
+  const tag = { origin: 1, boot: 1, n };
+  const run = { session, first, count: texts.length };
+  const contents = texts.map((text) => Buffer.from(text));
+  const bytes = encodeWrite({ tag, run, stream: defaultStream, seen: 0, physicalSeconds: 1.5, contents });
+  return { bytes, tag, count: run.count, run };
 }
 
 /** What stands before a batch: another batch, or nothing. */

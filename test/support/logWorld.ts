@@ -7,9 +7,11 @@ import {
   type WriteOutcome,
 } from '../../actors/log/segments.ts';
 import type { Disk } from '../../actors/ports.ts';
-import { type Batch, type BatchType, bodyHashBytes, encodeBatch, encodeWrite } from '../../actors/protocol/batch.ts';
+import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/batch.ts';
 import { epochOf, type Index, type Position, start } from '../../actors/protocol/epoch.ts';
 import type { ToldKeys } from '../../actors/protocol/keyedWrites.ts';
+import { bodyHashBytes } from '../../actors/protocol/keys.ts';
+import { encodeWrite } from '../../actors/protocol/write.ts';
 import { CrashDisk, type CrashDiskOptions } from './crashDisk.ts';
 import { SeededDice } from './dice.ts';
 import { VirtualClock } from './virtualClock.ts';

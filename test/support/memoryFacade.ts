@@ -13,16 +13,20 @@ import type {
   PastOfPeer,
   ReadPoint,
   ReadRequest,
+  RunOutcomes,
+  RunRequest,
   Trouble,
   TroubleCode,
   ViewListener,
   Watching,
 } from '../../actors/facade.ts';
 import type { ChartView, SeenView, Wanted } from '../../actors/observation.ts';
-import { type Batch, defaultStream, encodeBatch, encodeWrite } from '../../actors/protocol/batch.ts';
+import { type Batch, encodeBatch } from '../../actors/protocol/batch.ts';
 import type { Order } from '../../actors/protocol/changes.ts';
 import { Configuration, type ConfigurationFields } from '../../actors/protocol/configuration.ts';
 import { Configurations, type Ids } from '../../actors/protocol/configurations.ts';
+import { bodyHashOf, keyIn } from '../../actors/protocol/keys.ts';
+import { defaultStream, encodeWrite } from '../../actors/protocol/write.ts';
 import type { ClusterStatus, NodeStatus } from '../../actors/status.ts';
 
 export const trouble = (code: TroubleCode, more: Partial<Trouble> = {}): Trouble => ({
@@ -150,6 +154,16 @@ export class MemoryFacade implements NodeFacade {
     const done = this.#commit(request.contents);
     if (key) this.#keys.set(key.key, { bodyHash: key.bodyHash, done });
     return done;
+  }
+
+  /** As in a log whose format has no runs. */
+  appendRun({ session, first, ...request }: RunRequest): Promise<RunOutcomes> {
+    return Promise.all(
+      request.contents.map((content, i) => {
+        const key = { key: keyIn({ session, first }, i), bodyHash: bodyHashOf([content]) };
+        return this.append({ ...request, contents: [content], key });
+      }),
+    );
   }
 
   cluster(): ClusterStatus {

@@ -2,9 +2,11 @@
 import type { IngressEvent } from '../../actors/events.ts';
 import type { Appended, AppendRequest, Trouble } from '../../actors/facade.ts';
 import { Ingress } from '../../actors/ingress.ts';
-import { type Batch, readWrite } from '../../actors/protocol/batch.ts';
+import type { Batch } from '../../actors/protocol/batch.ts';
 import { ByteReader } from '../../actors/protocol/bytes.ts';
+import { newestFormat } from '../../actors/protocol/configuration.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
+import { readWrite } from '../../actors/protocol/write.ts';
 import { aBatch, aScope, aWrite, type Before, type Ear, e, nothingBefore } from './actorWorld.ts';
 import { VirtualClock } from './virtualClock.ts';
 
@@ -25,11 +27,20 @@ export class WriteDesk {
   before: Before = nothingBefore;
   #seen = 0;
 
-  constructor() {
+  constructor(format = newestFormat) {
     const { scope, ear } = aScope();
     this.ear = ear;
     this.ingress = new Ingress(
-      { self: 1, boot: 1, clock: this.clock, wallClock: { now: () => 5000 }, commit: 0, commitLamport: 0, lastId: 0 },
+      {
+        self: 1,
+        boot: 1,
+        clock: this.clock,
+        wallClock: { now: () => 5000 },
+        commit: 0,
+        commitLamport: 0,
+        lastId: 0,
+        format,
+      },
       scope,
     );
     this.receive({ type: 'gate.changed', gate: 'open' });
@@ -115,8 +126,8 @@ export class WriteDesk {
 }
 
 /** Node 3 leads in `e1` and was greeted on connection 5. */
-export function aDesk(): WriteDesk {
-  const desk = new WriteDesk();
+export function aDesk(format = newestFormat): WriteDesk {
+  const desk = new WriteDesk(format);
   desk.greet(3, 5);
   desk.lead(3, e1);
   return desk;

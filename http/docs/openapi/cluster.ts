@@ -26,7 +26,7 @@ const look: Operation = {
       status: 200,
       answer: {
         revision: 0,
-        format: { agreed: 3, known: 3 },
+        format: { agreed: 4, known: 4 },
         first_id: 1,
         keep: { bytes: 0, seconds: 0 },
         is_changing: false,
@@ -37,7 +37,7 @@ const look: Operation = {
             disk: '9f3b61d02c5e4a17',
             role: 'votes',
             release: '0.4.0',
-            format: 3,
+            format: 4,
             address: '127.0.0.1:9001',
             missing: 0,
             is_leader: true,

@@ -1,5 +1,5 @@
 /** Parameters and headers, each described once; their limits are those that the code checks. */
-import { maxKeyBytes } from '../../../actors/protocol/batch.ts';
+import { maxKeyBytes } from '../../../actors/protocol/keys.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../../door/query.ts';
 import type { Schema } from './jsonSchema.ts';
 import { languages, type Parameter } from './vocabulary.ts';

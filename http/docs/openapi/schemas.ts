@@ -1,6 +1,7 @@
 /** What bodies and answers are made of. An answer may get more members in later versions; none of these will go. */
-import { maxMessagesInWrite } from '../../../actors/protocol/batch.ts';
+
 import { maxVoters, newestFormat } from '../../../actors/protocol/configuration.ts';
+import { maxMessagesInWrite } from '../../../actors/protocol/write.ts';
 import type { ClusterNode, NodeStatus, Role } from '../../../actors/status.ts';
 import { type ErrorCode, errors } from '../../answer/errors.ts';
 import { troubleCodes } from '../../figures/troubles.ts';

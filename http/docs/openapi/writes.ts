@@ -1,5 +1,5 @@
 /** Calls that put messages into the log. */
-import { maxMessagesInWrite } from '../../../actors/protocol/batch.ts';
+import { maxMessagesInWrite } from '../../../actors/protocol/write.ts';
 import { maxBatchBodyBytes } from '../../messages/requests.ts';
 import { ofBodies, ofParameters, ofWrites } from './errorAnswers.ts';
 import {

@@ -14,6 +14,7 @@ export class Ingress extends real.Ingress {
     if (event.type !== 'write.requested') return super.receive(event);
     super.receive({
       ...event,
+      type: 'write.requested',
       settle: (answer) => event.settle(answer.kind === 'done' ? answer : { ...answer, outcome: 'not_done' }),
     });
   }

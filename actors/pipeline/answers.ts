@@ -1,0 +1,55 @@
+/**
+ * What the leader says to the node where a write came: to its own ingress by an event, to another one's by a frame (R10).
+ *
+ * A1. A node counts its sends anew in each boot: what an earlier one asked for is not answered to a later one.
+ */
+import type { NodeId } from '../protocol/epoch.ts';
+import type { ForwardResult, Refusal } from '../protocol/frames.ts';
+import type { KeyedWrite } from '../protocol/keyedWrites.ts';
+import { tell } from '../system.ts';
+import type { Core } from './core.ts';
+import { originsOf, type Submission } from './submissions.ts';
+
+export class Answers {
+  readonly #core: Core;
+
+  constructor(core: Core) {
+    this.#core = core;
+  }
+
+  /** A1. */
+  isListening(origin: NodeId, boot: number): boolean {
+    return origin === this.#core.self || this.#core.greetings.get(origin)?.boot === boot;
+  }
+
+  done(origin: NodeId, results: readonly ForwardResult[]): void {
+    const answer = { kind: 'forwardOk', results } as const;
+    if (origin === this.#core.self) tell(this.#core.scope, 'ingress', { type: 'write.done', answer });
+    else this.#core.send(origin, answer);
+  }
+
+  /** By a write that is committed. If that is not there, another key had the same digest: nobody knows of this one. */
+  repeated(submission: Submission, earlier: KeyedWrite | undefined): void {
+    const { origin, write } = submission;
+    if (!this.isListening(origin, write.tag.boot)) return;
+    if (!earlier) return this.refuse(origin, [submission], 'keyExpired', false);
+    const isSame = earlier.count === write.count && write.key?.bodyHash.toString('latin1').startsWith(earlier.bodyHash);
+    if (!isSame) return this.refuse(origin, [submission], 'keyReused');
+    const { firstId, firstLamport, origin: first, seen, physicalSeconds } = earlier;
+    this.done(origin, [{ n: write.tag.n, firstId, firstLamport, earlier: { origin: first, seen, physicalSeconds } }]);
+  }
+
+  refuse(origin: NodeId, writes: readonly Pick<Submission, 'write'>[], reason: Refusal, certain = true): void {
+    if (writes.length === 0) return;
+    const answer = { kind: 'forwardNo', ns: writes.map(({ write }) => write.tag.n), certain, reason } as const;
+    if (origin === this.#core.self) tell(this.#core.scope, 'ingress', { type: 'write.refused', answer });
+    else this.#core.send(origin, answer);
+  }
+  refuseAll(submissions: readonly Submission[], reason: Refusal): void {
+    const heard = submissions.filter(({ origin, write }) => this.isListening(origin, write.tag.boot));
+    for (const origin of originsOf(heard)) {
+      const those = heard.filter((one) => one.origin === origin);
+      this.refuse(origin, those, reason);
+    }
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * What a write is known by: one key, or a run of them. The messages of a run have the keys `session:first`, `session:first + 1`
+ * and so on, each its own (R10e).
+ *
+ * Keys are looked up by spans: those that differ only in their last two digits have the same stem, and a place in it.
+ *
+ * A1. A run covers exactly the places that its keys have one by one.
+ */
+import { hash } from 'node:crypto';
+import type { ByteReader, ByteWriter } from './bytes.ts';
+
+export const maxKeyBytes = 128;
+export const bodyHashBytes = 16;
+/** A leader may have to take one apart in one go. */
+export const maxKeysInRun = 1_000;
+/** Since this log format there are runs. */
+export const formatOfRuns = 4;
+
+export interface KeyRun {
+  readonly session: string;
+  readonly first: number;
+  readonly count: number;
+}
+export type Keys = string | KeyRun;
+
+/** Of message `i` of a run. */
+export const keyIn = ({ session, first }: Pick<KeyRun, 'session' | 'first'>, i: number): string =>
+  `${session}:${first + i}`;
+
+/** Which message of the run has this key; -1 for none. */
+export function indexIn(run: KeyRun, key: string): number {
+  const i = Number(key.slice(run.session.length + 1)) - run.first;
+  return Number.isInteger(i) && i >= 0 && i < run.count && keyIn(run, i) === key ? i : -1;
+}
+
+export function isRun(run: KeyRun): boolean {
+  const { first, count } = run;
+  if (first < 0 || count < 1 || count > maxKeysInRun || !Number.isSafeInteger(first + count)) return false;
+  return Buffer.byteLength(keyIn(run, count - 1)) <= maxKeyBytes;
+}
+export const writeRun = (out: ByteWriter, { session, first, count }: KeyRun): ByteWriter =>
+  out.text(session).varint(first).varint(count);
+/** Faults show in `from.ok`. */
+export function readRun(from: ByteReader): KeyRun {
+  const run = { session: from.text(maxKeyBytes), first: from.varint(), count: from.varint() };
+  if (!isRun(run)) from.fail();
+  return run;
+}
+
+/** Places are the last two digits of a key: 0 to 99; only one: 100 to 109; none: 110. The stem is what stands before them. */
+export interface Span {
+  readonly stem: string;
+  readonly from: number;
+  readonly to: number;
+}
+
+export function spansOf(keys: Keys): readonly Span[] {
+  if (typeof keys === 'string') return [spanOf(keys)];
+  const spans: Span[] = [];
+  for (let i = 0; i < keys.count; ) {
+    const { stem, from } = spanOf(keyIn(keys, i));
+    const length = Math.min(keys.count - i, (from < 100 ? 100 : 110) - from);
+    spans.push({ stem, from, to: from + length - 1 });
+    i += length;
+  }
+  return spans;
+}
+export function spanOf(key: string): Span {
+  const ones = digitAt(key, key.length - 1);
+  if (ones < 0) return { stem: key, from: 110, to: 110 };
+  const tens = digitAt(key, key.length - 2);
+  const place = tens < 0 ? 100 + ones : tens * 10 + ones;
+  return { stem: key.slice(0, tens < 0 ? -1 : -2), from: place, to: place };
+}
+function digitAt(key: string, at: number): number {
+  const digit = key.charCodeAt(at) - 48;
+  return digit >= 0 && digit <= 9 ? digit : -1;
+}
+
+/** Digest of the messages themselves, so that a retry may spell the same message in another way. */
+export function bodyHashOf(contents: readonly Buffer[]): Buffer {
+  const body = Buffer.allocUnsafe(contents.reduce((sum, { length }) => sum + 4 + length, 0));
+  let at = 0;
+  for (const content of contents) {
+    at = body.writeUInt32BE(content.length, at);
+    body.set(content, at);
+    at += content.length;
+  }
+  // In one call and by way of a text: a hash object, and a buffer outside the pool, cost more than the digest of a message.
+  return Buffer.from(hash('sha256', body, 'binary').slice(0, bodyHashBytes), 'latin1');
+}

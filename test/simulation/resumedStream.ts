@@ -1,0 +1,133 @@
+/**
+ * A stream with a session, in virtual time: its frames are sent several times, at any nodes, each time cut into other runs (R10e).
+ * A try begins at the first unanswered frame or before it, and now and then while another one still runs.
+ *
+ * A1. Each frame is one record with all its tries. Their order is promised up to the first frame that failed in any try.
+ */
+import type { Appended, RunOutcomes, Trouble } from '../../actors/facade.ts';
+import type { Lamport, NodeId } from '../../actors/protocol/epoch.ts';
+import { bodyHashOf, keyIn } from '../../actors/protocol/keys.ts';
+import type { Append } from '../history/history.ts';
+import type { SeededDice } from '../support/dice.ts';
+import type { SimulatedCluster } from '../support/simulatedCluster.ts';
+import type { Questions } from './questions.ts';
+
+export interface StreamWorld {
+  readonly cluster: SimulatedCluster;
+  readonly questions: Questions;
+  readonly dice: SeededDice;
+}
+
+interface Frame {
+  readonly text: string;
+  node: NodeId;
+  tries: number;
+  readonly answers: (Appended | Trouble | null)[];
+}
+const isDone = (answer: Appended | Trouble | null): answer is Appended => answer?.kind === 'done';
+
+export class ResumedStream {
+  readonly #world: StreamWorld;
+  readonly #keys: { readonly session: string; readonly first: number };
+  readonly #keySince: Lamport;
+  readonly #frames: readonly Frame[];
+  readonly #beganAt: number;
+  readonly #ended: () => void;
+  #triesLeft: number;
+  /** Timers and questions. */
+  #open = 0;
+
+  constructor(world: StreamWorld, session: string, keySince: Lamport, ended: () => void) {
+    const { dice, cluster } = world;
+    this.#world = world;
+    this.#keys = { session, first: dice.pick([1, 1, 92, 995]) };
+    this.#keySince = keySince;
+    this.#frames = Array.from({ length: 2 + dice.int(18) }, (_, i) => ({
+      text: `${session}-${i}`,
+      node: 0,
+      tries: 0,
+      answers: [],
+    }));
+    this.#beganAt = cluster.clock.now();
+    this.#ended = ended;
+    this.#triesLeft = 1 + dice.int(3);
+    this.#later(0, () => this.#try());
+    if (dice.chance(0.5)) this.#later(dice.pick([0, 5, 100]), () => this.#try());
+  }
+
+  /** A1. */
+  get records(): readonly Omit<Append, 'client'>[] {
+    const sent = this.#frames.filter(({ tries }) => tries > 0);
+    const failed = sent.findIndex(({ answers, tries }) => answers.filter(isDone).length < tries);
+    return sent.map(({ text, node, tries, answers }, place) => {
+      const [outcome, ...repeats] = answers
+        .filter(isDone)
+        .map(({ kind, firstId, firstLamport }) => ({ kind, firstId, firstLamport }));
+      const refusals = answers.filter((answer) => answer?.kind === 'trouble' && answer.outcome === 'not_done');
+      const code = answers.find((answer) => answer?.kind === 'trouble')?.code ?? 'NO_ANSWER';
+      return {
+        kind: 'append',
+        node,
+        beganAt: this.#beganAt,
+        endedAt: this.#world.cluster.clock.now(),
+        texts: [text],
+        key: keyIn(this.#keys, place),
+        outcome: outcome ?? { kind: refusals.length === tries ? 'not_done' : 'unknown', code },
+        ...(outcome && { tokenAfter: outcome.firstLamport, repeats }),
+        ...((failed < 0 || place < failed) && { lane: { name: this.#keys.session, place } }),
+      };
+    });
+  }
+
+  #try(): void {
+    const { dice, cluster } = this.#world;
+    const { length } = this.#frames;
+    const unanswered = this.#frames.findIndex(({ answers }) => !answers.some(isDone));
+    const node = dice.pick(cluster.nodes);
+    const lane = {};
+    const sendFrom = (from: number): void => {
+      const to = Math.min(length, from + 1 + dice.int(8));
+      this.#send(node, lane, from, to);
+      if (to < length && dice.chance(0.8)) this.#later(dice.pick([0, 0, 10]), () => sendFrom(to));
+    };
+    sendFrom(Math.max(0, (unanswered < 0 ? length - 1 : unanswered) - dice.int(5)));
+  }
+
+  #send(node: NodeId, lane: object, from: number, to: number): void {
+    const { dice, questions } = this.#world;
+    const frames = this.#frames.slice(from, to);
+    const texts = frames.map(({ text }) => text);
+    const contents = texts.map((text) => Buffer.from(text));
+    const request = { contents, lane, keySince: this.#keySince, timeoutMs: dice.pick([300, 1000, 3000]) };
+    for (const frame of frames) {
+      frame.node = node;
+      frame.tries++;
+    }
+    const answered = (outcomes: RunOutcomes | null): void => {
+      for (const [i, { answers }] of frames.entries()) answers.push(outcomes?.[i] ?? null);
+      this.#closeOne();
+    };
+    this.#open++;
+    if (frames.length === 1 && dice.chance(0.5)) {
+      const key = { key: keyIn(this.#keys, from), bodyHash: bodyHashOf(contents) };
+      questions.write(node, texts, { ...request, key }, (answer) => answered(answer && [answer]));
+    } else questions.run(node, { ...request, session: this.#keys.session, first: this.#keys.first + from }, answered);
+  }
+
+  #later(withinMs: number, work: () => void): void {
+    const { cluster, dice } = this.#world;
+    this.#open++;
+    cluster.clock.setTimeout(
+      () => {
+        work();
+        this.#closeOne();
+      },
+      dice.between(0, withinMs),
+    );
+  }
+  #closeOne(): void {
+    if (--this.#open > 0) return;
+    if (this.#triesLeft-- > 0) this.#later(100, () => this.#try());
+    else this.#ended();
+  }
+}
