@@ -1,19 +1,23 @@
 /**
- * What a majority of disks costs on this machine, without a log: a leader and two followers, a process each, over TCP.
- * What clients send is gathered while the leader's disk is busy, written and synced by all three, and sent back as soon as
- * two have it. No formats, no elections, no order to keep, nothing to read.
+ * What a majority of disks costs on this machine, without a log: a leader and two followers, a process each.
+ * What clients send is gathered while the leader's disk is busy, written and synced by all three, and answered as soon as
+ * two have it. No formats, no elections, no order to keep. A follower passes on to readers what its own disk has, without asking anybody.
  *
- *   node bareQuorum.js leader FOLDER          tells its port by IPC
- *   node bareQuorum.js follower FOLDER PORT   connects to the leader
+ *   node bareQuorum.js WAY FOLDER          the leader; tells its port by IPC, and those for readers (ways: bareWays.ts)
+ *   node bareQuorum.js WAY FILE ID PORT    a follower
  */
 import { fork } from 'node:child_process';
+import { once } from 'node:events';
 import { constants, openSync, writev, writevSync } from 'node:fs';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { bareWays, portOf, type Send } from './bareWays.ts';
 
 const fileBytes = 64 * 1024 * 1024;
-const headBytes = 4;
+
+const [, , wayName = '', path = '', id, leaderPort] = process.argv;
+const way = bareWays[wayName as keyof typeof bareWays];
 
 /** Writes and syncs one thing at a time into what was zeros. */
 class BareDisk {
@@ -63,76 +67,70 @@ class Group<Item> {
   }
 }
 
-function lead(folder: string): void {
-  const disk = new BareDisk(join(folder, 'leader'));
-  const followers: Socket[] = [];
+async function lead(): Promise<void> {
+  const disk = new BareDisk(join(path, 'leader'));
+  const followers: Send[] = [];
   /** Of each batch that is not answered yet: how many disks have it, and whom to answer. */
-  const open: { disks: number; readonly items: readonly (readonly [Socket, Buffer])[] }[] = [];
+  const open: { disks: number; readonly items: readonly (readonly [Send, Buffer])[] }[] = [];
   let first = 0;
 
   const synced = (n: number): void => {
     const batch = open[n - first];
     if (batch) batch.disks++;
     while (open[0] && open[0].disks >= 2) {
-      for (const [client, bytes] of open.shift()?.items ?? []) client.write(bytes);
+      for (const [answer, bytes] of open.shift()?.items ?? []) answer(bytes);
       first++;
     }
   };
-  const group = new Group<readonly [Socket, Buffer]>((items, done) => {
+  const group = new Group<readonly [Send, Buffer]>((items, done) => {
     const n = first + open.length;
     open.push({ disks: 0, items });
     const parts = items.map(([, bytes]) => bytes);
-    const head = Buffer.alloc(headBytes);
-    head.writeUInt32BE(parts.reduce((sum, part) => sum + part.length, 0));
-    const frame = Buffer.concat([head, ...parts]);
-    for (const follower of followers) follower.write(frame);
+    const batch = Buffer.concat(parts);
+    for (const send of followers) send(batch);
     disk.write(parts, () => {
       synced(n);
       done();
     });
   });
 
-  const clients = createServer({ noDelay: true }, (client) => {
-    client.on('error', () => undefined).on('data', (bytes: Buffer) => group.add([client, bytes]));
-  });
-  const peers = createServer({ noDelay: true }, (follower) => {
+  const port = await way.serveFollowers((send) => {
+    followers.push(send);
     let next = 0;
     // A byte for each batch that is on its disk.
-    follower.on('data', ({ length }: Buffer) => {
+    return ({ length }) => {
       for (let i = 0; i < length; i++) synced(next++);
-    });
-    if (followers.push(follower) === 2)
-      clients.listen({ host: '127.0.0.1', port: 0 }, () => process.send?.((clients.address() as AddressInfo).port));
+    };
   });
-  peers.listen({ host: '127.0.0.1', port: 0 }, () => {
-    const { port } = peers.address() as AddressInfo;
-    for (const name of ['second', 'third'])
-      fork(fileURLToPath(import.meta.url), ['follower', join(folder, name), String(port)], { execArgv: [] });
-  });
+  const readAt = await Promise.all(
+    ['2', '3'].map((each) =>
+      once(
+        fork(fileURLToPath(import.meta.url), [wayName, join(path, each), each, String(port)], { execArgv: [] }),
+        'message',
+      ),
+    ),
+  );
+  process.send?.([await way.serveClients((bytes, answer) => group.add([answer, bytes])), ...readAt.map(([at]) => at)]);
 }
 
-function follow(path: string, port: number): void {
+async function follow(): Promise<void> {
   const disk = new BareDisk(path);
-  const leader = connect({ host: '127.0.0.1', port, noDelay: true });
+  const readers = new Set<Socket>();
   const group = new Group<Buffer>((batches, done) => {
     disk.write(batches, () => {
-      leader.write(Buffer.alloc(batches.length));
+      for (const reader of readers) reader.write(Buffer.concat(batches));
+      acknowledge(Buffer.alloc(batches.length));
       done();
     });
   });
-  let rest: Buffer = Buffer.alloc(0);
-  leader.on('data', (chunk: Buffer) => {
-    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
-    while (rest.length >= headBytes) {
-      const end = headBytes + rest.readUInt32BE();
-      if (rest.length < end) break;
-      group.add(rest.subarray(headBytes, end));
-      rest = rest.subarray(end);
-    }
+  const acknowledge = await way.dial(Number(id), Number(leaderPort), (batch) => group.add(batch));
+  const forReaders = createServer({ noDelay: true }, (reader) => {
+    readers.add(reader);
+    reader.on('error', () => {}).on('close', () => readers.delete(reader));
+    reader.resume().write('\n');
   });
+  process.send?.(await portOf(forReaders));
 }
 
-const [, , role, path = '', port] = process.argv;
 process.on('disconnect', () => process.exit(0));
-if (role === 'leader') lead(path);
-else follow(path, Number(port));
+await (id === undefined ? lead() : follow());

@@ -9,6 +9,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { aims } from './aims.ts';
 import { Book } from './book.ts';
 import { catchUp } from './catchUp.ts';
 import { changeover } from './changeover.ts';
@@ -38,7 +39,7 @@ import { wan } from './wan.ts';
 import { way } from './way.ts';
 
 /** These name the systems that they run with. */
-const ownScenarios = [wan, inRegions, profile, way, viewers, page, follower, tls, strangers, changeover];
+const ownScenarios = [aims, wan, inRegions, profile, way, viewers, page, follower, tls, strangers, changeover];
 
 const say = (line: string): void => {
   process.stdout.write(`${line}\n`);

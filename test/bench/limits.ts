@@ -3,10 +3,23 @@
  * nothing more.
  */
 import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
 import { open, unlink } from 'node:fs/promises';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Heard, type Running, type Speaker, type System, textOf, type Way } from './systems.ts';
+import { ours } from './ours.ts';
+import { wayCalled } from './own.ts';
+import {
+  type Heard,
+  numbersIn,
+  type Running,
+  type Shape,
+  type Speaker,
+  type System,
+  textOf,
+  type Way,
+} from './systems.ts';
 import { httpSpeaker, post, tcpClient } from './wires.ts';
 
 const scriptOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
@@ -18,16 +31,16 @@ process.on('exit', () => {
 async function start(name: string, script: string, args: readonly string[]): Promise<Running> {
   const child = fork(scriptOf(script), args, { execArgv: [] });
   all.add(child);
-  const port = await new Promise<number>((resolve, reject) => {
-    child.once('message', (told) => resolve(told as number));
+  const ports = await new Promise<number[]>((resolve, reject) => {
+    child.once('message', (told) => resolve([told].flat() as number[]));
     child.once('exit', (code, signal) => reject(new Error(`the bare server ended: ${signal ?? code}`)));
   });
-  const leader = { host: '127.0.0.1', port };
+  const [leader, ...others] = ports.map((port) => ({ host: '127.0.0.1', port }));
   return {
     version: process.version,
     settings: {},
     folders: [],
-    endpoints: async () => ({ leader, others: [] }),
+    endpoints: async () => ({ leader: leader!, others }),
     processes: () => [{ name, pid: child.pid ?? 0 }],
     stop: async () => {
       const ended = new Promise((resolve) => child.once('exit', resolve));
@@ -39,11 +52,11 @@ async function start(name: string, script: string, args: readonly string[]): Pro
 }
 
 /** What comes back is counted in bytes. */
-function echoSpeaker(bytes: number): Speaker {
+function echoSpeaker({ bytes, numbered }: Shape): Speaker {
   const text = Buffer.from(textOf(0, bytes));
   let have = 0;
   return {
-    encode: () => text,
+    encode: (n) => (numbered ? Buffer.from(textOf(n, bytes)) : text),
     parse: (chunk): Heard => {
       have += chunk.length;
       const done = Math.floor(have / bytes);
@@ -69,7 +82,7 @@ const echo: Way = {
   words: 'the bytes come back',
   isSingle: true,
   peaks: () => [],
-  connect: (at, { bytes }, told) => tcpClient(at, echoSpeaker(bytes), told),
+  connect: (at, shape, told) => tcpClient(at, echoSpeaker(shape), told),
 };
 
 const bare = (name: string, way: Way): System => ({
@@ -80,12 +93,23 @@ const bare = (name: string, way: Way): System => ({
   start: () => start(name, './bareServer.js', [name]),
 });
 /** Answers by the rule of this log, and does nothing else: what is left of its time is the log's own. */
-const quorum: System = {
-  ...bare('quorum', echo),
-  ackMeans: 'synced to disk by a majority; nothing can be read',
-  start: (folder) => start('quorum', './bareQuorum.js', ['leader', folder]),
-};
-export const bareServers: readonly System[] = [bare('node:http', http), bare('koa', http), bare('tcp', echo), quorum];
+const quorum = (name: string, way: Way, speaks: 'tcp' | 'webSockets'): System => ({
+  ...bare(name, way),
+  ackMeans: 'synced to disk by a majority; nothing can be read again',
+  start: (folder) => start(name, './bareQuorum.js', [speaks, folder]),
+  tail: async ({ host, port }, got) => {
+    const reader = connect({ host, port }).on('data', numbersIn(got));
+    await once(reader, 'data');
+    return { close: () => reader.destroy() };
+  },
+});
+export const bareServers: readonly System[] = [
+  bare('node:http', http),
+  bare('koa', http),
+  bare('tcp', echo),
+  quorum('quorum', echo, 'tcp'),
+  quorum('quorum-ws', wayCalled(ours, 'socket'), 'webSockets'),
+];
 
 const fileBytes = 64 * 1024 * 1024;
 

@@ -4,13 +4,14 @@
  */
 import type { RealNode } from '../support/realCluster.ts';
 import { median } from './book.ts';
+import type { Wanted } from './commandLine.ts';
 import { LoadProcess } from './load.ts';
 import { startOurs } from './ours.ts';
 import { Judge } from './own.ts';
 import { pause, perSecond, type Stage, textBytes, times, words } from './stage.ts';
 import type { Endpoint, Load } from './systems.ts';
 
-const turnMs = 300;
+export const turnMs = 300;
 const settleMs = 50;
 
 type NamedLoad = Load & { readonly name: string; readonly way: string };
@@ -36,22 +37,39 @@ async function turnOf(load: LoadProcess, ms: number): Promise<number> {
   return perSecond(seen);
 }
 
-/** Messages a second at each of them, in each turn. */
-async function byTurns({ system, wanted }: Stage, places: readonly Endpoint[], load: NamedLoad): Promise<number[][]> {
-  const sides: { readonly writer: LoadProcess; readonly rates: number[] }[] = [];
+export interface Side {
+  readonly system: string;
+  readonly way: string;
+  readonly at: Endpoint;
+  readonly load: Load;
+}
+
+export const pairsIn = ({ runs, seconds }: Wanted): number => Math.ceil((runs * seconds * 1000) / turnMs);
+
+/** What each of them found, in each turn. */
+export async function inTurns<One>(
+  all: readonly One[],
+  pairs: number,
+  turn: (one: One) => Promise<number>,
+): Promise<number[][]> {
+  const sides = all.map((one) => ({ one, found: [] as number[] }));
+  for (const pair of times(pairs))
+    for (const { one, found } of pair % 2 === 0 ? sides : sides.toReversed()) found.push(await turn(one));
+  return sides.map(({ found }) => found);
+}
+
+/** The same of messages a second. */
+export async function byTurns(sides: readonly Side[], pairs: number, warmMs: number): Promise<number[][]> {
+  const writers: LoadProcess[] = [];
   try {
-    for (const at of places) {
-      const job = { ...load, at: [at], bytes: textBytes, patienceMs: 60_000 };
-      const writer = await LoadProcess.start(system.name, load.way, job);
-      sides.push({ writer, rates: [] });
-      await turnOf(writer, 3 * wanted.warmMs);
+    for (const { system, way, at, load } of sides) {
+      const writer = await LoadProcess.start(system, way, { ...load, at: [at], bytes: textBytes, patienceMs: 120_000 });
+      writers.push(writer);
+      await turnOf(writer, warmMs);
     }
-    for (const pair of times(Math.ceil((wanted.runs * wanted.seconds * 1000) / turnMs)))
-      for (const { writer, rates } of pair % 2 === 0 ? sides : sides.toReversed())
-        rates.push(await turnOf(writer, turnMs));
-    return sides.map(({ rates }) => rates);
+    return await inTurns(writers, pairs, (writer) => turnOf(writer, turnMs));
   } finally {
-    for (const { writer } of sides) await writer.end();
+    for (const writer of writers) await writer.end();
   }
 }
 
@@ -59,14 +77,15 @@ export async function compare(
   stage: Stage,
   { scenario, names, makeOther, at, loads, least }: Comparison,
 ): Promise<void> {
-  const { system, running, folder, book, say } = stage;
+  const { system, running, folder, book, say, wanted } = stage;
   const other = await startOurs(folder, {}, undefined, ({ nodes }) => nodes.forEach(makeOther));
   const judge = new Judge();
   try {
     for (const [n, load] of loads.entries()) {
       const both = [await running.endpoints(), await other.endpoints()];
       const places = both.map(({ leader, others }) => (at === 'leader' ? leader : others[0]!));
-      const [own = [], others = []] = await byTurns(stage, places, load);
+      const sides = places.map((place) => ({ system: system.name, way: load.way, at: place, load }));
+      const [own = [], others = []] = await byTurns(sides, pairsIn(wanted), 3 * wanted.warmMs);
       for (const [side, rates] of [own, others].entries()) {
         const row = { id: `${scenario}-${n}-${side}`, scenario, words: `${load.name}, ${names[side]}` };
         for (const rate of rates) book.add({ ...row, unit: 'messages/s', best: 'high' }, system.name, rate);
