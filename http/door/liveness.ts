@@ -13,31 +13,16 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { minBytesPerSecond } from './body.ts';
+import { bytesUnderWay } from './plainFrames.ts';
 
 export interface Patience {
   readonly heartbeatMs: number;
   readonly stallMs: number;
 }
 
-/** What the library knows of a message that has not come whole; it does not tell. */
-interface Receiver {
-  readonly _state: number;
-  readonly _fragmented: number;
-  readonly _bufferedBytes: number;
-  readonly _messageLength: number;
-}
-
-/** Nor does it tell whether the client's close frame has come. */
+/** The library does not tell whether the client's close frame has come. */
 const hasSaidLast = (webSocket: WebSocket): boolean =>
   (webSocket as unknown as { readonly _closeFrameReceived: boolean })._closeFrameReceived;
-
-/** Bytes of a message under way; undefined between messages. */
-function bytesUnderWay(webSocket: WebSocket): number | undefined {
-  const { _receiver } = webSocket as unknown as { readonly _receiver: Receiver };
-  const { _state, _fragmented, _bufferedBytes, _messageLength } = _receiver;
-  const isBetween = _state === 0 && _fragmented === 0 && _bufferedBytes === 0;
-  return isBetween ? undefined : _messageLength + _bufferedBytes;
-}
 
 /** Calls `onGone` for W1 and W2, `onStalled` for W3 and W4; each with what was waited for. Returns what ends the watch. */
 export function watch(

@@ -106,8 +106,10 @@ export class ServerSocket extends WebSocket {
     if (this.readyState !== WebSocket.OPEN || length > 0xffff) return this.send(text, taken);
     const head =
       length < 126 ? String.fromCharCode(0x81, length) : String.fromCharCode(0x81, 126, length >> 8, length & 0xff);
-    socket.write(head + text, 'latin1');
-    if (socket.writableLength > 0) socket.write('', 'latin1', taken);
+    // A callback costs a tick, which TLS takes anyway.
+    const isLate = 'encrypted' in socket;
+    socket.write(head + text, 'latin1', isLate ? taken : undefined);
+    if (!isLate && socket.writableLength > 0) socket.write('', 'latin1', taken);
   }
   /** A reason may hold what a client said: what does not fit is cut off. */
   end(code: number, reason: string): void {

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { WebSocketServer } from 'ws';
+import { takePlainFrames } from '../../http/door/plainFrames.ts';
 import { ServerSocket } from '../../http/door/upgrades.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 
@@ -69,6 +70,7 @@ const webSockets: BareWay = {
   serveClients: async (take) => {
     const server = new WebSocketServer({ host, port: 0, skipUTF8Validation: true, WebSocket: ServerSocket });
     server.on('connection', (client) => {
+      takePlainFrames(client);
       let n = 0;
       const answer: Send = () => client.say(`{"n":${++n}}\n`, ignore);
       client.on('error', ignore).on('message', (bytes: Buffer) => take(bytes, answer));

@@ -57,7 +57,7 @@ Wires('an HTTP refusal without Retry-After is told apart', () => {
 function serverFrame(text: string, opcode = 1): Buffer {
   const masked = textFrame(text, opcode);
   const head = masked.length - Buffer.byteLength(text) - 4;
-  const frame = Buffer.concat([masked.subarray(0, head), masked.subarray(head + 4)]);
+  const frame = Buffer.concat([masked.subarray(0, head), Buffer.from(text)]);
   frame[1] = frame[1]! & 0x7f;
   return frame;
 }
@@ -106,7 +106,9 @@ Wires('frames of a client are masked and carry texts of all lengths', () => {
     const frame = textFrame('x'.repeat(length));
     assert.is(frame[1]! & 0x80, 0x80);
     assert.is(frame.length, length + 6 + (length < 126 ? 0 : length < 65_536 ? 2 : 8));
-    assert.is(frame.subarray(frame.length - length).toString(), 'x'.repeat(length));
+    const at = frame.length - length;
+    const unmasked = frame.subarray(at).map((byte, i) => byte ^ frame[at - 4 + (i % 4)]!);
+    assert.is(unmasked.toString(), 'x'.repeat(length));
   }
 });
 Wires('texts carry their numbers, which are found in whatever pieces they come', () => {

@@ -123,7 +123,10 @@ export function httpSpeaker(encode: (n: number) => Buffer): Speaker {
 
 // ------------------------------------------------------------------------------------------------------- WebSocket
 
-/** A text frame of a client. Masked, as it must be; by zeros, since nobody between us could be confused here. */
+/** Not zeros: those would spare a server work that real clients make. */
+const mask = [0x37, 0xfa, 0x21, 0x3d];
+
+/** A text frame of a client. Masked, as it must be. */
 export function textFrame(text: string | Buffer, opcode = 1): Buffer {
   const length = Buffer.byteLength(text);
   const wide = length < 126 ? 0 : length < 65_536 ? 2 : 8;
@@ -133,6 +136,8 @@ export function textFrame(text: string | Buffer, opcode = 1): Buffer {
   if (wide === 2) frame.writeUInt16BE(length, 2);
   if (wide === 8) frame.writeBigUInt64BE(BigInt(length), 2);
   frame.set(typeof text === 'string' ? Buffer.from(text) : text, 6 + wide);
+  frame.set(mask, 2 + wide);
+  for (let i = 0; i < length; i++) frame[6 + wide + i]! ^= mask[i % 4]!;
   return frame;
 }
 

@@ -1,0 +1,85 @@
+/**
+ * Plain frames: a short message that has come in one piece is taken out of that piece here. The library would make a write to a
+ * stream and three views for it, which is a third of all that such a message costs a leader.
+ *
+ * F1. Only a final, masked text or binary frame below 64 KiB is taken (RFC 6455 §5.2), and only while the library holds no part of
+ *     a message. All else goes to the library, in its order: nothing is refused here.
+ * F2. Who listens to the WebSocket hears the same either way.
+ */
+import type { Writable } from 'node:stream';
+import type { WebSocket } from 'ws';
+
+/** What the library knows of a message that has not come whole; it does not tell. */
+interface Receiver extends Writable {
+  readonly _state: number;
+  readonly _fragmented: number;
+  readonly _bufferedBytes: number;
+  readonly _messageLength: number;
+  readonly _maxPayload: number;
+}
+const receiverOf = (webSocket: WebSocket): Receiver =>
+  (webSocket as unknown as { readonly _receiver: Receiver })._receiver;
+
+/** Bytes of a message under way; undefined between messages. */
+export function bytesUnderWay(webSocket: WebSocket): number | undefined {
+  const { _state, _fragmented, _bufferedBytes, _messageLength } = receiverOf(webSocket);
+  const isBetween = _state === 0 && _fragmented === 0 && _bufferedBytes === 0;
+  return isBetween ? undefined : _messageLength + _bufferedBytes;
+}
+
+const finalText = 0x81;
+const finalBinary = 0x82;
+const masked = 0x80;
+/** In place of a length: two more bytes have it. */
+const wide = 126;
+/** So many bytes pay for a view of their words. */
+const wordsFrom = 64;
+
+/** For a server's WebSocket that leaves it to its listeners to check UTF-8. */
+export function takePlainFrames(webSocket: WebSocket): void {
+  const receiver = receiverOf(webSocket);
+  const toLibrary = receiver.write.bind(receiver);
+  /** Of a frame that began in an earlier piece: behind it plain ones may go on. */
+  let owed = 0;
+
+  const takeFrom = (piece: Buffer, from: number): number => {
+    for (let at = from; ; ) {
+      const length = plainLengthAt(piece, at);
+      if (length < 0 || length > receiver._maxPayload) return at;
+      const begin = at + (piece[at + 1] === masked + wide ? 8 : 6);
+      const end = begin + length;
+      owed = Math.max(0, end - piece.length);
+      if (owed > 0) return at;
+      unmask(piece, begin, end);
+      webSocket.emit('message', piece.subarray(begin, end), piece[at] === finalBinary);
+      at = end;
+    }
+  };
+
+  receiver.write = (piece: Buffer): boolean => {
+    let at = Math.min(owed, piece.length);
+    owed -= at;
+    const hasRoom = at === 0 || toLibrary(piece.subarray(0, at));
+    if (receiver.writable && bytesUnderWay(webSocket) === undefined) at = takeFrom(piece, at);
+    return at === piece.length ? hasRoom : toLibrary(piece.subarray(at));
+  };
+}
+
+/** Of the message; -1 where no plain frame begins, or too little of it is there to tell. */
+function plainLengthAt(piece: Buffer, at: number): number {
+  if (piece.length - at < 4 || (piece[at] !== finalText && piece[at] !== finalBinary)) return -1;
+  const length = (piece[at + 1] as number) - masked;
+  if (length < 0 || length > wide) return -1;
+  return length === wide ? piece.readUInt16BE(at + 2) : length;
+}
+
+/** In place, by the four bytes before it (§5.3). */
+function unmask(piece: Buffer, begin: number, end: number): void {
+  let at = begin;
+  if (end - begin >= wordsFrom) {
+    const words = new DataView(piece.buffer, piece.byteOffset, piece.length);
+    const mask = words.getInt32(begin - 4);
+    for (; at + 4 <= end; at += 4) words.setInt32(at, words.getInt32(at) ^ mask);
+  }
+  for (; at < end; at++) piece[at] = (piece[at] as number) ^ (piece[begin - 4 + ((at - begin) & 3)] as number);
+}
