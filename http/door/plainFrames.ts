@@ -1,9 +1,10 @@
 /**
  * Plain frames: a short message that has come in one piece is taken out of that piece here. The library would make a write to a
- * stream and three views for it, which is a third of all that such a message costs a leader.
+ * stream and three views for it, which is a fifth or more of all that such a message costs a leader.
  *
  * F1. Only a final, masked text or binary frame below 64 KiB is taken (RFC 6455 §5.2), and only while the library holds no part of
  *     a message. All else goes to the library, in its order: nothing is refused here.
+ *     Such a frame in several pieces is only unmasked here, which the library does byte by byte.
  * F2. Who listens to the WebSocket hears the same either way.
  */
 import type { Writable } from 'node:stream';
@@ -39,8 +40,9 @@ const wordsFrom = 64;
 export function takePlainFrames(webSocket: WebSocket): void {
   const receiver = receiverOf(webSocket);
   const toLibrary = receiver.write.bind(receiver);
-  /** Of a frame that began in an earlier piece: behind it plain ones may go on. */
+  /** Of a frame that began in an earlier piece: the bytes to come, and their mask. */
   let owed = 0;
+  let mask = 0;
 
   const takeFrom = (piece: Buffer, from: number): number => {
     for (let at = from; ; ) {
@@ -48,9 +50,13 @@ export function takePlainFrames(webSocket: WebSocket): void {
       if (length < 0 || length > receiver._maxPayload) return at;
       const begin = at + (piece[at + 1] === masked + wide ? 8 : 6);
       const end = begin + length;
+      if (begin > piece.length) return at;
       owed = Math.max(0, end - piece.length);
-      if (owed > 0) return at;
-      unmask(piece, begin, end);
+      mask = unmask(piece, begin, end - owed, piece.readInt32BE(begin - 4));
+      if (owed > 0) {
+        piece.writeInt32BE(0, begin - 4);
+        return at;
+      }
       webSocket.emit('message', piece.subarray(begin, end), piece[at] === finalBinary);
       at = end;
     }
@@ -59,6 +65,7 @@ export function takePlainFrames(webSocket: WebSocket): void {
   receiver.write = (piece: Buffer): boolean => {
     let at = Math.min(owed, piece.length);
     owed -= at;
+    mask = unmask(piece, 0, at, mask);
     const hasRoom = at === 0 || toLibrary(piece.subarray(0, at));
     if (receiver.writable && bytesUnderWay(webSocket) === undefined) at = takeFrom(piece, at);
     return at === piece.length ? hasRoom : toLibrary(piece.subarray(at));
@@ -73,13 +80,17 @@ function plainLengthAt(piece: Buffer, at: number): number {
   return length === wide ? piece.readUInt16BE(at + 2) : length;
 }
 
-/** In place, by the four bytes before it (§5.3). */
-function unmask(piece: Buffer, begin: number, end: number): void {
+/** In place (§5.3). Gives the mask as it stands for the next byte. */
+function unmask(piece: Buffer, begin: number, end: number, mask: number): number {
   let at = begin;
   if (end - begin >= wordsFrom) {
     const words = new DataView(piece.buffer, piece.byteOffset, piece.length);
-    const mask = words.getInt32(begin - 4);
     for (; at + 4 <= end; at += 4) words.setInt32(at, words.getInt32(at) ^ mask);
   }
-  for (; at < end; at++) piece[at] = (piece[at] as number) ^ (piece[begin - 4 + ((at - begin) & 3)] as number);
+  let turned = mask;
+  for (; at < end; at++) {
+    turned = (turned << 8) | (turned >>> 24);
+    piece[at] = (piece[at] as number) ^ (turned & 0xff);
+  }
+  return turned;
 }
