@@ -42,11 +42,12 @@ export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1
 
 /** The highest value that a majority has reached (R9). `reached` holds one value a voter. */
 export function reachedByMajority(reached: readonly number[]): number {
-  // By counting: it is asked several times for each batch, and to sort so few takes longer.
+  // By counting: it is asked several times for each batch, and to sort so few takes longer. Iterators would be made each time.
   let best = 0;
-  for (const value of reached) {
+  for (let i = 0; i < reached.length; i++) {
+    const value = reached[i] as number;
     let have = 0;
-    for (const other of reached) if (other >= value) have++;
+    for (let k = 0; k < reached.length; k++) if ((reached[k] as number) >= value) have++;
     if (value > best && have >= majorityOf(reached.length)) best = value;
   }
   return best;

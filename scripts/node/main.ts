@@ -14,6 +14,7 @@ import type { NodeFacade } from '../../actors/facade.ts';
 import type { NodeReport } from '../cluster/leader.ts';
 import { neverWaitFor } from '../standardOutput.ts';
 import { faultLines, logFormatOf, readConfig } from './config.ts';
+import { letHeapGrow } from './engine.ts';
 import { createLogger } from './logger.ts';
 import { messageOf } from './messageOf.ts';
 import { portAdvice } from './portAdvice.ts';
@@ -47,6 +48,7 @@ const tell = (line: string): void => {
 };
 
 async function main(): Promise<void> {
+  letHeapGrow();
   neverWaitFor(process.stderr);
   process.stderr.on('error', () => {});
   let facade: NodeFacade | undefined;
