@@ -101,7 +101,7 @@ async function find(node: NodeFacade, id: number): Promise<Found | undefined> {
         physicalSeconds: write.physicalSeconds,
         seen: write.seen,
       };
-      return { message, writeId: firstId };
+      return { message, writeId: write.run ? id : firstId }; // A run is short for many writes (R10e).
     }
   }
   return undefined;

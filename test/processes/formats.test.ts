@@ -6,6 +6,9 @@
  * - 5 led twice. It has replaced ten entries that were never committed, ends with ten more, and misses what came after.
  * - 1 ended early: it lags behind by megabytes.
  * `messages.ndjson` is what a linearizable read at 4 gave then.
+ *
+ * `2`, `3` and `4` were made by releases 0.3.0, 0.6.0 and 0.7.0: one node, killed by -9, to which the session `kept` had sent
+ * `line 1` to `line 600` in two streams. In `3` and `4` all before message 400 is trimmed, so those keys are told again.
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,6 +16,8 @@ import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { newestFormat } from '../../actors/protocol/configuration.ts';
+import { connect } from '../../client/node.ts';
 import { withCluster } from '../support/realCluster.ts';
 
 const Formats = suite('stored data of earlier releases');
@@ -43,5 +48,31 @@ Formats('version 1: several leaders, cut entries, nodes that lag: whole at each 
     assert.is((await cluster.node(1).post('of this release')).json.id, count + 1);
   });
 });
+
+for (const version of [2, 3, 4])
+  Formats(`version ${version}: whole, with the keys of a session, which goes on in the newest format`, async () => {
+    const folder = join(formats, `${version}`);
+    await withCluster({ nodes: 1 }, async (cluster) => {
+      const node = cluster.node(1);
+      unpackFolder(join(folder, '1'), node.dataDir);
+      cluster.start();
+      await cluster.ready();
+      assert.ok((await node.messages()).equals(unpacked(join(folder, 'messages.ndjson'))));
+      assert.is((await node.call('/messages/450/relation/451')).json.relation, 'concurrent', 'each is a write');
+      assert.is((await node.call('/cluster', { method: 'PATCH', body: `{"format":${newestFormat}}` })).status, 200);
+
+      const log = connect(`http://127.0.0.1:${node.port}`);
+      await log.appendFrom(
+        Array.from({ length: 900 }, (_, i) => `line ${i + 1}`),
+        { session: 'kept' },
+      );
+      await log.close();
+      for (const n of [7, 450, 601, 900]) {
+        assert.is((await node.post(`line ${n}`, { key: `kept:${n}` })).json.id, n);
+        assert.is((await node.post('another', { key: `kept:${n}` })).json.code, 'KEY_REUSED');
+      }
+      assert.is((await node.post('the next')).json.id, 901);
+    });
+  });
 
 Formats.run();

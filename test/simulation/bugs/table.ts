@@ -103,8 +103,8 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['keysForgotten', 'PROTOCOL §8', 'log/startup', ['blackout', 'failpoint', 'power'], 35, /^H2/]),
   bug(['keysNotAdopted', 'PROTOCOL §8', 'pipeline/keyDesk', ['power', 'isolate', 'failpoint'], 19, /^H2/]),
   bug(['keysPushedOut', 'R10c', 'protocol/keyRoom', 'keyAgain', 1, /^R10a: "again" stands 2/]),
-  bug(['runJudgedByLast', 'R10e', 'protocol/keyTable', ['kill'], 1, /^H2\b/]),
-  bug(['partsGoLast', 'R10e', 'pipeline/submissions', ['slow disk'], 1, /^H21/]),
+  bug(['runJudgedByLast', 'R10e', 'protocol/keyTable', ['kill'], 11, /^H2\b/]),
+  bug(['partsGoLast', 'R10e', 'pipeline/submissions', ['slow disk'], 21, /^H21/]),
   bug(['sinceIgnored', 'R10d', 'protocol/keyTable', 'keyAgain', 1, /^R10a: "again" stands 2/]),
   bug(['keysNotTold', 'R33', 'protocol/telling', 'keyOfGone', 1, /^R10a: "again" stands 2/]),
   // Progress: nothing is ever wrong, and nothing goes on
