@@ -39,6 +39,8 @@ class Contest {
   readonly judge = new Judge();
   readonly #stage: Stage;
   readonly #places: Places;
+  /** A process that has just started takes some ten seconds to compile what runs often. */
+  #isWarm = false;
 
   constructor(stage: Stage, places: Places) {
     this.#stage = stage;
@@ -83,7 +85,7 @@ class Contest {
       return (await load.deliver(name, singleWayOf(name), job)).latencyMs.p50;
     };
     try {
-      for (const side of sides) await turn(side, 2 * wanted.warmMs, 0);
+      for (const side of sides) await turn(side, wanted.warmMs, 0);
       const took = await inTurns(sides, pairsIn(wanted), turn);
       const found = new Map(sides.map(({ name }, i) => [name, took[i]!]));
       this.#note('delivery, p50', found, 'ms');
@@ -100,7 +102,8 @@ class Contest {
 
   async #compare(what: string, sides: ReadonlyMap<string, Side>, aims: readonly Aim[]): Promise<void> {
     const { wanted } = this.#stage;
-    const rates = await byTurns([...sides.values()], pairsIn(wanted), wanted.warmMs);
+    const rates = await byTurns([...sides.values()], pairsIn(wanted), wanted.warmMs * (this.#isWarm ? 1 : 3));
+    this.#isWarm = true;
     const found = new Map([...sides.keys()].map((name, i) => [name, rates[i]!]));
     this.#note(what, found, 'messages/s');
     for (const [side, beside, least] of aims) {

@@ -117,6 +117,9 @@ async function measure({ running, system, wanted, book, say }: Stage): Promise<v
     say(`    ${way}, reading: ${words(rate)}/s`);
     book.add(rowOf(way, 'reading all'), system.name, rate);
   }
+  const since = performance.now();
+  const { count } = await log.appendFrom(Array(wanted.million / 2).fill(text), { session: 'timed' });
+  book.add(rowOf('library', 'appendFrom'), system.name, (count * 1000) / (performance.now() - since));
 }
 
 export const client: Scenario = {

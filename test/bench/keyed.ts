@@ -1,11 +1,11 @@
 /**
- * What keys cost: eight streams at /append, each with a session, so that each message is a write with an Idempotency-Key of
+ * What keys cost: eight streams at /append, each with a session, so that each message has an Idempotency-Key of
  * its own; beside it the same load without sessions. A key is remembered for long, so memory says more than speed does.
  *
  * A1. Each measurement has a cluster of its own, which was just started: what an earlier one left in a node's memory would
  *     be counted again.
- * A2. A measurement lasts until so many messages have been acknowledged, with keys as without (a million: twice the keys
- *     that a node remembers), and at least for `--seconds`.
+ * A2. A measurement lasts until so many messages have been acknowledged, with keys as without (a million),
+ *     and at least for `--seconds`.
  */
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import type { Measured, Row, Verdict } from './book.ts';
