@@ -5,10 +5,11 @@
  * F1. Only a final, masked text or binary frame below 64 KiB is taken (RFC 6455 §5.2), and only while the library holds no part of
  *     a message. All else goes to the library, in its order: nothing is refused here.
  *     Such a frame in several pieces is only unmasked here, which the library does byte by byte.
- * F2. Who listens to the WebSocket hears the same either way.
+ * F2. Who takes the messages gets the same either way. The WebSocket tells only of those that the library has read.
  */
 import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
+import { ownCopyOf } from './quickReads.ts';
 
 /** What the library knows of a message that has not come whole; it does not tell. */
 interface Receiver extends Writable {
@@ -36,10 +37,15 @@ const wide = 126;
 /** So many bytes pay for a view of their words. */
 const wordsFrom = 64;
 
-/** For a server's WebSocket that leaves it to its listeners to check UTF-8. */
-export function takePlainFrames(webSocket: WebSocket): void {
+/** `isLast`: it is known that nothing came behind it in its piece. */
+export type TakeMessage = (message: Buffer, isLast: boolean) => void;
+
+/** For a server's WebSocket that leaves it to `take` to check UTF-8. */
+export function takePlainFrames(webSocket: WebSocket, take: TakeMessage): void {
+  webSocket.on('message', (message) => take(message as Buffer, false));
   const receiver = receiverOf(webSocket);
-  const toLibrary = receiver.write.bind(receiver);
+  const write = receiver.write.bind(receiver);
+  const toLibrary = (part: Buffer): boolean => write(ownCopyOf(part));
   /** Of a frame that began in an earlier piece: the bytes to come, and their mask. */
   let owed = 0;
   let mask = 0;
@@ -57,7 +63,7 @@ export function takePlainFrames(webSocket: WebSocket): void {
         piece.writeInt32BE(0, begin - 4);
         return at;
       }
-      webSocket.emit('message', piece.subarray(begin, end), piece[at] === finalBinary);
+      take(piece.subarray(begin, end), end === piece.length);
       at = end;
     }
   };

@@ -13,6 +13,7 @@ import { IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Answer } from '../answer/exchange.ts';
 import type { Heard } from './connections.ts';
+import { readQuickly } from './quickReads.ts';
 
 const begin = Buffer.from('POST / HTTP/1.1\r\n');
 const headEnd = Buffer.from('\r\n\r\n');
@@ -119,6 +120,7 @@ class Line {
     }
     const head = this.#socket.writableLength <= maxUnread ? this.#headOf(chunk) : undefined;
     if (!head || !this.#options.take()) return this.#handOver([chunk]);
+    if (!this.#head) readQuickly(this.#socket);
     this.#head = head;
     this.#heard.isAnswering = true;
     this.#heard.heardAt = performance.now();

@@ -5,8 +5,8 @@ import type { NodeFacade } from '../../actors/facade.ts';
 import { refuse } from '../answer/answer.ts';
 import { Refusal, refusalOf } from '../answer/errors.ts';
 import { watch } from '../door/liveness.ts';
-import { takePlainFrames } from '../door/plainFrames.ts';
 import { integerOf, parametersOf, type Query, timeoutOf } from '../door/query.ts';
+import { readQuickly } from '../door/quickReads.ts';
 import { acceptWebSocket, opensWrites } from '../door/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { AppendStream, type StreamSettings } from './appendStream.ts';
@@ -71,7 +71,7 @@ export async function openAppend(edge: Edge, ctx: Context): Promise<void> {
   if (settings instanceof Refusal) return refuse(ctx, settings);
   const webSocket = acceptWebSocket(edge.webSockets, ctx);
   if (!webSocket) return;
-  takePlainFrames(webSocket);
+  readQuickly(ctx.req.socket);
   const stream = new AppendStream(edge, webSocket, settings);
   let goneFor: Refusal | undefined;
   const unwatch = watch(webSocket, ctx.req.socket, edge.limits, {

@@ -8,12 +8,14 @@
  *     overloaded, nothing more is read. One frame always gets through, and what came with it in one piece.
  * N3. In every turn of the event loop a stream asks and answers at most once, and asks for so much only; nothing costs a
  *     timer or a promise a frame. Messages that come in one turn are joined into writes, those of a session into runs.
+ * N4. But a frame that is alone in its stream has nothing to wait for: it is asked for when it is read, and answered when it is settled.
  */
 import type { Appended, RunOutcomes, Trouble } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { bodyHashOf, keyIn } from '../../actors/protocol/keys.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/write.ts';
 import { type ErrorCode, Refusal, refusalOf } from '../answer/errors.ts';
+import { takePlainFrames } from '../door/plainFrames.ts';
 import { utf8Of } from '../door/text.ts';
 import type { ServerSocket } from '../door/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -90,7 +92,7 @@ export class AppendStream {
     this.#settings = settings;
     this.#next = settings.from;
     this.#lamportTime = settings.lamportTime;
-    webSocket.on('message', (data) => this.#take(data as Buffer));
+    takePlainFrames(webSocket, (data, isLast) => this.#take(data, isLast));
     webSocket.on('error', (error) => this.refuse(this.#refusalOfBroken(error)));
     webSocket.onLast = () => this.#endAt({ n: this.#next, refusal: undefined });
     this.closed = new Promise((resolve) => {
@@ -126,7 +128,7 @@ export class AppendStream {
 
   // ------------------------------------------------------------------------------------------------- frames in
 
-  #take(data: Buffer): void {
+  #take(data: Buffer, isLast: boolean): void {
     if (this.#ending) return;
     this.#edge.metrics.framesReceived++;
     const refusal = this.#settings.format === 'text' ? this.#gatherMessage(data) : this.#gatherBatch(data);
@@ -134,7 +136,8 @@ export class AppendStream {
     this.#next++;
     this.#frames++;
     if (this.#isFull) this.#webSocket.pause();
-    this.#turnSoon();
+    if (isLast) this.#turnNowIfAlone();
+    else this.#turnSoon();
   }
 
   #gatherMessage(frame: Buffer): Refusal | undefined {
@@ -187,6 +190,13 @@ export class AppendStream {
     this.#turnIsDue = true;
     this.#edge.turns.runSoon(this.#turn);
   };
+
+  /** N4. */
+  #turnNowIfAlone(): void {
+    if (this.#turnIsDue || this.#frames > 1) return this.#turnSoon();
+    this.#turnIsDue = true;
+    void this.#edge.turns.run(this.#turn);
+  }
 
   readonly #turn = (): void => {
     this.#turnIsDue = false;
@@ -263,7 +273,7 @@ export class AppendStream {
       for (let more = parts.length - 1; more > 0; more--) this.#edge.diary.waits.writes.begin(arrivedAt);
       this.#asked.splice(this.#asked.indexOf(asked), 1, ...parts);
     }
-    this.#turnSoon();
+    this.#turnNowIfAlone();
   }
 
   // ----------------------------------------------------------------------------------------------- answers out

@@ -50,12 +50,24 @@ export function parseMessage(type: BodyType, body: Buffer): Buffer | Refusal {
   if (bytes.length === 0) return new Refusal('MESSAGE_MISSING');
   if (type === 'text') return bounded(bytes);
   if (type === 'ndjson') return new Refusal('MEDIA_TYPE_UNSUPPORTED', 'send batches to /messages');
+  const plain = plainMessage(bytes);
+  if (plain) return bounded(plain);
   const text = bytes.toString('utf8');
   // `curl -d` says form whatever it sends; a text that begins with a brace can be no form of ours.
   if (type === 'form' && !/^[ \t\r\n]*\{/.test(text)) return messageOfForm(text);
   if (hasMoreMarksThan(maxMarks, bytes)) return tooManyValues();
   const value = parseJson(text);
   return value instanceof Refusal ? value : messageOf(value);
+}
+
+/** Of UTF-8 that is read byte by byte: the one member, as libraries write it, and no escape in its text. */
+const plainObject = /^\{"message": ?"[ !#-[\]-\xff]*"\}$/;
+const plainHead = '{"message":'.length;
+
+/** Such a message stands in the body as it is. Else undefined: nothing is refused here. */
+function plainMessage(bytes: Buffer): Buffer | undefined {
+  const text = bytes.toString('latin1');
+  return plainObject.test(text) ? bytes.subarray(text.indexOf('"', plainHead) + 1, -2) : undefined;
 }
 
 /** A line end within a form is %0A: one behind it is the file's. */

@@ -68,7 +68,8 @@ function keySinceOf({ headers }: IncomingMessage, key: string | undefined): Lamp
 export async function postMessage(edge: Edge, ctx: Exchange): Promise<void> {
   const head = headOf(edge, ctx.req, ['message', 'timeout']);
   if (head instanceof Refusal) return refuse(ctx, head);
-  const contents = head.query.has('message') ? messageOfQuery(ctx, head.query) : await messageOfBody(edge, ctx);
+  const found = head.query.has('message') ? messageOfQuery(ctx, head.query) : messageOfBody(edge, ctx);
+  const contents = found instanceof Promise ? await found : found;
   if (contents === undefined) return abandon(ctx);
   if (contents instanceof Refusal) return refuse(ctx, contents);
   await append(edge, ctx, head, contents, encodeAppended);
@@ -94,10 +95,18 @@ function messageOfQuery(ctx: Exchange, query: Query): readonly Buffer[] | Refusa
   return content instanceof Refusal ? content : [content];
 }
 
-async function messageOfBody(edge: Edge, ctx: Exchange): Promise<readonly Buffer[] | Refusal | undefined> {
-  const type = bodyTypeOf(ctx.req.headers['content-type']);
+/** Undefined when the client has gone. */
+type Found = readonly Buffer[] | Refusal | undefined;
+
+/** A promise only where the body is still to come. */
+function messageOfBody(edge: Edge, { req, res, whole }: Exchange): Found | Promise<Found> {
+  const type = bodyTypeOf(req.headers['content-type']);
   if (type instanceof Refusal) return type;
-  const body = ctx.whole ?? (await readBody(ctx.req, ctx.res, boundsOf(edge, maxBytesOf(type))));
+  if (whole) return messageIn(type, whole);
+  return readBody(req, res, boundsOf(edge, maxBytesOf(type))).then((body) => messageIn(type, body));
+}
+
+function messageIn(type: BodyType, body: Buffer | Refusal | undefined): Found {
   if (body === undefined || body instanceof Refusal) return body;
   const content = parseMessage(type, body);
   return content instanceof Refusal ? content : [content];
@@ -126,7 +135,7 @@ async function append(
     keySince,
   });
   const outcome = said.kind === 'trouble' ? await judged(node, lamportTime, said) : said;
-  await edge.turns.run(() => {
+  return edge.turns.run(() => {
     if (outcome.kind === 'trouble') {
       // With a key all tries are one write, so that even an unknown outcome may be tried again.
       refuse(ctx, refusalOf(outcome), outcome.outcome === 'not_done' || key !== undefined);

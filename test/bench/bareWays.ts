@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { WebSocketServer } from 'ws';
 import { takePlainFrames } from '../../http/door/plainFrames.ts';
+import { readQuickly } from '../../http/door/quickReads.ts';
 import { ServerSocket } from '../../http/door/upgrades.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 
@@ -69,11 +70,12 @@ function linksOf(self: number, port: number): WebSocketLinks {
 const webSockets: BareWay = {
   serveClients: async (take) => {
     const server = new WebSocketServer({ host, port: 0, skipUTF8Validation: true, WebSocket: ServerSocket });
-    server.on('connection', (client) => {
-      takePlainFrames(client);
+    server.on('connection', (client, { socket }) => {
+      readQuickly(socket);
       let n = 0;
       const answer: Send = () => client.say(`{"n":${++n}}\n`, ignore);
-      client.on('error', ignore).on('message', (bytes: Buffer) => take(bytes, answer));
+      client.on('error', ignore);
+      takePlainFrames(client, (bytes) => take(bytes, answer));
     });
     await once(server, 'listening');
     return (server.address() as AddressInfo).port;

@@ -22,8 +22,9 @@ async function heardOf(pieces: readonly Buffer[], isPlain: boolean): Promise<str
   const socket = new Duplex({ read: () => {}, write: (_, __, done) => done() });
   const request = { method: 'GET', url: '/', headers } as IncomingMessage;
   createWebSockets({ maxFrameBytes, stallMs: 1000 }).handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
-    if (isPlain) takePlainFrames(webSocket);
-    webSocket.on('message', (data: Buffer, isBinary) => heard.push(`${isBinary} ${data.toString('hex')}`));
+    const take = (data: Buffer): void => void heard.push(data.toString('hex'));
+    if (isPlain) takePlainFrames(webSocket, take);
+    else webSocket.on('message', take);
     webSocket.on('ping', () => heard.push('ping')).on('error', ({ message }) => heard.push(message));
     webSocket.onLast = () => heard.push('last');
   });

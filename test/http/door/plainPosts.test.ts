@@ -4,6 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { anyDamage, damaged, holds } from '../../fuzz/property.ts';
 import { anHttpWorld, type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
+import { frameOf, handshake } from '../../support/streamClient.ts';
 
 const Plain = suite('plain posts');
 const host = 'Host: localhost\r\n';
@@ -163,6 +164,22 @@ Plain(
     },
     { limits: { keepAliveMs: 1000, headersTimeoutMs: 200 } },
   ),
+);
+
+Plain(
+  'may be followed by a long body and by a stream on the same connection',
+  inWorld(async (world) => {
+    const long = 'x'.repeat(500_000);
+    const client = new RawClient(world.port);
+    await hearsAnswers(client.say(post('one', '')), 1);
+    await hearsAnswers(client.say(post(long, '')), 2);
+    client.say(handshake());
+    await until(() => client.received.includes('HTTP/1.1 101'), 'the stream');
+    client.socket.write(frameOf('three'));
+    await until(() => client.received.includes('{"n":1,'), 'its answer');
+    assert.ok(world.node.appends.map(({ contents }) => contents).join() === `one,${long},three`);
+    client.hangUp();
+  }),
 );
 
 Plain.run();

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Refusal } from '../../../http/answer/errors.ts';
-import { parseBatch } from '../../../http/messages/requests.ts';
+import { parseBatch, parseMessage } from '../../../http/messages/requests.ts';
 
 const Lines = suite('lines that are taken without a parser');
 
@@ -23,6 +23,19 @@ Lines('mean what they mean to the parser, faults included', () => {
 Lines('have the same bounds', () => {
   for (const count of [10_000, 10_001]) assertSame('"a"\n'.repeat(count));
   for (const bytes of [2 ** 20 - 3, 2 ** 20, 2 ** 20 + 1]) assertSame(`"${'a'.repeat(bytes)}"\n`);
+});
+
+Lines('and so does the object of one message', () => {
+  const readOne = (type: 'json' | 'form', body: string): string => {
+    const said = parseMessage(type, Buffer.from(body));
+    return said instanceof Refusal ? said.code : `"${said}`;
+  };
+  const unit = fc.constantFrom(...'an :{},é中😀\x7f\ufeff"\\\n\x1f', '","message":"', '"}');
+  const texts = fc.sample(fc.string({ unit, maxLength: 4 }), { seed: 1, numRuns: 1000 });
+  for (const text of [...texts, ...[2 ** 20, 2 ** 20 + 1, 6 * 2 ** 20].map((bytes) => 'a'.repeat(bytes))])
+    for (const body of [`{"message":"${text}"}`, `{"message": "${text}"}`])
+      for (const type of ['json', 'form'] as const)
+        assert.ok(readOne(type, body) === readOne(type, ` ${body}`), body.slice(0, 80));
 });
 
 Lines.run();
