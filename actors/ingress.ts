@@ -8,6 +8,7 @@
  * A1. Each request is settled exactly once, at its deadline at the latest.
  * A2. Writes of one lane keep their order (lane.ts): what was taken back goes before what came later.
  * A3. Behind a few writes that a near leader has just been sent, the next ones wait until those are done, and go together.
+ *     So they do for clients that have just been answered (rollCall.ts).
  * A4. A run is divided into its writes where the log's format has no runs, and when the leader has divided it (R10e).
  */
 
@@ -17,6 +18,7 @@ import { Admission } from './ingress/admission.ts';
 import { Lane, type Way } from './ingress/lane.ts';
 import { Numbered } from './ingress/numbered.ts';
 import { numbersFor, type Pending, type PendingRun, partsOf } from './ingress/pending.ts';
+import { RollCall } from './ingress/rollCall.ts';
 import { Sends } from './ingress/sends.ts';
 import { refused, stopped, stopping, tooLate } from './ingress/troubles.ts';
 import type { Clock, WallClock } from './ports.ts';
@@ -58,6 +60,7 @@ export class Ingress {
   readonly #held = new Numbered<Pending>();
   #arrivals = 0;
   #sentAt = 0;
+  readonly #rollCall = new RollCall();
   readonly #lanes = new WeakMap<object, Lane>();
   /** With one. */
   readonly #sends: Sends;
@@ -176,6 +179,7 @@ export class Ingress {
       physicalSeconds: wallClock.now() / 1000,
       firstTry: request.keySince === undefined ? this.#commit : triedAt(request.keySince),
       send: null,
+      sentAt: Number.NEGATIVE_INFINITY,
       isDoubtful: false,
       notBefore: 0,
     };
@@ -217,7 +221,8 @@ export class Ingress {
   /** After everything that has already arrived: what came together goes together. */
   #sendSoon(): void {
     if (this.#held.size === 0) return;
-    this.#wake.by(this.#sends.areSoonBack ? this.#sentAt + gatherMs : this.#input.clock.now());
+    const calledAt = this.#rollCall.sendAt(this.#held.size, this.#input.clock.now());
+    this.#wake.by(this.#sends.areSoonBack ? Math.max(calledAt, this.#sentAt + gatherMs) : calledAt);
   }
 
   #sendHeld(): void {
@@ -228,6 +233,10 @@ export class Ingress {
     if (connection === undefined) return;
     const way: Way = { epoch: this.#epoch, to: leader, connection };
     const now = clock.now();
+    // A roll call may have begun since the alarm was set.
+    const calledAt = this.#rollCall.sendAt(this.#held.size, now);
+    if (calledAt > now) return this.#wake.by(calledAt);
+    this.#rollCall.sent(this.#held.size, now);
     const late = new Set<Lane>();
     let writes: ForwardedWrite[] = [];
     let bytes = 0;
@@ -248,6 +257,7 @@ export class Ingress {
         continue;
       }
       if (leader !== self && !this.#sends.hasRoomFor(pending.bytes)) break;
+      pending.sentAt = now;
       const write = this.#encode(pending, way);
       writes.push({ write, firstTry: pending.firstTry });
       bytes += write.bytes.length;
@@ -307,6 +317,8 @@ export class Ingress {
   }
 
   #done({ results }: ForwardOk): void {
+    const now = this.#input.clock.now();
+    const answered = { count: 0, bytes: 0, tookMs: 0 };
     let taken = 0;
     for (const { n, firstId, firstLamport, earlier } of results) {
       const pending = this.#sentAs(n);
@@ -321,8 +333,12 @@ export class Ingress {
         physicalSeconds: earlier?.physicalSeconds ?? pending.physicalSeconds,
         repeated: earlier !== null,
       });
+      answered.count++;
+      answered.bytes += pending.bytes;
+      answered.tookMs = now - pending.sentAt;
       if (earlier === null) taken += pending.request.contents.length;
     }
+    if (answered.count > 0) this.#rollCall.answered(answered, this.#sends.size, this.#held.size, now);
     if (taken > 0) tell(this.#scope, 'metrics', { type: 'messages.taken', count: taken });
     this.#sendSoon();
   }

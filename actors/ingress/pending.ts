@@ -35,6 +35,7 @@ export interface Pending {
   /** Of a session token that this node has not reached yet. */
   waitsFor: Lamport;
   send: Send | null;
+  sentAt: number;
   /** R36: an earlier send may be in the log after all. */
   isDoubtful: boolean;
   notBefore: number;

@@ -1,4 +1,4 @@
-/** Faults in a dense stream of writes, while frames are held back and writes gathered (pipeline/haste.ts). */
+/** Faults in a dense stream of writes, while frames are held back and writes gathered (pipeline/haste.ts, ingress/rollCall.ts). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -50,13 +50,39 @@ for (const [when, happens] of Object.entries(faults))
       }
   });
 
+/** Six clients write again when they are answered, one after the other; up to a moment in which half of them are back. */
+function aRollCall(seed: number, at: NodeId): Scenario {
+  const scenario = Scenario.up({ seed, latencyMs: 0.1 });
+  scenario.run(200);
+  const waiting = (): number => scenario.told.filter(({ answer }) => answer === null).length;
+  while (scenario.told.length < 200 || waiting() !== 3) {
+    if (waiting() < 6) scenario.write(at);
+    scenario.run(0.05);
+  }
+  const answeredAt = scenario.told.slice(-9, -3).map((told) => told.answeredAt);
+  assert.is(new Set(answeredAt).size, 1, 'they go together');
+  return scenario;
+}
+for (const [when, happens] of Object.entries(faults))
+  Streams(`loses nothing in a roll call when ${when}`, () => {
+    for (const seed of seeds(2))
+      for (const at of [1, 3]) {
+        const scenario = aRollCall(seed, at);
+        happens(scenario, 2);
+        stream(scenario, at, 10);
+        scenario.run(1000);
+        assertAgrees(scenario, `seed ${seed}, writes at ${at}`);
+      }
+  });
+
 Streams('goes on with the other follower within milliseconds when the quick one falls silent', () => {
   const { scenario, quick } = aStream(1, 3);
   const since = scenario.now;
   scenario.cluster.network.isolate(quick);
   stream(scenario, 3, 200);
   assert.ok(scenario.longestPauseMs(since) < 7, `${scenario.longestPauseMs(since)}`);
-  assert.ok(scenario.longestPauseMs(since + 15) < 2, 'and holds back nothing for that one');
+  // A roll call in vain takes up to 3 ms here, a frame that is held back 5.
+  assert.ok(scenario.longestPauseMs(since + 15) < 3, 'and holds back nothing for that one');
 });
 
 Streams.run();

@@ -1,0 +1,134 @@
+/** Clients of several kinds write at a desk whose leader commits one batch at a time. */
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { SeededDice } from '../../support/dice.ts';
+import { e1, WriteDesk } from '../../support/writeDesk.ts';
+
+const Calls = suite('ingress: the roll call');
+
+class Office {
+  readonly desk = new WriteDesk();
+  /** Of each batch. */
+  readonly sizes: number[] = [];
+  /** How long each write was held. */
+  readonly heldMs: number[] = [];
+  readonly #askedAt: number[] = [];
+  readonly #commitMs: number;
+  #waiting: number[] = [];
+  #isBusy = false;
+  #heard = 0;
+  /** The clients are one process. */
+  #freeAt = 0;
+  /** So many of them write no more. */
+  leaving = 0;
+
+  constructor(commitMs = 1) {
+    this.#commitMs = commitMs;
+    this.desk.lead(1, e1);
+  }
+
+  write(settle = (): void => {}, bytes = 100): void {
+    this.#askedAt.push(this.desk.clock.now());
+    this.desk.receive({
+      type: 'write.requested',
+      request: { contents: [Buffer.alloc(bytes)], timeoutMs: 1000 },
+      settle,
+    });
+  }
+  /** Each writes again when it is answered, which takes `workMs`. */
+  loops(clients: number, { workMs = 0.02, bytes = 100 } = {}): this {
+    const { clock } = this.desk;
+    const again = (): void => {
+      if (this.leaving-- > 0) return;
+      this.#freeAt = Math.max(this.#freeAt, clock.now()) + workMs;
+      clock.setTimeout(() => this.write(again, bytes), this.#freeAt - clock.now());
+    };
+    for (let i = 0; i < clients; i++) again();
+    return this;
+  }
+
+  run(ms: number): this {
+    const { clock } = this.desk;
+    for (const end = clock.now() + ms; clock.now() < end; ) {
+      this.desk.advance(Math.min(end, clock.nextAt) - clock.now());
+      this.#lead();
+    }
+    return this;
+  }
+  get partHeld(): number {
+    return this.heldMs.filter((ms) => ms > 0).length / this.heldMs.length;
+  }
+
+  #lead(): void {
+    const { clock, ear } = this.desk;
+    for (const { event } of ear.told.slice(this.#heard)) {
+      if (event.type !== 'write.submitted') continue;
+      for (const _ of (event as unknown as { writes: unknown[] }).writes)
+        this.#waiting.push(this.heldMs.push(clock.now() - this.#askedAt[this.heldMs.length]!));
+    }
+    this.#heard = ear.told.length;
+    if (this.#isBusy || this.#waiting.length === 0) return;
+    const results = this.#waiting.map((n) => ({ n, firstId: n, firstLamport: n, earlier: null }));
+    this.#waiting = [];
+    this.#isBusy = true;
+    this.sizes.push(results.length);
+    clock.setTimeout(() => {
+      this.#isBusy = false;
+      this.desk.receive({ type: 'write.done', answer: { kind: 'forwardOk', results } });
+    }, this.#commitMs);
+  }
+}
+
+const lastSizes = ({ sizes }: Office): number[] => [...new Set(sizes.slice(-10))];
+
+Calls('brings clients that write again at once into one batch, on quick disks and slow ones', () => {
+  for (const clients of [2, 16, 64])
+    for (const commitMs of [1, 4])
+      assert.equal(lastSizes(new Office(commitMs).loops(clients).run(150 * commitMs)), [clients]);
+});
+
+Calls('waits once for a client that has gone, and takes in those that come', () => {
+  const office = new Office().loops(16).run(100);
+  const before = office.heldMs.length;
+  office.leaving = 1;
+  assert.equal(lastSizes(office.run(50)), [15]);
+  const long = office.heldMs.slice(before).filter((ms) => ms > 1);
+  assert.is(long.length, 15);
+  assert.ok(Math.max(...long) < 2.01);
+  assert.equal(lastSizes(office.loops(5).run(50)), [20]);
+});
+
+Calls('waits for a part of a crowd (A2)', () => {
+  const office = new Office(2).loops(400, { workMs: 0.005 }).run(100);
+  assert.ok(office.partHeld > 0.1);
+  assert.ok(Math.max(...lastSizes(office)) < 400);
+});
+
+Calls('holds nothing of one client, of large writes, or where commits are far', () => {
+  assert.is(new Office().loops(1).run(100).partHeld, 0);
+  assert.is(new Office().loops(8, { bytes: 10_000 }).run(100).partHeld, 0);
+  assert.is(new Office(30).loops(8).run(3000).partHeld, 0);
+});
+
+Calls('is forgotten after a pause', () => {
+  const office = new Office().loops(16).run(100);
+  office.leaving = 16;
+  office.run(20).write();
+  assert.is(office.run(5).heldMs.at(-1), 0);
+});
+
+Calls('rests beside clients whose own work takes longer than commits (A1)', () => {
+  const { partHeld } = new Office(0.3).loops(4, { workMs: 0.35 }).run(2000);
+  assert.ok(partHeld < 0.02, `${partHeld}`);
+});
+
+Calls('rests beside clients that write at their own pace (A1)', () => {
+  for (const inMs of [0.5, 2, 10]) {
+    const dice = new SeededDice(`pace ${inMs}`);
+    const office = new Office();
+    for (let i = 0; i < 4000 * inMs; i++) office.run(-Math.log(1 - dice.next()) / inMs).write();
+    assert.ok(office.partHeld < 0.03, `${office.partHeld} of ${inMs} a millisecond`);
+  }
+});
+
+Calls.run();
