@@ -164,7 +164,7 @@ export class Wire {
     const bytes = encodeFrame(this.#completed(frame, connection, isReceiving), lamport);
     this.#counts.framesOut++;
     this.#counts.bytesOut += bytes.length;
-    this.#outbox?.send(bytes, frame.kind === 'append' && frame.mayWait === true);
+    this.#outbox?.send(bytes, frame.kind === 'append' ? frame.holdMs : 0);
     if (frame.kind !== 'ping') return;
     this.#signs.pinged(++this.#unanswered);
     this.#doubt();

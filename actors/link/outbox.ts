@@ -2,12 +2,11 @@
  * Outbox: frames for one peer that nobody waits for (pipeline/haste.ts) stay a moment, and leave together.
  *
  * A1. Frames keep their order: one that must go takes along all that stay.
- * A2. None stays longer than `holdMs`, and no more than `heldBytesMax` do.
+ * A2. None stays longer than its `holdMs`, and no more than `heldBytesMax` do.
  */
 import type { Clock, Connection } from '../ports.ts';
 import { Wake } from '../wake.ts';
 
-export const holdMs = 5;
 /** Well within the narrowest window (protocol/window.ts). */
 const heldBytesMax = 48 * 1024;
 
@@ -25,12 +24,12 @@ export class Outbox {
     this.#wake = new Wake(clock, due);
   }
 
-  send(frame: Buffer, mayWait: boolean): void {
-    if (!mayWait && this.#held.length === 0) return this.#connection.send(frame);
+  send(frame: Buffer, holdMs = 0): void {
+    if (holdMs === 0 && this.#held.length === 0) return this.#connection.send(frame);
     this.#held.push(frame);
     this.#bytes += frame.length;
-    if (!mayWait || this.#bytes > heldBytesMax) this.flush();
-    else if (this.#held.length === 1) this.#wake.by(this.#clock.now() + holdMs);
+    if (holdMs === 0 || this.#bytes > heldBytesMax) this.flush();
+    else this.#wake.by(this.#clock.now() + holdMs);
   }
 
   flush(): void {

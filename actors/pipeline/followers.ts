@@ -25,7 +25,6 @@ import type { ReadRounds } from './readRounds.ts';
 
 /** A2: how soon the next batch must come, and how long a commit waits for it. */
 const newsWaitMs = 1;
-/** Many clients take longer to hear their answers and write again. */
 const newsInStreamMs = 3;
 /** A2: so many commits at most go at once after one that waited. */
 const atOnceMax = 64;
@@ -92,20 +91,20 @@ export class Followers {
 
   // -------------------------------------------------------------------------------------------------- sending
 
-  /** The log has grown by this, with writes that came at these nodes. */
-  feedAll({ bytes, baseIndex }: Batch, origins: readonly NodeId[]): void {
+  /** The log has grown by this, with so many writes that came at these nodes. */
+  feedAll({ bytes, baseIndex }: Batch, origins: readonly NodeId[], writes: number): void {
     const { log, clock } = this.#core;
     const now = clock.now();
     this.#copying.appended(bytes.length, now);
     this.lag.appended(log.last.index, now);
-    this.#isBusy = now - this.#committedAt < newsWaitMs;
-    this.haste.appended(now, this.#isBusy || log.commit < baseIndex - 1);
-    for (const peer of this.#progress.keys()) this.feed(peer, this.haste.mayWait(peer, origins));
+    this.#isBusy = now - this.#committedAt < newsWaitMs + this.haste.slackMs;
+    this.haste.appended(now, this.#isBusy || log.commit < baseIndex - 1, writes);
+    for (const peer of this.#progress.keys()) this.feed(peer, this.haste.holdMsFor(peer, origins));
     if (log.commit > this.#toldCommit) this.#inVain = 0;
     this.#toldCommit = log.commit;
   }
 
-  feed(peer: NodeId, mayWait = false): void {
+  feed(peer: NodeId, holdMs = 0): void {
     const progress = this.#progress.get(peer);
     const { log } = this.#core;
     if (!progress) return;
@@ -114,7 +113,7 @@ export class Followers {
     while (!progress.reading && progress.room > 0 && progress.next <= log.last.index) {
       const batches = log.batchesAfter(progress.next - 1, progress.room);
       if (batches === 'cold') return this.#readBack(peer, progress);
-      this.#sendBatches(peer, progress, batches, mayWait);
+      this.#sendBatches(peer, progress, batches, holdMs);
     }
   }
 
@@ -140,7 +139,7 @@ export class Followers {
     previousIndex: Index,
     batch: Batch | null,
     quiet = false,
-    mayWait = false,
+    holdMs = 0,
   ): void {
     const { log, clock } = this.#core;
     if (!quiet) progress.sent(batch?.endIndex ?? previousIndex, batch?.bytes.length ?? 0, clock.now());
@@ -153,7 +152,7 @@ export class Followers {
       commit: progress.told,
       readRound: this.#reads.round,
       quiet,
-      mayWait,
+      holdMs,
       batch,
       ...(begins && { begins }),
     });
@@ -200,10 +199,10 @@ export class Followers {
     }
   }
 
-  #sendBatches(peer: NodeId, progress: Progress, batches: readonly Batch[], mayWait = false): void {
+  #sendBatches(peer: NodeId, progress: Progress, batches: readonly Batch[], holdMs = 0): void {
     for (const batch of batches) {
       if (progress.room === 0) return;
-      this.#append(peer, progress, batch.baseIndex - 1, batch, false, mayWait);
+      this.#append(peer, progress, batch.baseIndex - 1, batch, false, holdMs);
     }
   }
 
@@ -244,7 +243,7 @@ export class Followers {
     else this.#tellCommit();
   }
   get #newsDueAt(): number {
-    return this.#committedAt + (this.haste.isStreaming ? newsInStreamMs : newsWaitMs);
+    return this.#committedAt + (this.haste.isStreaming ? newsInStreamMs : newsWaitMs) + this.haste.slackMs;
   }
   /** No batch has taken the news along, or the commit is younger than the timer. */
   commitUntold(): void {

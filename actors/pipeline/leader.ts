@@ -214,7 +214,7 @@ export class Leader implements Office {
     const origins = originsOf(forming.writes);
     this.#note(batch, forming, origins);
     // The way to a follower's disk is longer than the one to this node's.
-    this.followers.feedAll(batch, origins);
+    this.followers.feedAll(batch, origins, forming.writes.length);
     core.persist(this.epoch, previous, batch);
     core.failpoints.reach('batch.sent');
   }

@@ -184,8 +184,8 @@ export interface Append {
   readonly readRound: number;
   /** News only: no ACK is wanted. */
   readonly quiet: boolean;
-  /** For the sender alone, and not among the bytes: no write waits for this frame (link/outbox.ts). */
-  readonly mayWait?: boolean;
+  /** For the sender alone, and not among the bytes: no write waits for this frame, and it may stay so long (link/outbox.ts). */
+  readonly holdMs?: number;
   /**
    * The sender's log begins with this batch, or is agreed to: whoever lacks `previous` puts it in place of its whole log (R34).
    * Only where format 3 is agreed.

@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { aWrite } from '../../support/actorWorld.ts';
 import { aLeader, done, e1, forward, type PipelineWorld, submit } from '../../support/pipelineWorld.ts';
 
 const Haste = suite('a stream of writes');
@@ -24,7 +25,7 @@ function aStream({ voters = [1, 2, 3], quick = [2], rttMs = 0.1, pauseMs = 0.5 }
 }
 /** For whom the newest frame may wait. */
 const spared = (world: PipelineWorld): NodeId[] =>
-  world.others.filter((peer) => world.ear.framesOf('append', peer).at(-1)?.mayWait);
+  world.others.filter((peer) => world.ear.framesOf('append', peer).at(-1)?.holdMs);
 function sparedNext(world: PipelineWorld): NodeId[] {
   submit(world, { n: 100 });
   return spared(world);
@@ -38,6 +39,20 @@ Haste('goes at once to the quickest majority alone', () => {
 
 Haste('is none with pauses between them', () => {
   assert.equal(sparedNext(aStream({ pauseMs: 2 })), []);
+});
+
+Haste('of many clients may have longer gaps, and is held longer (A3)', () => {
+  const world = aLeader();
+  for (let batch = 0; batch < 40; batch++) {
+    const writes = Array.from({ length: 100 }, (_, i) => ({ write: aWrite({ n: 100 * batch + i + 1 }), firstTry: 0 }));
+    world.receive({ type: 'write.submitted', epoch: e1, writes });
+    commit(world, [2]);
+    if (batch % 4 === 0) world.ack(3, e1, world.log.last.index - 100);
+    world.turn(4);
+  }
+  assert.is(world.ear.framesOf('append', 3).at(-1)?.holdMs, 15);
+  world.turn(9);
+  assert.is(world.ear.framesOf('append', 3).at(-1)?.commit, world.log.last.index);
 });
 
 Haste('goes at once to where somebody wrote, however slow that is', () => {
@@ -59,8 +74,8 @@ Haste('turns to the other follower when the quick one stalls, or is gone', () =>
 Haste('ends with news for all, which take along what was held back', () => {
   const world = aStream();
   world.turn(3);
-  const news = world.ear.framesOf('append', 3).map(({ commit, mayWait }) => [commit, mayWait]);
-  assert.equal(news, [[world.log.last.index, false]]);
+  const news = world.ear.framesOf('append', 3).map(({ commit, holdMs }) => [commit, holdMs]);
+  assert.equal(news, [[world.log.last.index, 0]]);
   assert.equal(sparedNext(world), []);
 });
 

@@ -18,8 +18,8 @@ export class Followers extends real.Followers {
     this.#ours = core;
   }
 
-  override feedAll(batch: Batch, origins: readonly number[]): void {
+  override feedAll(batch: Batch, origins: readonly number[], writes: number): void {
     this.durable(this.#ours.log.last.index);
-    super.feedAll(batch, origins);
+    super.feedAll(batch, origins, writes);
   }
 }
