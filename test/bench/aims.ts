@@ -1,7 +1,8 @@
 /**
  * This log beside others and beside what the machine allows, by turns (pairs.ts). All run at once; one at a time has load.
  *
- * A1. Each ratio is also taken for the bare majorities of disks: where they miss an aim, it is not the log's work that misses it.
+ * A1. Each ratio is also taken for the bare majorities of disks: they show what sockets and disks alone cost. They gather writes
+ *     only while their disk is busy, so with several clients a log can do better.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +25,7 @@ type Aim = readonly [side: string, beside: string, least: number];
 
 const ofDisks: Aim = ['ours', 'quorum', 0.85];
 const ofRedis: Aim = ['ours', 'redis', 1.2];
-/** By clients. Many first: they warm up what few need. */
+/** By clients. */
 const closedLoops: ReadonlyMap<number, readonly Aim[]> = new Map([
   [256, [ofDisks, ofRedis]],
   [64, [ofDisks, ofRedis, ['ours over HTTP', 'ours', 0.9]]],
@@ -39,12 +40,17 @@ class Contest {
   readonly judge = new Judge();
   readonly #stage: Stage;
   readonly #places: Places;
-  /** A process that has just started takes some ten seconds to compile what runs often. */
-  #isWarm = false;
 
   constructor(stage: Stage, places: Places) {
     this.#stage = stage;
     this.#places = places;
+  }
+
+  /** What runs once for a batch is compiled only after thousands of them. Few clients make those soonest. */
+  async warmUp(): Promise<void> {
+    const load = { clients: 4, window: 1, batch: 1 };
+    const sides = [...this.#places.keys()].map((name) => this.#side(name, singleWayOf(name), load));
+    await byTurns([this.#side('ours', 'http', load), ...sides], 0, 3 * this.#stage.wanted.warmMs);
   }
 
   async closedLoop(clients: number, aims: readonly Aim[]): Promise<void> {
@@ -102,8 +108,7 @@ class Contest {
 
   async #compare(what: string, sides: ReadonlyMap<string, Side>, aims: readonly Aim[]): Promise<void> {
     const { wanted } = this.#stage;
-    const rates = await byTurns([...sides.values()], pairsIn(wanted), wanted.warmMs * (this.#isWarm ? 1 : 3));
-    this.#isWarm = true;
+    const rates = await byTurns([...sides.values()], pairsIn(wanted), wanted.warmMs);
     const found = new Map([...sides.keys()].map((name, i) => [name, rates[i]!]));
     this.#note(what, found, 'messages/s');
     for (const [side, beside, least] of aims) {
@@ -143,6 +148,7 @@ async function run(stage: Stage): Promise<void> {
       started.push(running);
       places.set(system.name, await running.endpoints());
     }
+    await contest.warmUp();
     for (const [clients, aims] of closedLoops) await contest.closedLoop(clients, aims);
     await contest.delivery();
     // These come last: they leave much for the disk to do.
