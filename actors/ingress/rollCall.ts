@@ -36,7 +36,7 @@ const farMs = 10;
 /** So many come back in a millisecond, at the least. */
 const writesInMs = 16;
 /** A2. */
-const crowd = 112;
+const crowd = 128;
 const partOfCrowd = 2 / 3;
 /** A1: a call that pays earns 1. */
 const vainCosts = 4;
