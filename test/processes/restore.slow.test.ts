@@ -1,4 +1,4 @@
-/** Back-up and restore, by the very commands of docs/operations.md: out of one cluster of real nodes, into another. */
+/** Back-up and restore, by the very commands of docs/backup.md: out of one cluster of real nodes, into another. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -12,13 +12,13 @@ import { needs } from '../support/needs.ts';
 import { type RealCluster, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
-const page = readFileSync(join(root, 'docs/operations.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/backup.md'), 'utf8');
 
 /** The block of commands behind this heading's first words. */
 function commands(heading: string): string {
   const section = page.split(/^#+ /m).find((text) => text.startsWith(heading)) ?? '';
   const block = /^```sh\n([\s\S]*?)^```$/m.exec(section)?.[1];
-  assert.ok(block, `docs/operations.md has no commands under ${heading}`);
+  assert.ok(block, `docs/backup.md has no commands under ${heading}`);
   return block;
 }
 
@@ -75,7 +75,7 @@ Runs('bring every message into a new cluster, once, in order, under its old id, 
     await withRunningCluster({}, async (cluster) => {
       await fill(cluster, numbers(4_000));
       await fillOdd(cluster);
-      assert.equal(await run(typed(commands('Back-up'), cluster), folder), { code: 0, said: '' });
+      assert.equal(await run(typed(commands('Backup and restore'), cluster), folder), { code: 0, said: '' });
       assert.ok(file().equals(await cluster.node(3).messages()));
       await fill(cluster, ['later', 'and later']);
       assert.equal(await run(typed(commands('What came since'), cluster), folder), { code: 0, said: '' });
