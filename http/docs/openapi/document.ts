@@ -34,7 +34,7 @@ import {
 type Json = Readonly<Record<string, unknown>>;
 
 /** Of the API; that of package.json. */
-export const version = '0.7.1';
+export const version = '0.8.0';
 
 const summary = 'A replicated message log: every node takes every call.';
 const description =
