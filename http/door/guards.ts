@@ -98,12 +98,12 @@ function namesTwoHosts({ rawHeaders }: IncomingMessage): boolean {
 /** CORS: lets the page of an allowed origin read the answer, and makes its browser's preflight succeed. */
 function allowPage(res: Pick<Answer, 'setHeader'>, origin: string): void {
   res.setHeader('Access-Control-Allow-Origin', origin);
-  res.setHeader('Access-Control-Allow-Methods', 'GET, HEAD, POST');
+  res.setHeader('Access-Control-Allow-Methods', 'GET, HEAD, PATCH, POST');
   res.setHeader(
     'Access-Control-Allow-Headers',
-    'Authorization, Content-Type, Idempotency-Key, Key-Since, Lamport-Time, Last-Event-ID, Log-Id',
+    'Authorization, Content-Type, Idempotency-Key, If-Match, Key-Since, Lamport-Time, Last-Event-ID, Log-Id',
   );
-  res.setHeader('Access-Control-Expose-Headers', 'Lamport-Time, Log-Id, Retry-After');
+  res.setHeader('Access-Control-Expose-Headers', 'ETag, Lamport-Time, Log-Id, Last-Id, Retry-After');
   res.setHeader('Access-Control-Max-Age', '600');
   res.setHeader('Vary', 'Origin');
 }

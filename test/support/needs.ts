@@ -30,6 +30,7 @@ export const packages = {
   'podman-compose': 'podman-compose',
   iptables: 'iptables',
   wine: 'wine',
+  nginx: 'nginx',
 } as const;
 
 const installWith = 'apt-get install';

@@ -79,6 +79,19 @@ Origins(
   ),
 );
 Origins(
+  'that are allowed may change the cluster conditionally, and read ETag and Last-Id',
+  inWorld(
+    async (world) => {
+      const { headers } = await ask(world, 'OPTIONS', '/cluster', { origin: 'https://log.example' });
+      const listed = (name: string): string[] => String(headers[`access-control-${name}`]).split(', ');
+      assert.ok(listed('allow-methods').includes('PATCH'));
+      assert.ok(listed('allow-headers').includes('If-Match'));
+      for (const name of ['ETag', 'Last-Id']) assert.ok(listed('expose-headers').includes(name), name);
+    },
+    { allowedOrigins: ['https://log.example'] },
+  ),
+);
+Origins(
   'cannot be faked by a name that was pointed at this machine',
   inWorld(
     async (world) => {
