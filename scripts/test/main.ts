@@ -2,7 +2,7 @@
  * `npm test`: lint, and every test file as a process of its own. The build before it has checked the types.
  *
  *   npm test                     the quick tier: some four minutes on two cores
- *   npm test -- --full           everything, as with CI set, and all seeds of simulations: at most 38 minutes
+ *   npm test -- --full           everything, as with CI set, and all seeds of simulations: at most 55 minutes
  *   npm test -- config election  only files whose path holds one of the words
  *
  * `*.slow.test.ts` is the slow tier, all else the quick one. Several files run at once: no test counts a node's
@@ -34,7 +34,7 @@ const tiers: readonly { readonly tier: Tier; readonly atOnce: number; readonly t
   { tier: 'slow', atOnce: 2, timeoutMs: 600_000 },
 ];
 /** What has not begun by then fails: a run that hangs must end by itself. */
-const deadlinesMs = { quick: 15 * 60_000, full: 38 * 60_000 };
+const deadlinesMs = { quick: 15 * 60_000, full: 55 * 60_000 };
 
 export const tierOf = (path: string): Tier => (path.endsWith('.slow.test.ts') ? 'slow' : 'quick');
 /** Real nodes take longest: whoever begins with them is not left with one of them at the end. */

@@ -1,5 +1,5 @@
 /**
- * What clients notice while a cluster of the last release goes over to TLS and to another secret, one node after the other: the
+ * What clients notice while a cluster of the first release goes over to TLS and to another secret, one node after the other: the
  * longest gap in acknowledged writes of each step, beside that of a rolling restart which changes nothing.
  */
 import { encrypted, oldSecret, roll, type Step, steps } from '../support/changeover.ts';
@@ -17,11 +17,11 @@ const afterMs = 4_000;
 
 export const changeover = {
   name: 'changeover',
-  words: 'a cluster of the last release goes over to TLS and to another secret: longest gap in acknowledged writes',
+  words: 'a cluster of the first release goes over to TLS and to another secret: longest gap in acknowledged writes',
   isLong: true,
   systems: [ours],
   run: async ({ system, folder, wanted, book, say }: Stage): Promise<void> => {
-    const release = keptReleases.at(-1);
+    const release = keptReleases[0];
     const old = await startOurs(folder, { envOf: () => ({ CLUSTER_SECRET: oldSecret }) }, undefined, ({ nodes }) => {
       for (const node of nodes) node.release = release;
     });

@@ -8,7 +8,8 @@ import { allIsWell, startClients } from '../support/upgrade.ts';
 
 const Changeover = suite('a changeover');
 
-for (const release of keptReleases.slice(-1)) {
+// Only the first release lacks TLS between nodes.
+for (const release of keptReleases.slice(0, 1)) {
   Changeover(`from ${release} to TLS alone and to another secret loses and doubles nothing`, async () => {
     await withCluster({ env: { CLUSTER_SECRET: oldSecret } }, async (cluster) => {
       for (const node of cluster.nodes) node.release = release;

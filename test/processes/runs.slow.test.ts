@@ -12,7 +12,7 @@ Runs(
   async () => {
     await withCluster({}, async (cluster) => {
       const [first, leader] = [cluster.node(1), cluster.node(3)];
-      leader.release = '0.5.0';
+      leader.release = '0.1.0';
       cluster.start();
       await cluster.ready();
       await cluster.leads(3);
