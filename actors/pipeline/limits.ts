@@ -1,8 +1,9 @@
 /**
- * What a log that is kept within limits loses next (R37). The leader looks every ten seconds, and sooner when much has come.
+ * Retention: decides which messages the log drops next (R37). The leader checks every ten seconds, and sooner when the log grows fast.
  *
- * A1. Age is told by no wall clock: each configuration says how many seconds the cluster had been led by then. A leader writes
- *     that down from time to time, if anything came; what stands before an entry that is old enough may go.
+ * No wall clock decides a message's age. Each configuration entry records for how many seconds the cluster has had a leader, and
+ * everything before an entry that is old enough may go. A restart forgets the time since the last such checkpoint, so the leader
+ * keeps writing them for as long as the log holds messages, even if no new ones arrive.
  */
 import { Configuration } from '../protocol/configuration.ts';
 import type { Index } from '../protocol/epoch.ts';
@@ -14,11 +15,14 @@ const lookEveryMs = 10_000;
 const lookAgainMs = 250;
 /** Of the entries that are kept within a number of bytes: when so many more have come, it is looked again. */
 const looksInBytes = 16;
-/** Of the time that is kept: so exact is the limit. */
-const datesInTime = 64;
+/** The number of checkpoints within the retention period. It sets how exact the age limit is. */
+const checkpointsPerPeriod = 64;
+/** A new leader writes checkpoints more often, so that a restart never forgets more than this share of its term. */
+const forgettableShareOfTerm = 1 / 8;
 
 export class Limits {
   readonly #core: Core;
+  readonly #ledSince: number;
   #lookedAt: number;
   /** The commit at which the log has grown by much. */
   #grownAt: Index = Number.POSITIVE_INFINITY;
@@ -26,7 +30,8 @@ export class Limits {
 
   constructor(core: Core) {
     this.#core = core;
-    this.#lookedAt = core.clock.now();
+    this.#ledSince = core.clock.now();
+    this.#lookedAt = this.#ledSince;
   }
 
   isDue(now: number): boolean {
@@ -37,7 +42,7 @@ export class Limits {
   /** The newest configuration is committed. */
   next(): OwnEntry | { readonly index: Index } | null {
     const { log, clock, time, scope } = this.#core;
-    const { newest, newestIndex } = log.configurations;
+    const { newest } = log.configurations;
     if (this.#wish) return this.#wish;
     const now = clock.now();
     if (!this.isDue(now)) return null;
@@ -48,8 +53,20 @@ export class Limits {
     if (seconds === 0) return null;
     const old = log.configurations.datedBy(time - seconds);
     if (old > 0) this.want(old);
-    const isDated = log.last.index === newestIndex || time - newest.time < seconds / datesInTime;
-    return isDated ? this.#wish : { type: 'config', content: () => new Configuration({ ...newest }) };
+    return this.#needsCheckpoint(now)
+      ? { type: 'config', content: () => new Configuration({ ...newest }) }
+      : this.#wish;
+  }
+
+  #needsCheckpoint(now: number): boolean {
+    const { log, time, diskFull } = this.#core;
+    const { newest, newestIndex } = log.configurations;
+    const hasNewEntries = log.last.index > newestIndex;
+    // The little room that full disks have left is reserved for barriers and for the entries that trim the log.
+    const hasAgeingMessages = newest.start.firstId < log.nextId && !diskFull;
+    const termSeconds = (now - this.#ledSince) / 1000;
+    const everySeconds = Math.min(newest.keep.seconds / checkpointsPerPeriod, termSeconds * forgettableShareOfTerm);
+    return (hasNewEntries || hasAgeingMessages) && time - newest.time >= everySeconds;
   }
 
   /** Of the newest entries that take so many bytes as are kept, the first. */
