@@ -193,16 +193,16 @@ export class Pipeline {
   }
 
   /** R24: drops what the peer's older connection brought, then answers its HELLO. */
-  #greet(peer: NodeId, { boot, incarnation, about }: Hello): void {
+  #greet(peer: NodeId, hello: Hello): void {
     const { core, office } = this;
     this.#connected.add(peer);
     const leader = office instanceof Leader ? office : null;
     leader?.disconnected(peer);
-    core.greetings.set(peer, { boot, incarnation, about });
+    core.noteGreeting(peer, hello);
     core.send(peer, {
       kind: 'greeted',
       epoch: leader?.epoch ?? 0,
-      appended: leader?.appendedFrom(peer, boot) ?? 0,
+      appended: leader?.appendedFrom(peer, hello.boot) ?? 0,
       last: core.log.last.index,
     });
     leader?.connected(peer);

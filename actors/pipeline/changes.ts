@@ -60,11 +60,11 @@ export class Changes {
 
   /** A1: once the barrier is committed. */
   next(): OwnEntry | null {
-    const { log, self, disk } = this.#core;
+    const { log, self, disk, foundersFormat } = this.#core;
     const { newest, newestIndex } = log.configurations;
     if (newestIndex > log.commit) return null;
     if (!newest.isSettled) return newest.isNow(self, disk) ? this.#entry(() => settled(newest)) : null;
-    const beginning = log.nextId === 1 ? judgeBeginning(newest, this.#connected()) : null;
+    const beginning = log.nextId === 1 ? judgeBeginning(newest, this.#connected(), foundersFormat) : null;
     if (beginning?.kind === 'append') return this.#entry(beginning.configuration);
     for (const ask of this.#asks) {
       const verdict = judgeOrder(ask.order, newest, this.#connected(), log.lastCommittedId, log.nextId);

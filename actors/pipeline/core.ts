@@ -42,6 +42,11 @@ export class Core {
   readonly scope: Scope;
   /** How each peer greeted last. */
   readonly greetings = new Map<NodeId, Pick<Hello, 'boot' | 'incarnation' | 'about'>>();
+  /**
+   * The newest format that every founder of the cluster knew (R40). Only a process that saw the cluster form can tell: in one that
+   * started later it is 1, because an older release may have run on the same folder.
+   */
+  foundersFormat: number;
   #toldConfiguration: Configuration;
   damaged: boolean;
   /** Of this node; null where it is not known. */
@@ -77,6 +82,7 @@ export class Core {
     this.keyAge.note({ index: log.commit, lamport: log.commitLamport }, this.clock.now());
     this.#datedAt = this.clock.now();
     this.damaged = identity.damaged;
+    this.foundersFormat = identity.roster === null ? newestFormat : 1;
     this.scope = scope;
     this.notedCommit = log.commit;
     this.#toldConfiguration = log.configurations.newest;
@@ -84,6 +90,11 @@ export class Core {
 
   get configuration(): Configuration {
     return this.log.configurations.newest;
+  }
+  noteGreeting(peer: NodeId, hello: Hello): void {
+    const { boot, incarnation, about } = hello;
+    this.greetings.set(peer, { boot, incarnation, about });
+    this.foundersFormat = Math.min(this.foundersFormat, formatOf(hello));
   }
   /** Whether this node, or that peer as it greeted last, is the voter: the disk decides (R31). */
   isVoter(id: NodeId, voter: Voter): boolean {

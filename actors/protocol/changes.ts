@@ -147,13 +147,19 @@ function judgeNextId(wanted: number, configuration: Configuration, nextId: numbe
 }
 
 /**
- * A cluster without messages begins by itself with the newest format that all its voters know (R40), once they are all there. With
- * one among them that does not know format 3, a person decides later.
+ * A new cluster agrees by itself on the newest format that all its founders knew (R40), once they are all connected and before its
+ * first message. A cluster that an older release helped to form waits for `upgrade`, so that its nodes can still go back.
  */
-export function judgeBeginning(configuration: Configuration, connected: readonly Candidate[]): Verdict {
+export function judgeBeginning(
+  configuration: Configuration,
+  connected: readonly Candidate[],
+  foundersFormat: number,
+): Verdict {
   const knownTo = ({ id, disk }: Voter): number =>
     connected.find((one) => one.id === id && one.disk === disk)?.format ?? 0;
-  const format = Math.min(newestFormat, ...configuration.voters.map(knownTo));
+  // Format 2 is the first of two steps, and already closes the way back. Any later leader takes the second step.
+  const limit = configuration.format === 2 ? newestFormat : foundersFormat;
+  const format = Math.min(limit, ...configuration.voters.map(knownTo));
   return format >= formatOfTrims ? judgeFormat(format, configuration, connected) : { kind: 'done' };
 }
 

@@ -33,16 +33,21 @@ Formats('waits for each voter that is there, and for a majority', () => {
 });
 
 Formats('a new cluster begins with the newest one, unless a founder is away or of an older release', () => {
-  const begins = (...formats: readonly number[]): string => judgeBeginning(formed, connected(...formats)).kind;
+  const begins = (...formats: readonly number[]): string => judgeBeginning(formed, connected(...formats), 3).kind;
   assert.is(begins(3, 3, 3), 'append');
   for (const old of [1, 2]) assert.is(begins(3, old, 3), 'done');
   assert.is(begins(3, 3), 'done');
-  assert.is(judgeBeginning(new Configuration({ ...formed, format: 3 }), connected(3, 3, 3)).kind, 'done');
+  assert.is(judgeBeginning(new Configuration({ ...formed, format: 3 }), connected(3, 3, 3), 3).kind, 'done');
+});
+
+Formats('an empty cluster keeps its format when only a rolling restart made all nodes know a newer one', () => {
+  assert.is(judgeBeginning(formed, connected(4, 4, 4), 1).kind, 'done');
+  assert.is(judgeBeginning(new Configuration({ ...formed, format: 3 }), connected(4, 4, 4), 3).kind, 'done');
 });
 
 Formats('founders of two releases begin with the newest one that both know', () => {
   const begins = (...formats: readonly number[]): number | undefined => {
-    const verdict = judgeBeginning(new Configuration({ ...formed, format: 2 }), connected(...formats));
+    const verdict = judgeBeginning(new Configuration({ ...formed, format: 2 }), connected(...formats), 1);
     return verdict.kind === 'append' ? verdict.configuration(6)?.format : undefined;
   };
   assert.equal([begins(4, 3, 4), begins(4, 4, 4), begins(99, 99, 99)], [3, 4, newestFormat]);
