@@ -28,9 +28,17 @@ export type Guard = (req: IncomingMessage, res: Pick<Answer, 'setHeader'>) => Re
 export const isLoopback = (address: string | undefined): boolean =>
   address !== undefined && (address === '::1' || address.startsWith('127.') || address.startsWith('::ffff:127.'));
 
-/** Whoever sits at this machine; who comes through a proxy is somebody else. */
+const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto', 'x-real-ip', 'via'];
+
+/**
+ * Whether the caller is on this machine. A proxy on this machine also connects from loopback, so any sign of one rules the
+ * caller out. HTTP/1.0 is such a sign: nginx adds no header by default, but it speaks HTTP/1.0 before version 1.29.7.
+ * A proxy that leaves no sign cannot be detected (docs/proxy.md).
+ */
 export const isLocal = ({ req }: { readonly req: IncomingMessage }): boolean =>
-  isLoopback(req.socket.remoteAddress) && !req.headers.forwarded && !req.headers['x-forwarded-for'];
+  isLoopback(req.socket.remoteAddress) &&
+  req.httpVersion === '1.1' &&
+  proxyHeaders.every((name) => req.headers[name] === undefined);
 
 /** `host` without its port, `[::1]` without its brackets. */
 function hostName(host: string): string {
@@ -82,9 +90,27 @@ export function createGuard(options: GuardOptions): Guard {
     if (headers.origin !== undefined && origins.has(headers.origin.toLowerCase())) allowPage(res, headers.origin);
     if ((isWrite(req) || opensReads(req)) && !isHome(req))
       return new Refusal('FOREIGN_ORIGIN', headers.origin?.slice(0, 100));
-    return options.access.refusalOf(req);
+    return options.access.refusalOf(req) ?? refusePrecondition(req);
   };
 }
+
+/**
+ * A caller that sends a precondition relies on it, so a write must not go ahead without evaluating it (RFC 9110 §13.1).
+ * The only one that a node evaluates is If-Match on PATCH /cluster. If-Modified-Since and If-Range apply to reads alone.
+ */
+function refusePrecondition(req: IncomingMessage): Refusal | undefined {
+  if (!isWrite(req)) return undefined;
+  const { headers, method } = req;
+  if (headers['if-match'] !== undefined && method !== 'PATCH') return unsupported('If-Match');
+  if (headers['if-none-match'] !== undefined) return unsupported('If-None-Match');
+  if (headers['if-unmodified-since'] !== undefined) return unsupported('If-Unmodified-Since');
+  return undefined;
+}
+
+const unsupported = (header: string): Refusal =>
+  new Refusal('HEADER_INVALID', `${header} is not supported on this call, so nothing was written`, {
+    hint: 'Remove the header; only PATCH /cluster takes a condition, in If-Match. To retry an append safely, send an Idempotency-Key.',
+  });
 
 function namesTwoHosts({ rawHeaders }: IncomingMessage): boolean {
   let hosts = 0;
