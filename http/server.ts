@@ -170,12 +170,13 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const plainPosts = new PlainPosts({
     keepAliveMs: limits.keepAliveMs,
     silentMs: limits.headersTimeoutMs,
+    maxHeaderBytes: limits.maxHeaderBytes,
     take: () => !connections.isLeaving && intake.enter(),
     serve: (request, answer, body) => {
       void edge.turns.run(() => post(request, answer, body));
     },
     served: () => intake.leave(),
-    handOver: takeOver,
+    handOver: (socket) => connections.handOver(socket, takeOver),
     silent: (socket) => answerRaw(socket, 'REQUEST_TIMEOUT'),
   });
   const onRequest = (req: IncomingMessage, res: ServerResponse): void => {

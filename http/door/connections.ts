@@ -11,7 +11,8 @@
  */
 import { type IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { ClientRequest } from './upgrades.ts';
+import { isWrite } from './access.ts';
+import { ClientRequest, isDeclinedUpgrade } from './upgrades.ts';
 
 /** What others note of one. */
 export interface Heard {
@@ -32,9 +33,40 @@ class Connection implements Heard {
   isOver = false;
   /** Who opened a WebSocket ends it. */
   handshake: ClientRequest | undefined;
+  /** The answer to the latest write, until it has been sent. */
+  pendingWrite: ServerResponse | undefined;
+  /** A request that offered an upgrade and is served without it, until its answer begins. */
+  declinedUpgrade: IncomingMessage | undefined;
+  /** How many bytes had been read when the previous answer began. */
+  #answeredBytes = 0;
 
   constructor(socket: Socket) {
     this.#socket = socket;
+  }
+
+  noteWrite(res: ServerResponse): void {
+    this.pendingWrite = res;
+    res.on('finish', () => {
+      if (this.pendingWrite === res) this.pendingWrite = undefined;
+    });
+  }
+
+  /**
+   * Notes that the answer to `req` begins, and returns whether the connection must end after it.
+   *
+   * Node's parser discards what arrives together with an upgrade request, even if the upgrade is declined. So unless that
+   * request accounts for every byte since the previous answer, others may have been lost, and `Connection: close` tells the
+   * client to send them again. Clients that offer h2c with every request but do not pipeline keep their connection.
+   */
+  beginAnswer(req: IncomingMessage, place: number): boolean {
+    const { bytesRead } = this.#socket;
+    const newBytes = bytesRead - this.#answeredBytes;
+    this.#answeredBytes = bytesRead;
+    if (req === this.declinedUpgrade) {
+      this.declinedUpgrade = undefined;
+      if (newBytes !== usualBytesOf(req)) return true;
+    }
+    return this.isLeaving && this.requests === place;
   }
 
   leave(): void {
@@ -58,6 +90,13 @@ class Connection implements Heard {
   }
 }
 
+/** The size of a request on the wire, if it has the usual spacing and its body is not chunked. */
+function usualBytesOf({ method, url, rawHeaders, headers }: IncomingMessage): number {
+  // Two bytes follow each name (a colon and a space) and each value (CRLF).
+  const headerBytes = rawHeaders.reduce((sum, text) => sum + text.length + 2, 0);
+  return `${method} ${url} HTTP/1.1\r\n\r\n`.length + headerBytes + Number(headers['content-length'] ?? 0);
+}
+
 export const answerDue = (socket: Socket): ServerResponse | undefined =>
   (socket as { _httpMessage?: ServerResponse | null })._httpMessage ?? undefined;
 
@@ -69,7 +108,7 @@ export class ClientResponse<Request extends IncomingMessage = IncomingMessage> e
   /** L1. Node calls it for every answer, at the latest with the first piece of its body. */
   override writeHead(...head: readonly unknown[]): this {
     const { client } = this;
-    const isLast = client?.isLeaving === true && client.requests === this.place;
+    const isLast = client?.beginAnswer(this.req, this.place) === true;
     if (isLast) this.shouldKeepAlive = false;
     super.writeHead(...(head as Parameters<ServerResponse['writeHead']>));
     // One with a Connection header of its own may have left it open.
@@ -87,6 +126,7 @@ export class Connections {
   }
 
   enter(socket: Socket): Heard {
+    socket.allowHalfOpen = true; // This is already so without TLS.
     const connection = new Connection(socket);
     if (this.isLeaving) connection.leave();
     this.#all.set(socket, connection);
@@ -94,11 +134,31 @@ export class Connections {
     return connection;
   }
 
+  /**
+   * Gives a socket to Node's server by `takeOver`. That server ends a connection as soon as the client has closed its sending
+   * side, so a write would be done but not answered. We therefore wrap its listener, and end such a connection after the answer.
+   */
+  handOver(socket: Socket, takeOver: (socket: Socket) => void): void {
+    const connection = this.#all.get(socket);
+    const before = socket.listeners('end');
+    takeOver(socket);
+    if (!connection) return;
+    for (const listener of socket.listeners('end') as (() => void)[]) {
+      if (before.includes(listener)) continue;
+      socket.off('end', listener).once('end', () => {
+        const { handshake, pendingWrite } = connection;
+        if (handshake) return; // The server has given up this socket.
+        if (pendingWrite?.req.complete) pendingWrite.once('finish', () => socket.end());
+        else listener.call(socket);
+      });
+    }
+  }
+
   /** Notes a request that was read; false when it is not to be begun (L1). */
   hear(req: IncomingMessage, res: ServerResponse): boolean {
     const connection = this.#all.get(req.socket);
     if (!connection) return true;
-    if (connection.isOver) {
+    if (connection.isOver || connection.declinedUpgrade) {
       req.resume(); // L3.
       return false;
     }
@@ -107,6 +167,8 @@ export class Connections {
     if (res instanceof ClientResponse) {
       res.client = connection;
       res.place = connection.requests;
+      if (isDeclinedUpgrade(req)) connection.declinedUpgrade = req;
+      if (isWrite(req)) connection.noteWrite(res);
     } else if (req instanceof ClientRequest && req.upgrade) connection.handshake = req;
     return true;
   }

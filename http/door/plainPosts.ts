@@ -47,6 +47,8 @@ interface Head {
 export interface PlainPostsOptions {
   readonly keepAliveMs: number;
   readonly silentMs: number;
+  /** A longer head is left to Node's server, which refuses it. */
+  readonly maxHeaderBytes: number;
   /** X2: false when there is no room for another one. */
   take(): boolean;
   serve(request: IncomingMessage, answer: Answer, body: Buffer): void;
@@ -134,7 +136,7 @@ class Line {
       const { length } = known.bytes;
       if (chunk.compare(known.bytes, 0, length, 0, length) === 0) return known;
     }
-    return readHead(chunk, this.#socket);
+    return readHead(chunk, this.#socket, this.#options.maxHeaderBytes);
   }
 
   readonly #answered = (): void => {
@@ -165,10 +167,10 @@ class Line {
 const ignore = (): void => {};
 
 /** X1. */
-function readHead(chunk: Buffer, socket: Socket): Head | undefined {
+function readHead(chunk: Buffer, socket: Socket, maxHeaderBytes: number): Head | undefined {
   if (chunk.indexOf(begin) !== 0) return undefined;
   const end = chunk.indexOf(headEnd);
-  if (end < 0) return undefined;
+  if (end < 0 || end > maxHeaderBytes) return undefined;
   const headers: Record<string, string> = {};
   const rawHeaders: string[] = [];
   for (const text of chunk.toString('latin1', begin.length, end).split('\r\n')) {

@@ -70,6 +70,10 @@ function isHandshake({ method, headers, socket }: IncomingMessage): boolean {
 export const opensWrites = (req: IncomingMessage): boolean => req instanceof ClientRequest && req.opens === 'write';
 export const opensReads = (req: IncomingMessage): boolean => req instanceof ClientRequest && req.opens === 'read';
 
+/** Whether this request offers an upgrade that is not taken, such as h2c. */
+export const isDeclinedUpgrade = (req: IncomingMessage): boolean =>
+  req instanceof ClientRequest && req.asksForUpgrade && !req.upgrade;
+
 /** U2: brings handshakes to the listener of plain requests. */
 export function serveUpgrades(server: Server, onRequest: (req: IncomingMessage, res: ServerResponse) => void): void {
   server.on('upgrade', (req: IncomingMessage, socket: Socket, rest: Buffer) => {

@@ -85,6 +85,15 @@ Plain(
   ),
 );
 
+Plain(
+  "are refused with 431 when their headers exceed the limit, as by Node's server",
+  inWorld(async (world) => {
+    const [answer = ''] = await heard(world, [post('{"message":"a"}', `${json}User-Agent: ${'x'.repeat(17_000)}\r\n`)]);
+    assert.match(answer, /^HTTP\/1\.1 431 .*HEADERS_TOO_LARGE/s);
+    assert.is(world.node.appends.length, 0);
+  }),
+);
+
 Plain('mean the same as to node, however they are damaged', async () => {
   const [here, there] = [await anHttpWorld(), await anHttpWorld()];
   const quiet = `GET /end HTTP/1.1\r\n${host}Connection: close\r\n\r\n`;
