@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
+import { Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { $ } from 'zx';
 import { textIn } from '../node/textFile.ts';
@@ -63,8 +64,10 @@ export const realWorld: World = {
   },
   ask: async (question, hidden = false) => {
     if (!process.stdin.isTTY || !process.stdout.isTTY) return undefined;
-    const terminal = createInterface({ input: process.stdin, output: process.stdout });
-    if (hidden) silence(terminal);
+    // The line editor turns the terminal's echo off and echoes to its own output, so a hidden answer gets one that drops all.
+    const output = hidden ? new Writable({ write: (_chunk, _encoding, done) => done() }) : process.stdout;
+    const terminal = createInterface({ input: process.stdin, output, terminal: true });
+    if (hidden) process.stdout.write(`${question} `);
     try {
       return (await terminal.question(`${question} `)).trim();
     } finally {
@@ -80,17 +83,6 @@ export const realWorld: World = {
   sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
   now: () => Date.now(),
 };
-
-/** The question is shown; what the line editor echoes behind it is not. */
-function silence(terminal: object): void {
-  const editor = terminal as { _writeToOutput?: (text: string) => void };
-  const write = editor._writeToOutput?.bind(terminal);
-  let asked = false;
-  editor._writeToOutput = (text) => {
-    if (!asked) write?.(text);
-    asked = true;
-  };
-}
 
 /** An end that is no bug: its message is all that a person needs. */
 export class Stop extends Error {}
