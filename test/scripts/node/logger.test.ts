@@ -314,6 +314,10 @@ for (const [what, command] of [
     'a terminal that is held',
     (words: readonly string[]) => ['script', '--quiet', '--command', words.join(' '), '/dev/null'],
   ],
+  [
+    "another user's terminal that is held",
+    (words: readonly string[]) => ['script', '--quiet', '--command', `${words.join(' ')} foreign`, '/dev/null'],
+  ],
 ] as const) {
   Unread(`lets nobody wait for ${what}, and says how many lines it has dropped meanwhile`, async () => {
     const folder = mkdtempSync(join(tmpdir(), 'logger-'));

@@ -2,12 +2,22 @@
  * A process that logs `lines` lines of a thousand bytes to stdout and into `folder`, and then makes the file `said` there; it
  * ends when its stdout has been read.
  */
-import { writeFileSync } from 'node:fs';
+import { fchmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createLogger } from '../../../scripts/node/logger.ts';
 
-const [folder = '', lines = '0'] = process.argv.slice(2);
-const { stdout } = process;
+/** Opens stdout as a user who may not open the terminal by its name, which is the situation after `su`. */
+function foreignTerminal(): NodeJS.WriteStream {
+  const isRoot = process.geteuid?.() === 0;
+  fchmodSync(1, 0);
+  if (isRoot) process.seteuid?.(65_534);
+  const { stdout } = process;
+  if (isRoot) process.seteuid?.(0);
+  return stdout;
+}
+
+const [folder = '', lines = '0', terminal] = process.argv.slice(2);
+const stdout = terminal === 'foreign' ? foreignTerminal() : process.stdout;
 const logger = createLogger({ nodeId: 7, level: 'info', folder, lamport: () => 0, stdout });
 for (let n = 0; n < Number(lines); n++) {
   logger.write('info', 'said', 'x'.repeat(1000), { n });
