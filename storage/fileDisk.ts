@@ -31,7 +31,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import type { Disk, DiskCallback, DiskError, DiskFile, DiskOutcome } from '../actors/ports.ts';
 import { explainDiskError, kindOf } from './diskErrors.ts';
-import { cannotSync, type FileSystem, fileSystemAt, syncNames } from './fileSystem.ts';
+import { cannotSync, type FileSystem, fileSystemAt, spaceOf, syncNames } from './fileSystem.ts';
 import { open } from './patientOpen.ts';
 import { SpareFiles } from './spareFiles.ts';
 
@@ -249,8 +249,7 @@ export function fileDisk(folder: string, fileSystem: FileSystem = fileSystemAt(f
     space(done) {
       statfs(folder, (error, stats) => {
         if (error) return done(failure(error));
-        const { bavail, blocks, bsize } = stats;
-        done({ ok: true, value: { freeBytes: bavail * bsize, totalBytes: blocks * bsize } });
+        done({ ok: true, value: spaceOf(stats) });
       });
     },
   };

@@ -40,6 +40,20 @@ export const fileSystemOf = (platform: NodeJS.Platform, type: number): FileSyste
 });
 
 /** Of an existing folder. */
+interface BlockCounts {
+  readonly bavail: number;
+  readonly blocks: number;
+  readonly bsize: number;
+  /** Node 20 and 22 do not report it. */
+  readonly frsize?: number;
+}
+
+/** statfs counts blocks in units of `frsize`. `bsize` is usually the same, but on virtiofs it is 256 times as large. */
+export const spaceOf = ({ bavail, blocks, bsize, frsize = bsize }: BlockCounts) => ({
+  freeBytes: bavail * frsize,
+  totalBytes: blocks * frsize,
+});
+
 export const fileSystemAt = (folder: string): FileSystem => fileSystemOf(process.platform, statfsSync(folder).type);
 
 /**

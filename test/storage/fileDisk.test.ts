@@ -12,7 +12,7 @@ import type { Batch } from '../../actors/protocol/batch.ts';
 import { noFailpoints, realDice } from '../../scripts/node/realPorts.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../storage/fileDisk.ts';
-import { fileSystemOf } from '../../storage/fileSystem.ts';
+import { fileSystemOf, spaceOf } from '../../storage/fileSystem.ts';
 import { until } from '../support/httpWorld.ts';
 import { allowed } from '../support/needs.ts';
 import { reasonAgainstTracing } from '../torture/root/tracing.ts';
@@ -200,6 +200,13 @@ Traced('a write is on the disk when it calls back: by a flag on Linux, on macOS 
   assert.is(callsOfWrite('linux'), 'O_RDWR|O_DSYNC|O_CLOEXEC pwritev');
   assert.is(callsOfWrite('darwin'), 'O_RDWR|O_CLOEXEC pwritev fdatasync');
   assert.is(callsOfWrite('win32'), 'O_RDWR|O_CLOEXEC pwritev fdatasync');
+});
+
+Real('space is counted in fragments where Node reports their size, as it must be on virtiofs', () => {
+  const counts = { bavail: 10, blocks: 100 };
+  const space = { freeBytes: 40_960, totalBytes: 409_600 };
+  assert.equal(spaceOf({ ...counts, bsize: 1024 * 1024, frsize: 4096 }), space);
+  assert.equal(spaceOf({ ...counts, bsize: 4096 }), space);
 });
 
 Real('a file system is known that may forget what was synced', () => {
