@@ -9,6 +9,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, 
 import { dirname, join } from 'node:path';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileSystemAt } from '../../storage/fileSystem.ts';
+import { blockedPortWarning } from '../node/portAdvice.ts';
 import type { ClusterOptions, Plan } from './plan.ts';
 
 interface ClusterRecord {
@@ -41,9 +42,9 @@ export function prepareFolder(plan: Plan, options: ClusterOptions): Preparation 
   }
 }
 
-/** What a person should know of folders that are ready, and would only find in a node's log; or nowhere, for want of one. */
+/** Warnings about ports and folders that the user would otherwise find only in a node's log, or nowhere. */
 export function warningsOf(plan: Plan, options: ClusterOptions): readonly string[] {
-  const said: string[] = [];
+  const said = plan.started.flatMap(({ port }) => blockedPortWarning(port) ?? []);
   const { forgets } = fileSystemAt(options.dataDir);
   if (forgets !== null && !options.memory)
     said.push(`careful: a power cut may take what is in ${options.dataDir}: ${forgets}`);

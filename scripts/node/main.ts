@@ -17,7 +17,7 @@ import { faultLines, logFormatOf, readConfig } from './config.ts';
 import { letHeapGrow } from './engine.ts';
 import { createLogger } from './logger.ts';
 import { messageOf } from './messageOf.ts';
-import { portAdvice } from './portAdvice.ts';
+import { blockedPortWarning, portAdvice } from './portAdvice.ts';
 import { type Serving, StartFault, serve } from './serve.ts';
 import { textIn } from './textFile.ts';
 
@@ -115,6 +115,8 @@ async function main(): Promise<void> {
     chaos: config.chaos,
     inspect: config.inspect,
   });
+  const portWarning = blockedPortWarning(config.port);
+  if (portWarning !== undefined) logger.write('warn', 'port_blocked', portWarning);
   try {
     serving = await serve(config, logger, {
       made: (made) => {
