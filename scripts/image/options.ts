@@ -28,7 +28,7 @@ export const help = `Builds the container image of a node, and pushes it.
 
   --engine podman|docker   the first that is installed
   --tag TAG                latest
-  --base IMAGE             another base image: any with node (20.15 or newer), npm and a shell
+  --base IMAGE             another base image: any with node (20.15+ or 22.2+), npm and a shell
   --platform OS/CPU        linux/amd64, also on a machine of another kind: it is what the cloud machines are
   --npmrc FILE             how npm reaches its registry while building, if not as everybody does; in no layer
   --registry NAME          where to push: HOST/…/NAME without a tag

@@ -100,7 +100,7 @@ Command('says what is missing before it reads anything else', async () => {
   assert.match(unbuilt.text(), 'was installed without its build');
 
   const manifest = readFileSync(join(folder, 'package.json'), 'utf8');
-  writeFileSync(join(folder, 'package.json'), manifest.replace(/"node": ">=[\d.]+"/, '"node": ">=999.1.0"'));
+  writeFileSync(join(folder, 'package.json'), manifest.replace(/"node": "[\^>][^"]+"/, '"node": ">=999.1.0"'));
   const old = run(copy, [], {});
   assert.is(await old.ends(), 1);
   assert.match(old.text(), `needs Node.js 999.1.0 or newer; this is ${process.versions.node}`);
