@@ -6,21 +6,21 @@
  * R2. A reader reads no further than its loop has come. A node that has given up waiting for it is asked anew.
  * R3. A tail from which nothing comes for longer than its node would be silent is opened elsewhere. Where a proxy holds it
  *     back, lists are asked for instead.
+ * R4. The end of a connection does not prove that a list is complete: proxies and Node 20's fetch can report a broken connection
+ *     as a normal end. `read()` takes its end from the headers of its first list, and asks again until it has arrived there.
  */
 import { LogError } from './errors.ts';
 import { Lines } from './lines.ts';
 import type { Memory } from './memory.ts';
 import { type Raw, Received, saidIn } from './message.ts';
-import type { Answer, Call, Nodes } from './nodes.ts';
+import type { Answer, Nodes } from './nodes.ts';
 import { OneByOne } from './oneByOne.ts';
 import { Tries } from './tries.ts';
 import type { Codec, Message, ReadOptions } from './types.ts';
-import { sleep } from './waiting.ts';
 
 const firstTryMs = 5_000;
 /** A node's first line comes with its header. */
 const firstLineMs = 4_000;
-const listEveryMs = 1_000;
 
 export interface Source<T> {
   readonly nodes: Nodes;
@@ -37,10 +37,13 @@ export class Reader<T> {
   readonly #follows: boolean;
   /** The id of the last message; before the first one, where it begins, if that is known. */
   #at: number | undefined;
+  #last: number | undefined;
   #left: number;
+  /** Where `read()` ends, by the headers of its first list. Nodes before 0.8.0 send no Last-Id. */
+  #end: { readonly id: number; readonly lamport: number } | undefined;
+  /** The Lamport time of the last message. */
+  #lamport = 0;
   #isLinearizable: boolean;
-  /** R3. */
-  #isHeldBack = false;
   /** Since the last message. */
   #failures = 0;
   #lines: Lines | undefined;
@@ -57,6 +60,7 @@ export class Reader<T> {
     this.#options = options;
     this.#follows = follows;
     this.#at = after;
+    this.#last = last;
     this.#left = limit;
     this.#isLinearizable = linearizable;
   }
@@ -89,33 +93,64 @@ export class Reader<T> {
     if (signal?.aborted) throw new Tries('read').aborted(signal.reason);
   }
 
-  /** The next messages, from wherever they come; undefined at the end. */
+  get #isComplete(): boolean {
+    return this.#left <= 0 || (this.#end !== undefined && (this.#at ?? 0) >= this.#end.id);
+  }
+
+  /** The next messages, from whichever node has them; undefined at the end. */
   async #next(): Promise<readonly Raw[] | undefined> {
     const { nodes } = this.#source;
     const { signal } = this.#ended;
     const beganAt = Date.now();
-    while (this.#left > 0 && !signal.aborted) {
+    const tries = new Tries('read');
+    while (!this.#isComplete && !signal.aborted) {
       try {
         if (this.#gap) throw this.#gap;
-        this.#lines ??= await this.#open(beganAt);
-        // Of a tail only the opening has a deadline.
-        const lines = await this.#lines.next(this.#follows ? undefined : beganAt + this.#timeoutMs - Date.now());
-        if (lines !== undefined) return this.#taken(lines);
-        if (!this.#follows) return undefined;
-        if (this.#isHeldBack) await sleep(listEveryMs, signal);
-        else this.#failures++;
+        if (this.#lines === undefined) {
+          this.#lines = await this.#open(beganAt, tries);
+          continue;
+        }
+        // A tail has a deadline only while it is being opened.
+        const lines = await this.#lines.next(this.#follows ? undefined : this.#timeoutMs);
+        if (lines !== undefined) {
+          const taken = this.#taken(lines);
+          if (taken.length > 0) return taken;
+          continue;
+        }
+        if (this.#follows) this.#failures++;
+        else if (await this.#wasListComplete(beganAt)) this.#left = 0;
+        else throw new Error('the list ended before its last message');
       } catch (error) {
         if (signal.aborted) return undefined;
         if (error instanceof LogError || this.#lines === undefined) throw error;
         nodes.failed(this.#lines.url, error as Error);
+        tries.note(this.#lines.url, new LogError('TIMEOUT', (error as Error).message, { cause: error }));
         this.#failures++;
       }
       this.#lines?.stop();
       this.#lines = undefined;
       this.#gap = undefined;
-      if (this.#failures > 1) await nodes.pause(this.#failures, signal);
+      if (this.#failures > 1 && !this.#isComplete) await nodes.pause(this.#failures, signal);
     }
     return undefined;
+  }
+
+  /**
+   * Decides whether a list without Last-Id was complete. Its Lamport-Time is at least that of its last message, so a reader that
+   * has reached this time has everything. Otherwise the list was complete only if no message follows.
+   */
+  async #wasListComplete(beganAt: number): Promise<boolean> {
+    if (this.#end?.id !== Number.POSITIVE_INFINITY) return false;
+    return this.#lamport >= this.#end.lamport || (await this.#peek(this.#place, beganAt)) === undefined;
+  }
+
+  /** The first message at this place, if there is one. It comes as a JSON array, which does not parse when it is cut off. */
+  #peek(place: string, wantedAt: number): Promise<Raw | undefined> {
+    return this.#ask(wantedAt, new Tries('read'), `${place}&limit=1`, 'application/json', async ({ response }) => {
+      const list: unknown = await response.json();
+      if (!Array.isArray(list)) throw new Error('the answer is not a list of messages');
+      return list[0];
+    });
   }
 
   /** R1. */
@@ -123,7 +158,7 @@ export class Reader<T> {
     const taken: Raw[] = [];
     for (const found of saidIn(lines)) {
       if (typeof found === 'number') this.#at ??= found;
-      if (typeof found === 'number' || this.#left === 0) continue;
+      if (typeof found === 'number' || this.#isComplete) continue;
       this.#at ??= found.id - 1;
       if (found.id <= this.#at) continue;
       if (found.id > this.#at + 1) {
@@ -131,6 +166,7 @@ export class Reader<T> {
         break;
       }
       this.#at = found.id;
+      this.#lamport = found.lamport_timestamp;
       this.#left--;
       this.#failures = 0;
       taken.push(found);
@@ -142,36 +178,62 @@ export class Reader<T> {
     return this.#options.timeoutMs ?? (this.#follows ? Number.POSITIVE_INFINITY : this.#source.timeoutMs);
   }
 
-  async #open(wantedAt: number): Promise<Lines> {
-    const { nodes, memory } = this.#source;
-    const { last } = this.#options;
-    const isTail = this.#follows && !this.#isHeldBack;
-    const begins = last === undefined ? '' : `&last=${last}`;
-    const place = this.#at === undefined ? begins : `&after=${this.#at}`;
-    // Nodes take no limit for the last ones of a tail.
+  /** Where the next request begins, as part of a query. */
+  get #place(): string {
+    if (this.#at !== undefined) return `&after=${this.#at}`;
+    return this.#last === undefined ? '' : `&last=${this.#last}`;
+  }
+
+  async #open(wantedAt: number, tries: Tries, isTail = this.#follows): Promise<Lines> {
+    const place = this.#place;
+    // Nodes refuse a tail that has both `last` and `limit`.
     const isLimited = this.#left < Number.POSITIVE_INFINITY && !(isTail && place.startsWith('&last'));
-    const limit = isLimited ? `&limit=${this.#left}` : '';
+    const query = `${place}${isLimited ? `&limit=${this.#left}` : ''}`;
+    let isHeldBack = false;
+    const type = isTail ? 'text/event-stream' : 'application/x-ndjson';
+    const lines = await this.#ask(wantedAt, tries, query, type, async (answer) => {
+      const opened = new Lines(answer);
+      isHeldBack = isTail && !(await opened.begins(firstLineMs));
+      // A reader that has no position yet starts over, so it takes the new end too.
+      if (!this.#follows && (this.#end === undefined || this.#at === undefined)) this.#end = endOf(answer.response);
+      return opened;
+    });
+    this.#isLinearizable = false; // The session's Lamport time now covers what the first answer had to show.
+    if (!isHeldBack) return lines;
+    lines.stop();
+    const why = new Error('something on the way there holds live messages back: lists are read instead');
+    this.#source.nodes.failed(lines.url, why);
+    if (this.#at === undefined && this.#last === 0) {
+      // A list of the last 0 messages is always empty, so the reader needs a position. An empty log is read from its start.
+      this.#at = (await this.#peek('&last=1', wantedAt))?.id;
+      this.#last = undefined;
+    }
+    return this.#open(wantedAt, tries, false);
+  }
+
+  #ask<R>(
+    wantedAt: number,
+    tries: Tries,
+    query: string,
+    type: string,
+    read: (answer: Answer) => Promise<R>,
+  ): Promise<R> {
+    const { nodes, memory } = this.#source;
     const consistency = this.#isLinearizable ? '&consistency=linearizable' : '';
-    const lines = await nodes.ask({
+    return nodes.ask({
       memory,
       until: (this.#follows ? Date.now() : wantedAt) + this.#timeoutMs,
       signal: this.#ended.signal,
-      tries: new Tries('read'),
+      tries,
       firstTryMs,
-      call: (tryMs): Call => ({
-        path: `/messages?timeout=${tryMs}${place}${limit}${consistency}`,
-        headers: { Accept: isTail ? 'text/event-stream' : 'application/x-ndjson' },
-      }),
-      read: async (answer: Answer) => {
-        const opened = new Lines(answer);
-        this.#isHeldBack = isTail && !(await opened.begins(firstLineMs));
-        return opened;
-      },
+      call: (tryMs) => ({ path: `/messages?timeout=${tryMs}${query}${consistency}`, headers: { Accept: type } }),
+      read,
     });
-    this.#isLinearizable = false; // What was true then is in what this session has seen.
-    if (!isTail || !this.#isHeldBack) return lines;
-    lines.stop();
-    nodes.failed(lines.url, new Error('something on the way there holds live messages back: lists are read instead'));
-    return this.#open(wantedAt);
   }
+}
+
+function endOf({ headers }: Response): { readonly id: number; readonly lamport: number } {
+  const lastId = headers.get('last-id') ?? '';
+  const id = /^\d+$/.test(lastId) ? Number(lastId) : Number.POSITIVE_INFINITY;
+  return { id, lamport: Number(headers.get('lamport-time')) };
 }

@@ -87,7 +87,10 @@ export class Outlet {
   }
 }
 
-/** Answers with a list of messages that are all committed already. `tokenOf` makes the Lamport-Time header. */
+/**
+ * Answers with a list of committed messages. `tokenOf` makes the Lamport-Time header. Last-Id names the list's last message,
+ * or is 0 if the list is empty: some proxies and HTTP clients report a broken connection as a normal end.
+ */
 export async function sendList(
   edge: Edge,
   ctx: Context,
@@ -101,6 +104,12 @@ export async function sendList(
   const { afterId, upToId } = range;
   const read = (at: number): Promise<Block> =>
     readBlock(edge, { afterId: at, upToId }, { form, first: at === afterId, maxBytes: blockBytes });
+  const headersFor = (newestShown: Lamport): readonly string[] => [
+    'Lamport-Time',
+    String(tokenOf(newestShown)),
+    'Last-Id',
+    String(afterId < upToId ? upToId : 0),
+  ];
   let block = await read(afterId);
   const gone = goneBehind(edge.node, afterId);
   if (gone) return refuse(ctx, gone);
@@ -111,12 +120,12 @@ export async function sendList(
   if (afterId >= upToId || first?.lastId === upToId) {
     // One piece is the whole list: an answer like others, whose newest message is known.
     const body = Buffer.concat([Buffer.from(form.open), first?.bytes ?? nothing, Buffer.from(form.close)]);
-    send(ctx, 200, form.type, body, ['Lamport-Time', String(tokenOf(first?.lastLamport ?? 0))]);
+    send(ctx, 200, form.type, body, headersFor(first?.lastLamport ?? 0));
     return;
   }
   // The header goes first, so the read point stands in for the newest message shown: a `limit` may show less, but the
   // token asks no more of other nodes than what is committed.
-  begin(ctx, 200, form.type, ['Lamport-Time', String(tokenOf(point.lastLamport))]);
+  begin(ctx, 200, form.type, headersFor(point.lastLamport));
   if (ctx.req.method === 'HEAD') {
     ctx.res.end();
     return;

@@ -72,8 +72,10 @@ export class DescribedApi {
     const call = `${method} ${template}`;
     const response = this.operation(method, template)?.responses[status];
     if (!response) return [`${call} does not say that it may answer ${status}: ${given.body.slice(0, 200)}`];
-    const missing =
-      status >= 400 ? [] : Object.keys(response.headers ?? {}).filter((name) => !headers[name.toLowerCase()]);
+    // OpenAPI lists headers by status, not by media type, and a live tail has no last message.
+    const isTail = String(headers['content-type']).startsWith('text/event-stream');
+    const expected = Object.keys(response.headers ?? {}).filter((name) => !(isTail && name === 'Last-Id'));
+    const missing = status >= 400 ? [] : expected.filter((name) => !headers[name.toLowerCase()]);
     return [
       ...missing.map((name) => `${call} ${status} comes without its header ${name}`),
       ...this.#faultsOfBody(response.content, given).map((fault) => `${call} ${status}: ${fault}`),

@@ -11,6 +11,12 @@ export const answerHeaders = {
     description: 'Names the log, once it has an entry: ids and Lamport times count in that one only.',
     schema: { type: 'string' },
   },
+  'Last-Id': {
+    description:
+      'The id of the last message in a list, or 0 if the list is empty. A list that ends earlier was cut off. Live tails ' +
+      'do not have this header.',
+    schema: { type: 'integer', minimum: 0 },
+  },
   'Retry-After': {
     description: 'Seconds after which a retry makes sense; only where it is safe.',
     schema: { type: 'integer', minimum: 1 },

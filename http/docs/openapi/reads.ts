@@ -32,7 +32,7 @@ const getMessages: Operation = {
     {
       status: 200,
       description: 'Committed messages in the one order, by `Accept` as JSON, NDJSON or server-sent events.',
-      headers: ['Lamport-Time', 'Log-Id'],
+      headers: ['Lamport-Time', 'Log-Id', 'Last-Id'],
       content: {
         [json]: { schema: { type: 'array', items: schema('Message') } },
         [ndjson]: { schema: { type: 'string' }, itemSchema: schema('Message') },

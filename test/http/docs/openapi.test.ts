@@ -102,6 +102,7 @@ Document('has request examples and answers that its own schemas accept', () => {
         'content-type': type,
         'lamport-time': '1',
         'log-id': 'x',
+        'last-id': '2',
         etag: '"x"',
         'content-language': 'en',
       };

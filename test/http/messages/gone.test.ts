@@ -11,6 +11,8 @@ const idsOf = (text: string): string => [...text.matchAll(/"id":(\d+)/g)].map(([
 const list = async ({ url }: HttpWorld, query = '', accept = ndjson): Promise<readonly [number, string]> => {
   const answer = await fetch(`${url}/messages${query}`, { headers: { accept } });
   const text = await answer.text();
+  if (answer.ok && !query.startsWith('/'))
+    assert.is(answer.headers.get('last-id'), idsOf(text).split(',').at(-1) || '0', `Last-Id of ${query}`);
   if (answer.ok) return [answer.status, idsOf(text)];
   const { code, first_id } = JSON.parse(text);
   return [answer.status, `${code} ${first_id}`];

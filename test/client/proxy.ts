@@ -1,0 +1,41 @@
+/** Small servers on loopback that stand between the client and a node. */
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+
+export async function withServer(listener: RequestListener, use: (url: string) => Promise<void>): Promise<void> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  try {
+    await use(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  } finally {
+    server.closeAllConnections();
+    server.close();
+  }
+}
+
+/** Returns the body to pass on, and may change the headers. */
+export type Rewrite = (body: string, headers: Headers) => string;
+
+const passedOn = /^(?:accept|authorization|content-type|idempotency-key|key-since|lamport-time|log-id)$/;
+
+async function forward(req: IncomingMessage, target: string): Promise<Response> {
+  const headers = Object.entries(req.headers).filter(([name]) => passedOn.test(name)) as [string, string][];
+  const post = req.method === 'POST' && { method: 'POST', body: await text(req) };
+  return fetch(`${target}${req.url}`, { headers, ...post });
+}
+
+/** A proxy whose answers always end cleanly, as nginx's do when a node dies on an HTTP/1.0 connection. */
+export const withProxy = (target: string, rewrite: Rewrite, use: (url: string) => Promise<void>): Promise<void> =>
+  withServer(async (req, res) => {
+    try {
+      const answer = await forward(req, target);
+      const headers = new Headers(answer.headers);
+      for (const name of ['content-length', 'transfer-encoding']) headers.delete(name);
+      const body = rewrite(await answer.text(), headers);
+      res.writeHead(answer.status, Object.fromEntries(headers)).end(body);
+    } catch {
+      res.destroy();
+    }
+  }, use);
