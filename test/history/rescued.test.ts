@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { judge } from './checkers.ts';
 import { a, append, b, c, calls, done, message, read } from './example.ts';
-import type { ShownMessage } from './history.ts';
+import type { Event, ShownMessage } from './history.ts';
 import { withoutGap } from './rescued.ts';
 
 const Rescued = suite('the history of a rescued log');
@@ -18,8 +18,8 @@ const events = [
   append(6, [42, 43], 'h', { outcome: done(1001, 5001), token: 5000, tokenAfter: 5001 }),
   read(4, [44, 45], [g, h], { afterId: 999, token: 40, tokenAfter: 5001 }),
 ];
-const wrongIn = (log: readonly ShownMessage[]): readonly string[] => {
-  const told = withoutGap({ events, logs: new Map([[1, log]]) }, gap);
+const wrongIn = (log: readonly ShownMessage[], history: readonly Event[] = events): readonly string[] => {
+  const told = withoutGap({ events: history, logs: new Map([[1, log]]) }, gap);
   const found = judge({ events: told.events, faults: [] }, told.logs);
   return [...new Set(found.map(({ invariant }) => invariant))];
 };
@@ -35,6 +35,26 @@ Rescued('is wrong where anything else is lost, before the gap or behind it', () 
 });
 Rescued('is wrong where an id is given twice', () => {
   assert.ok(wrongIn([a, b, c, message(4, 'd2', { lamport: 30 }), g, h]).length > 0);
+});
+
+/** A keyed write was acknowledged as message 6, which the rescue lost. Its retry was acknowledged as message 1002. */
+const i = message(1002, 'i', { lamport: 5002, seen: 1001 });
+const retried = append(7, [39, 47], 'i', {
+  key: 'i',
+  outcome: done(6, 50),
+  repeats: [done(1002, 5002)],
+  tokenAfter: 50,
+});
+
+Rescued("does not hold the token of a lost answer against the retry's answer", () => {
+  assert.equal(wrongIn([a, b, c, g, h, i], [...events, retried]), []);
+});
+Rescued('still requires the retry to be in the log', () => {
+  assert.ok(wrongIn([a, b, c, g, h], [...events, retried]).includes('H1'));
+});
+Rescued('still rejects too low a token in an answer that was not lost', () => {
+  const kept = { ...retried, outcome: done(1002, 5002), repeats: [done(6, 50)] };
+  assert.equal(wrongIn([a, b, c, g, h, i], [...events, kept]), ['H19']);
 });
 
 Rescued.run();

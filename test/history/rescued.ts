@@ -47,7 +47,8 @@ export function withoutGap({ events, logs }: Told, { firstId, nextId }: Gap): To
     if (!first) return { ...rest, outcome: { kind: 'unknown', code: 'LOST' } };
     return {
       ...rest,
-      ...(tokenAfter !== undefined && { tokenAfter }),
+      // The token came with the first answer. If the rescue lost that one, the token says nothing about a retry's answer.
+      ...(tokenAfter !== undefined && !isLost(outcome.firstId) && { tokenAfter }),
       outcome: first,
       ...(others.length > 0 && { repeats: others }),
     };
