@@ -251,7 +251,7 @@ export const faults = {
     }
     return `disk of ${full.join(', ')} is full`;
   },
-  /** A1, A2. The node finds it when it starts the next time, or when it reads there. */
+  /** A1, A2. The node finds it when it reads there, or at its next start unless the segment has a summary. */
   rot: (place) => {
     const { cluster, dice, fragile, wiped, rotten } = place;
     const id = dice.pick(fragile);
@@ -299,16 +299,18 @@ export const faults = {
   },
   /** A1. The disk was not lost: it runs again, while its successor may vote under the same id (R31). */
   found: (place) => {
-    const { cluster, dice, fragile, wiped, replaced } = place;
+    const { cluster, dice, fragile, wiped, rotten, replaced } = place;
     const id = dice.pick(fragile);
     if (wiped.has(id) || cluster.invariants.toldBy(id) === 0) return null;
     const first = cluster.replace(id);
     wiped.add(id);
     replaced.set(id, first);
+    if (rotten.has(id)) rotten.add(first);
     place.start(id);
     const ms = dice.between(0, 10_000);
     place.later(ms, () => {
-      if (replaced.has(id)) cluster.start(first);
+      // A rescue in between has lost this disk for good, and the node may have been replaced again since.
+      if (replaced.get(id) === first) cluster.start(first);
     });
     return `node ${id} gets another disk; its own is found after ${ms.toFixed(0)} ms`;
   },

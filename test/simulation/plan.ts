@@ -48,6 +48,8 @@ export interface Plan {
   readonly shape: Required<WireShape>;
   readonly writeMs: readonly [number, number];
   readonly segmentBytes: number;
+  /** How many segments are filled before the faults begin. Clients alone seldom fill enough for a start to use summaries. */
+  readonly preloadedSegments: number;
   readonly tailBytes: number;
   readonly priorities: ReadonlyMap<NodeId, number>;
   readonly clockRates: ReadonlyMap<NodeId, number>;
@@ -140,6 +142,7 @@ export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOpti
     shape: dice.pick(shapes),
     writeMs: dice.pick(disks),
     segmentBytes,
+    preloadedSegments: faults.includes('rot') ? dice.fork('preload').pick([0, 3, 5]) : 0,
     tailBytes: dice.pick([4, 32, 256]) * 1024,
     priorities: dice.chance(0.2) ? each(() => dice.int(3) - 1) : new Map(),
     clockRates: each(() => 1 + drift * (2 * dice.next() - 1)),

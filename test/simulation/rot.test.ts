@@ -20,7 +20,7 @@ const ballotOf = (scenario: Scenario, id: NodeId): { readonly promised: number; 
   scenario.cluster.node(id).root.system.get('election').getSnapshot().context.ballot;
 const promisedBy = (scenario: Scenario, id: NodeId): number => ballotOf(scenario, id).promised;
 
-/** Wrote enough for several segments; then one node went down and one bit in its oldest segment turned. */
+/** A log of several segments. One node is down and has no summaries, so its next start finds any bit that the test flips. */
 function rotten(victim: NodeId, options: ClusterOptions = {}): Scenario {
   const scenario = Scenario.up({ segmentBytes: 8192, tailBytes: 4096, timing: calm, ...options });
   const { cluster } = scenario;
@@ -31,6 +31,7 @@ function rotten(victim: NodeId, options: ClusterOptions = {}): Scenario {
   scenario.run(300);
   assert.is(scenario.done().length, 40);
   cluster.kill(victim);
+  cluster.disk(victim).wipeSummaries();
   assert.ok(cluster.disk(victim).names.filter((name) => name.startsWith('segment')).length > 2);
   return scenario;
 }

@@ -1,7 +1,7 @@
 /**
  * One run: a seed makes a cluster, clients and faults, and the run says what was broken.
  *
- *   start     the nodes come up, and elect a leader
+ *   start     the nodes come up and elect a leader; where logs may rot, some segments are often filled first
  *   safety    faults happen, clients are busy; the invariants are checked as things happen
  *   liveness  a core of at least a majority heals, sometimes with the rest staying dead: its best node leads, a write
  *             commits, its replicas become equal, every call ends, and then the leader stays
@@ -33,6 +33,8 @@ export interface Counts {
   crashes: number;
   powerCuts: number;
   restarts: number;
+  /** Starts that did not notice a rotten segment, because they read only its summary. */
+  startsOverRot: number;
   partitions: number;
   elections: number;
   acknowledged: number;
@@ -70,6 +72,9 @@ const lateMs = 6000;
 const settleMs = 6000;
 const quietMs = 10_000;
 const lookEveryMs = 50;
+const messagesPerSegment = 8;
+/** A node looks for full segments to summarize once a second. */
+const summaryMs = 1500;
 const linesBehindBroken = 10;
 
 export function runSimulation(options: RunOptions): Result {
@@ -95,6 +100,7 @@ class Run implements Place {
     crashes: 0,
     powerCuts: 0,
     restarts: 0,
+    startsOverRot: 0,
     partitions: 0,
     elections: 0,
     acknowledged: 0,
@@ -177,6 +183,7 @@ class Run implements Place {
 
   #play(): void {
     this.#start();
+    if (this.plan.preloadedSegments > 0) this.#preload();
     this.#clients.start();
     const { faults, safetyMs } = this.plan;
     if (!faults.includes('rescue')) this.#break(safetyMs);
@@ -204,6 +211,17 @@ class Run implements Place {
     if (plan.faults.includes('failpoint') && dice.chance(0.5)) cluster.doom(dice.pick(plan.voters), 'roster.persisted');
     const leads = this.#waitFor(() => cluster.leader !== null, startMsMax);
     cluster.invariants.check(leads, 'I16', () => `no leader after ${startMsMax} ms`);
+  }
+
+  #preload(): void {
+    const { cluster, plan } = this;
+    let isDone = false;
+    const count = plan.preloadedSegments * messagesPerSegment;
+    this.#clients.preload(cluster.leader ?? 1, count, plan.segmentBytes / messagesPerSegment, () => {
+      isDone = true;
+    });
+    this.#waitFor(() => isDone, levelMsMax);
+    cluster.run(summaryMs);
   }
 
   #break(ms: number): void {
@@ -525,6 +543,7 @@ class Run implements Place {
       broken,
       counts: {
         ...this.#counts,
+        startsOverRot: cluster.startsOverRot,
         elections,
         acknowledged,
         notDone,

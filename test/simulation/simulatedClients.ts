@@ -128,6 +128,23 @@ export class SimulatedClients {
     };
   }
 
+  /** Writes `count` messages of `bytes` each, one after the other, and then calls `done`. */
+  preload(node: NodeId, count: number, bytes: number, done: () => void): void {
+    if (count === 0) return done();
+    const { clock } = this.#cluster;
+    const client = ++this.#numbers;
+    const texts = [`${client}-${++this.#texts}`.padEnd(bytes, '.')];
+    const beganAt = clock.now();
+    this.questions.write(node, texts, { timeoutMs: 1000 }, (answer) => {
+      const outcome: Outcome =
+        answer?.kind === 'done'
+          ? { kind: 'done', firstId: answer.firstId, firstLamport: answer.firstLamport }
+          : { kind: answer?.outcome ?? 'unknown', code: answer?.code ?? 'NO_ANSWER' };
+      this.#record({ kind: 'append', client, node, beganAt, endedAt: clock.now(), texts, outcome });
+      this.preload(node, count - 1, bytes, done);
+    });
+  }
+
   // ------------------------------------------------------------------------------------------------------ asking
 
   #thinkThen(client: Client): void {

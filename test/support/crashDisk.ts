@@ -59,9 +59,17 @@ interface Platter {
   readonly left: Map<number, Buffer>;
   /** The same of sectors that a failed fsync forgot. */
   readonly forgotten: Map<number, Buffer>;
+  /** The bytes as they were written, if some have rotted since the last write to this file. */
+  beforeRot: Buffer | null;
 }
 
-const platterOf = (bytes: Buffer): Platter => ({ bytes, dirty: new Map(), left: new Map(), forgotten: new Map() });
+const platterOf = (bytes: Buffer): Platter => ({
+  bytes,
+  dirty: new Map(),
+  left: new Map(),
+  forgotten: new Map(),
+  beforeRot: null,
+});
 /** All sectors that a power cut may take; none stands in two of them. */
 const unsafe = ({ dirty, left, forgotten }: Platter): readonly Map<number, Buffer>[] => [dirty, left, forgotten];
 
@@ -122,15 +130,27 @@ export class CrashDisk {
 
   /** Flips one bit of what is on the platter. */
   flip(name: string, offset: number, bit = 0): void {
-    const { bytes } = this.#platter(name);
-    bytes[offset] = (bytes[offset] as number) ^ (1 << bit);
-    this.#options.onTampered?.('some');
+    const byte = this.#platter(name).bytes[offset] as number;
+    this.overwrite(name, offset, Uint8Array.of(byte ^ (1 << bit)));
   }
 
   /** Puts these bytes on the platter: a disk that lies in a way of its own. */
   overwrite(name: string, offset: number, content: Uint8Array): void {
-    this.#platter(name).bytes.set(content, offset);
+    const platter = this.#platter(name);
+    platter.beforeRot ??= Buffer.from(platter.bytes);
+    platter.bytes.set(content, offset);
     this.#options.onTampered?.('some');
+  }
+
+  /** What a file held before `flip` or `overwrite` changed it; null if it is intact, or has been written to since. */
+  beforeRot(name: string): Buffer | null {
+    return this.#files.get(name)?.beforeRot ?? null;
+  }
+
+  /** Copies all files of another disk, and remembers which of them have rotted. */
+  copyFrom(other: CrashDisk): void {
+    for (const [name, { bytes, beforeRot }] of other.#files)
+      this.#files.set(name, { ...platterOf(Buffer.from(bytes)), beforeRot });
   }
 
   /** A file of another disk, as it is there. */
@@ -146,6 +166,11 @@ export class CrashDisk {
     if (name === undefined) this.#files.clear();
     else this.#files.delete(name);
     this.#options.onTampered?.(name === undefined ? 'all' : 'some');
+  }
+
+  /** Makes the next start read every segment, so that it finds any rot. */
+  wipeSummaries(): void {
+    for (const name of this.names.filter(isSummary)) this.wipe(name);
   }
 
   get names(): readonly string[] {
@@ -219,6 +244,7 @@ export class CrashDisk {
       write: (offset, parts, done) => {
         if (isDead()) return;
         keepOld(platter, offset, parts);
+        platter.beforeRot = null;
         let at = offset;
         for (const part of parts) {
           platter.bytes.set(part, at);

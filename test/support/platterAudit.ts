@@ -4,7 +4,11 @@
  * It follows the chain of frames through the segments, and takes each once it would survive a power cut. That is the log
  * that this node would come back with.
  *
- * A1. Each frame is looked at once, in the order of the files; after damage everything is read anew.
+ * Each frame is read once, in the order of the files; after damage everything is read again.
+ *
+ * A starting node skips the full segments that have a summary (R-D3), so it cannot see rot in them and rightly goes on as if they were
+ * intact. The audit therefore reads such a segment as it was written. Rot in any other segment ends the audited log, so a node that
+ * overlooks it violates an invariant.
  */
 import { decodeBatch } from '../../actors/protocol/batch.ts';
 import type { Incarnation } from '../../actors/protocol/configuration.ts';
@@ -14,39 +18,43 @@ import {
   decodeFrameHeader,
   decodeSegmentHeader,
   frameHeaderBytes,
+  type SegmentHeader,
   segmentHeaderBytes,
 } from '../../actors/protocol/record.ts';
 import type { CrashDisk } from './crashDisk.ts';
 import type { Written } from './invariants.ts';
 
 const segmentName = (segment: number): string => `segment-${String(segment).padStart(10, '0')}`;
+const summaryName = (segment: number): string => `segment-${String(segment).padStart(20, '0')}`;
 const isSegment = (name: string): boolean => /^segment-\d{10}$/.test(name);
 const numberOf = (name: string): number => Number(name.slice(8));
+
+export interface AuditListener {
+  wrote(batch: Written): void;
+  /** The files begin after this entry. */
+  began(index: Index): void;
+  /** What was reported so far no longer counts: the audit reads the log again from its first file. */
+  lost(): void;
+}
 
 export class PlatterAudit {
   /** Holds the segments. */
   readonly #disk: CrashDisk;
   readonly #identity: CrashDisk;
-  readonly #wrote: (batch: Written) => void;
-  /** The files begin behind this entry. */
-  readonly #began: (index: Index) => void;
+  readonly #listener: AuditListener;
   #segment = 0;
+  /** The current segment as it was written, if a summary hides its rot. */
+  #beforeRot: Buffer | null = null;
   #offset = 0;
   #chain = 0;
   /** Where the log begins, as the platter says; and behind which entry each of its segments does. */
   #first = 0;
   #begins: Index[] = [];
 
-  constructor(
-    disk: CrashDisk,
-    identity: CrashDisk,
-    wrote: (batch: Written) => void,
-    began: (index: Index) => void = () => undefined,
-  ) {
+  constructor(disk: CrashDisk, identity: CrashDisk, listener: AuditListener) {
     this.#disk = disk;
     this.#identity = identity;
-    this.#wrote = wrote;
-    this.#began = began;
+    this.#listener = listener;
   }
 
   startAnew(): void {
@@ -62,6 +70,11 @@ export class PlatterAudit {
     return isSegment(name) && numberOf(name) >= this.#first;
   }
 
+  /** Whether any segment of the log is rotten, hidden by a summary or not. */
+  get hasRot(): boolean {
+    return this.#disk.names.some((name) => isSegment(name) && this.#disk.beforeRot(name) !== null);
+  }
+
   /** Takes what has become durable since. */
   look(): void {
     while (this.#takeFrame() || this.#enterNext());
@@ -69,16 +82,15 @@ export class PlatterAudit {
 
   #takeFrame(): boolean {
     if (this.#segment === 0) return false;
-    const name = segmentName(this.#segment);
-    const head = this.#disk.durable(name, this.#offset, frameHeaderBytes);
+    const head = this.#read(this.#offset, frameHeaderBytes);
     const header = head && decodeFrameHeader(head, 0, { segment: this.#segment, offset: this.#offset });
     if (!header || typeof header === 'string' || header.previousCrc !== this.#chain) return false;
-    const bytes = this.#disk.durable(name, this.#offset + frameHeaderBytes, header.batchBytes);
+    const bytes = this.#read(this.#offset + frameHeaderBytes, header.batchBytes);
     if (!bytes) return false;
     if (header.batchBytes > 0) {
       const batch = decodeBatch(bytes, false);
       if (batch === 'malformed' || batch.crc !== header.batchCrc) return false;
-      this.#wrote({
+      this.#listener.wrote({
         previousIndex: header.previous.index,
         previousEpoch: header.previous.epoch,
         baseIndex: batch.baseIndex,
@@ -96,29 +108,45 @@ export class PlatterAudit {
     } else if (header.begins) {
       const { index } = header.previous;
       this.#first = this.#begins.findLastIndex((begin) => begin <= index);
-      this.#began(index);
+      this.#listener.began(index);
     }
     this.#chain = header.crc;
     this.#offset += header.bytes;
     return true;
   }
 
+  #read(offset: number, length: number): Buffer | null {
+    const bytes = this.#disk.durable(segmentName(this.#segment), offset, length);
+    return bytes && (this.#beforeRot?.subarray(offset, offset + length) ?? bytes);
+  }
+
+  #header(segment: number): SegmentHeader | null {
+    const head = this.#disk.durable(segmentName(segment), 0, segmentHeaderBytes);
+    const header = head && decodeSegmentHeader(head, segment);
+    return typeof header === 'string' ? null : header;
+  }
+
   #enterNext(): boolean {
-    // Of a damaged log that had lost its beginning nothing counts: the next one begins with the first file again.
-    if (this.#lowest < this.#segment && !this.#disk.has(segmentName(this.#segment))) this.startAnew();
+    // The node has found damage in an earlier segment, and has put this one aside.
+    if (this.#lowest < this.#segment && !this.#disk.has(segmentName(this.#segment))) {
+      this.#listener.lost();
+      this.startAnew();
+    }
     const isFirst = this.#segment === 0;
     const next = isFirst ? this.#lowest : this.#segment + 1;
-    const head = this.#disk.durable(segmentName(next), 0, segmentHeaderBytes);
-    const header = head && decodeSegmentHeader(head, next);
-    if (!header || typeof header === 'string') return false;
+    const header = this.#header(next);
+    if (!header) return false;
     if (isFirst && next > 1) {
       this.#chain = header.previousCrc;
-      this.#began(header.begin.position.index);
+      this.#listener.began(header.begin.position.index);
     }
     if (isFirst) this.#first = next;
     this.#begins[next] = header.begin.position.index;
     if (header.previousCrc !== this.#chain) return false;
     this.#segment = next;
+    // A summary is only valid together with the header of the following segment.
+    const isSkipped = this.#disk.has(summaryName(next)) && this.#header(next + 1) !== null;
+    this.#beforeRot = isSkipped ? this.#disk.beforeRot(segmentName(next)) : null;
     this.#offset = segmentHeaderBytes;
     return true;
   }

@@ -20,7 +20,7 @@ import { defaultTiming, type TimingConfig } from '../../actors/protocol/timing.t
 import { tell } from '../../actors/system.ts';
 import { logInMemory } from '../../storage/memoryDisk.ts';
 import type { ShownMessage } from '../history/history.ts';
-import { CrashDisk, isSummary, type Tampering } from './crashDisk.ts';
+import { CrashDisk, type Tampering } from './crashDisk.ts';
 import { SeededDice } from './dice.ts';
 import { Invariants, type Speech } from './invariants.ts';
 import { PlatterAudit } from './platterAudit.ts';
@@ -140,6 +140,8 @@ export class SimulatedCluster {
   #history: ShownMessage[] = [];
   /** Failpoints at which a node died. */
   readonly reached = new Map<FailpointName, number>();
+  /** How often a node started without noticing a rotten segment, because it read only that segment's summary. */
+  startsOverRot = 0;
   readonly #options: ClusterOptions;
   readonly #machines = new Map<NodeId, Machine>();
 
@@ -195,16 +197,14 @@ export class SimulatedCluster {
 
   /**
    * A further machine, with a copy of what this node has on disk now. Started, it is the same node a second time, at an
-   * address that nobody calls. Gives the machine's number.
+   * address that nobody calls. Returns the machine's number: 1000 + id for the node's first copy, 2000 + id for its second, and so on.
    */
   copy(id: NodeId): NodeId {
-    const machine = 1000 + id;
+    let machine = 1000 + id;
+    while (this.#machines.has(machine)) machine += 1000;
     this.invariants.join(machine, id);
     this.#install(machine, id);
-    const { disk } = this.#machine(id);
-    const { disk: copy, tampered } = this.#machine(machine);
-    for (const name of disk.names) copy.put(name, disk.content(name));
-    tampered.clear();
+    this.disk(machine).copyFrom(this.disk(id));
     return machine;
   }
 
@@ -279,12 +279,11 @@ export class SimulatedCluster {
   }
 
   #audit(id: NodeId, log: CrashDisk, identity: CrashDisk): PlatterAudit {
-    return new PlatterAudit(
-      log,
-      identity,
-      (batch) => this.invariants.wrote(id, batch),
-      (index) => this.invariants.beganBehind(id, index),
-    );
+    return new PlatterAudit(log, identity, {
+      wrote: (batch) => this.invariants.wrote(id, batch),
+      began: (index) => this.invariants.beganBehind(id, index),
+      lost: () => this.invariants.logLost(id),
+    });
   }
 
   #sent(from: NodeId, to: NodeId, frame: Buffer): void {
@@ -363,6 +362,7 @@ export class SimulatedCluster {
             const line = { at: this.clock.now(), node: id, level, event, message, fields };
             this.lines.push(line);
             watch?.line?.(line);
+            if (event === 'log_recovered' && machine.audit.hasRot) this.startsOverRot++;
             if (event !== 'leader_elected' || fields.leader !== id) return;
             const epoch = fields.epoch as Epoch;
             this.leaderships.push({ at: this.clock.now(), id, epoch });
@@ -378,16 +378,15 @@ export class SimulatedCluster {
   }
 
   /**
-   * What was done to the platter shows when the node starts from it: without summaries of segments it reads all of it, as the
-   * audit does.
+   * Tampering shows when the node starts, so the audit then reads the platter again. It does so at every start while a segment is
+   * rotten, because the summary that hid the rot last time may be gone now.
    */
   #auditStart(id: NodeId, machine: Machine): void {
     const { audit, tampered } = machine;
-    if (tampered.size > 0) {
+    if (tampered.size > 0 || audit.hasRot) {
       if (tampered.has('foreign')) this.invariants.becameStranger(id);
       else if (tampered.has('all') && this.invariants.toldBy(id) > 0) this.invariants.identityLost(id);
       else this.invariants.logLost(id);
-      for (const name of machine.disk.names) if (isSummary(name)) machine.disk.wipe(name);
       audit.startAnew();
       tampered.clear();
     }

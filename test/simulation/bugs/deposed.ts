@@ -120,6 +120,7 @@ export const rottenVoter = (seed: number): readonly string[] => {
   for (let i = 0; i < 30; i++) scenario.written(3, {}, 50);
   for (const id of [2, 3]) cluster.kill(id);
   cluster.disk(2).flip('segment-0000000001', 8000 + seed);
+  cluster.disk(2).wipeSummaries();
   cluster.start(1, 2);
   cluster.settleLeader(undefined, 5000);
   scenario.run(500);
