@@ -1,5 +1,7 @@
 /** Whether this page may ask at all: where every call needs the API token, a person shows it once (http/door/access.ts). */
+
 import { signal } from '@preact/signals';
+import { basePath } from './basePath.ts';
 import { isObject } from './json.ts';
 
 /** True while the node wants the token before it shows anything. */
@@ -15,7 +17,7 @@ let opened = 0;
 export async function lookForLock(): Promise<void> {
   const before = opened;
   try {
-    const said: unknown = await (await fetch('/session')).json();
+    const said: unknown = await (await fetch(`${basePath}/session`)).json();
     if (before !== opened || !isObject(said)) return;
     const { token_for: tokenFor, signed_in: isKnown, may, name } = said;
     // Releases before 0.6.0 do not say what a token may do: everything.
@@ -30,7 +32,10 @@ export async function lookForLock(): Promise<void> {
 /** The token goes out once; a cookie that no script can read stands for it then. */
 export async function showToken(token: string): Promise<'in' | 'wrong' | 'silent'> {
   try {
-    const { ok } = await fetch('/session', { method: 'POST', headers: { authorization: `Bearer ${token.trim()}` } });
+    const { ok } = await fetch(`${basePath}/session`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${token.trim()}` },
+    });
     if (ok) {
       opened++;
       isShut.value = false;

@@ -2,7 +2,9 @@
  * Messages that the feed does not tell of, because they were there before anybody looked: the newest are read once after
  * each greeting, older ones when somebody scrolls back or searches, by GET /messages like any client.
  */
+
 import type { MessageView } from '../actors/observation.ts';
+import { basePath } from './basePath.ts';
 import { isObject } from './json.ts';
 import { Missing } from './missing.ts';
 import { judged } from './rings.ts';
@@ -54,7 +56,9 @@ async function linesOf(response: Response): Promise<readonly string[]> {
 
 const read = (after: number, limit: number): Promise<readonly MessageView[]> => readBy(`after=${after}&limit=${limit}`);
 async function readBy(place: string): Promise<readonly MessageView[]> {
-  const response = await fetch(`/messages?${place}&timeout=2000`, { headers: { accept: 'application/x-ndjson' } });
+  const response = await fetch(`${basePath}/messages?${place}&timeout=2000`, {
+    headers: { accept: 'application/x-ndjson' },
+  });
   if (response.status === 410) {
     const said: unknown = await response.json();
     if (isObject(said)) throw new Missing(numberOf(said.last_id), numberOf(said.first_id));

@@ -41,7 +41,7 @@ export async function buildPage(out) {
   const parts = made
     .filter(([, { entryPoint }]) => entryPoint === 'main.tsx')
     .flatMap(([, { imports }]) => imports.filter(({ kind }) => kind === 'import-statement'))
-    .map(({ path }) => `<link rel="modulepreload" href="/dashboard/assets/${basename(path)}" />\n    `);
+    .map(({ path }) => `<link rel="modulepreload" href="./dashboard/assets/${basename(path)}" />\n    `);
   const page = readFileSync(join(here, 'index.html'), 'utf8')
     .replace('<script', `${parts.join('')}<script`)
     .replace('main.tsx', nameOf('main.tsx'))

@@ -3,6 +3,7 @@
  *
  * Messages of the feed are taken together once a frame; a hidden page has no frames and takes them as they come.
  */
+
 import { batch, computed, effect, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { ToClient, Want } from '../http/live/protocol.ts';
@@ -10,6 +11,7 @@ import { lookForLock } from './access.ts';
 import { route } from './address.ts';
 import { announcements, type Picture, pictureOf } from './announce.ts';
 import { backlogAfter, readBacklog } from './backlog.ts';
+import { basePath } from './basePath.ts';
 import { disagreement, type Facts, leaderByOthers, leaderlessSince, membersOf } from './cluster.ts';
 import { Feed, type FeedSocket, type SocketListener } from './feed.ts';
 import { words } from './preferences.ts';
@@ -110,7 +112,7 @@ function speakChanges(): void {
 // ----------------------------------------------------------------------------------------------------------- the feed
 
 function openSocket(listener: SocketListener): FeedSocket {
-  const url = new URL('/live', location.href);
+  const url = new URL(`${location.origin}${basePath}/live`);
   url.protocol = url.protocol.replace('http', 'ws');
   const socket = new WebSocket(url);
   socket.onopen = () => listener.opened();

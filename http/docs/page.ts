@@ -71,7 +71,7 @@ ${members.map((operation) => operationPart(operation, reader))}</section>
 <meta name="color-scheme" content="light dark">
 <title>${said.title}</title>
 <link rel="icon" href="${icon}">
-<link rel="alternate" type="application/json" href="/openapi.json">
+<link rel="alternate" type="application/json" href="./openapi.json">
 <style>${new Markup(style)}</style>
 </head>
 <body>
@@ -79,7 +79,7 @@ ${members.map((operation) => operationPart(operation, reader))}</section>
 <header>
 <h1>${said.title}</h1>
 <p>${said.about} ${said.commands}</p>
-<div class="links"><a href="/openapi.json">${said.forPrograms}</a>${languagesPart(reader)}</div>
+<div class="links"><a href="./openapi.json">${said.forPrograms}</a>${languagesPart(reader)}</div>
 </header>
 <div class="layout">
 ${contentsPart(operations, reader)}

@@ -3,8 +3,8 @@
  *
  * D1. The page and its files come from this node alone, and the page may speak with this node alone: its policy says so.
  * D2. A file whose name has a digest is kept for ever; all else is asked about each time.
- * D3. The page names its files by whole paths, so it is the same with a slash at the end and without. A browser that asks
- *     for `/` is led to it.
+ * D3. All links and redirects are relative, so that a proxy can serve the node under a path prefix. A browser that asks for `/`
+ *     is redirected to the page.
  * D4. Only what was built for the page is served: the compiler puts its own output beside it.
  */
 import { ReadStream } from 'node:fs';
@@ -51,7 +51,7 @@ const notBuilt = html`<!doctype html>
 <h1>The dashboard is not built</h1>
 <p>This node runs, but the files of its dashboard are not there. Build them and load this page again:</p>
 <pre>npm run build</pre>
-<p>Until then: <a href="/docs">all calls</a>, <a href="/metrics">metrics</a>, <a href="/health">health</a>.</p>
+<p>Until then: <a href="./docs">all calls</a>, <a href="./metrics">metrics</a>, <a href="./health">health</a>.</p>
 </body>
 </html>
 `.text;
@@ -62,9 +62,11 @@ export function dashboard(folder: string = builtFolder): Middleware {
 
   const sendPage = async (ctx: Context): Promise<void> => {
     const page = await shelf.inTurn(() => readFile(`${folder}/index.html`, 'utf8')).catch(() => undefined);
-    if (page !== undefined) return sendFixed(ctx, fixedAnswer(htmlType, page, policyFor(ctx.headers.host)));
+    // The links are written for /dashboard. At /dashboard/ the browser resolves them one level deeper.
+    const linked = (text: string): string => (ctx.path === filesPath ? text.replaceAll('="./', '="../') : text);
+    if (page !== undefined) return sendFixed(ctx, fixedAnswer(htmlType, linked(page), policyFor(ctx.headers.host)));
     if (!asksForHtml(ctx)) return refuse(ctx, new Refusal('NOT_FOUND', 'the dashboard is not built: npm run build'));
-    send(ctx, 404, htmlType, notBuilt);
+    send(ctx, 404, htmlType, linked(notBuilt));
   };
 
   const sendFile = async (ctx: Context, name: string): Promise<void> => {
@@ -109,6 +111,6 @@ const wantsPage = (ctx: Context): boolean =>
 function redirect(ctx: Context): void {
   ctx.set({ 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' });
   ctx.state.route = '/';
-  ctx.redirect(`${pagePath}${ctx.search}`);
+  ctx.redirect(`.${pagePath}${ctx.search}`);
   ctx.state.status = ctx.status;
 }

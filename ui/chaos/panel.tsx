@@ -1,9 +1,11 @@
 /**
  * Faults on purpose, where the node offers them. Each asks first, and says what will happen and how it ends.
  */
+
 import { signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { basePath } from '../basePath.ts';
 import { isHeard, type Member, votes } from '../cluster.ts';
 import { faultWords } from '../header.tsx';
 import { knownLeader, members, state } from '../live.ts';
@@ -24,7 +26,7 @@ const durationsSeconds = [5, 15, 30, 60, 300] as const;
 async function order({ path, body }: Pick<Question, 'path' | 'body'>): Promise<void> {
   failure.value = null;
   try {
-    const response = await fetch(path, {
+    const response = await fetch(basePath + path, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(body),

@@ -4,10 +4,12 @@
  * P1. Whatever is chosen makes the time stand still, and the address names it: what moves cannot be pointed at.
  * P2. Only the newest question counts. While it is open, or failed, what was known before stays.
  */
+
 import { computed, effect, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { place, route } from '../address.ts';
+import { basePath } from '../basePath.ts';
 import { download } from '../download.ts';
 import { asOfNodeMs, isLive, state } from '../live.ts';
 import { type Asked, type Chosen, placeIn, spanOf, textOf } from './address.ts';
@@ -55,7 +57,7 @@ async function ask(to: string): Promise<void> {
   const { asked: wanted } = placeIn(to);
   const time = 'lastMs' in wanted ? `since=${wanted.lastMs / 1000}s` : `from=${wanted.from}&to=${wanted.to}`;
   try {
-    const response = await fetch(`/incidents?${time}`);
+    const response = await fetch(`${basePath}/incidents?${time}`);
     const said: unknown = await response.json();
     if (!isCurrent()) return;
     const view = response.ok ? viewIn(said) : null;

@@ -2,10 +2,12 @@
  * One message whole, in a dialog: its text as text, all that is known of it, and of a violation what it stands behind.
  * Loaded when the first one is opened.
  */
+
 import { type Signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { MessageView } from '../../actors/observation.ts';
 import { readRange } from '../backlog.ts';
+import { basePath } from '../basePath.ts';
 import { isObject } from '../json.ts';
 import { NodeName } from '../nodeName.tsx';
 import { format, language, words, wordsOf } from '../preferences.ts';
@@ -19,7 +21,7 @@ const charactersMost = 50_000;
 const causeWithin = 20;
 
 async function readText(id: number): Promise<string> {
-  const response = await fetch(`/messages/${id}?timeout=2000`, { headers: { accept: 'application/json' } });
+  const response = await fetch(`${basePath}/messages/${id}?timeout=2000`, { headers: { accept: 'application/json' } });
   const said: unknown = response.ok ? await response.json() : null;
   if (!isObject(said) || typeof said.content !== 'string') throw new Error(`GET /messages/${id}: ${response.status}`);
   return said.content;

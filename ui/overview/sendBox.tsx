@@ -1,5 +1,7 @@
 /** Sends a message as any program does, to the node that this page came from. A text that failed keeps its key. */
+
 import { signal, useSignal } from '@preact/signals';
+import { basePath } from '../basePath.ts';
 import { isLive, state } from '../live.ts';
 import { format, words } from '../preferences.ts';
 import { append, curlOf, type Sent, typed, type Unsent } from './send.ts';
@@ -29,7 +31,7 @@ async function send(): Promise<void> {
   if (message === '' || outcome.value === 'sending') return;
   if (draft.text !== message) draft = { text: message, key: newKey() };
   outcome.value = 'sending';
-  const result = await append(location.origin, message, draft.key, token.value.trim());
+  const result = await append(location.origin + basePath, message, draft.key, token.value.trim());
   outcome.value = result;
   if (result.kind !== 'committed') return;
   history.value = [{ text: message, sent: result }, ...history.value].slice(0, historyMost);
@@ -59,7 +61,7 @@ function Outcome() {
 function CopyCurl() {
   const w = words.value;
   const copied = useSignal<'no' | 'yes' | 'refused'>('no');
-  const command = curlOf(location.origin, text.value, state.hello.value?.needsToken ?? false);
+  const command = curlOf(location.origin + basePath, text.value, state.hello.value?.needsToken ?? false);
   const copy = async (): Promise<void> => {
     try {
       await navigator.clipboard.writeText(command);

@@ -1,8 +1,10 @@
 /** How long writes take, as clients of each node have it: of the newest second with writes, if that is not long ago. */
+
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { IncidentsView, Waits } from '../../http/incidents/view.ts';
+import { basePath } from '../basePath.ts';
 import { isLive } from '../live.ts';
 
 const askEveryMs = 3000;
@@ -12,7 +14,7 @@ export const writeWaits = signal<ReadonlyMap<NodeId, Waits | null>>(new Map());
 
 async function ask(): Promise<void> {
   if (!isLive.peek() || document.hidden) return;
-  const said = await fetch('/incidents?since=10s')
+  const said = await fetch(`${basePath}/incidents?since=10s`)
     .then((response): Promise<IncidentsView> | null => (response.ok ? response.json() : null))
     .catch(() => null);
   const heard = said?.nodes.filter(({ since }) => since !== null) ?? [];

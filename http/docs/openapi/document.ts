@@ -55,7 +55,7 @@ export function openApiOf({ chaos, base }: { readonly chaos: boolean; readonly b
   return {
     openapi: '3.1.1',
     info: { title: 'distributed-log', version, summary, description, license: { name: 'MIT', identifier: 'MIT' } },
-    servers: [{ url: '/', description: 'The node that this document came from.' }],
+    servers: [{ url: './', description: 'The node that this document came from.' }],
     tags: Object.entries(groups)
       .filter(([name]) => used.has(name as keyof typeof groups))
       .map(([name, { en }]) => ({ name, description: en })),

@@ -55,6 +55,9 @@ function isOrigin(text: string): boolean {
   return url !== undefined && /^https?:$/.test(url.protocol) && url.origin === text;
 }
 
+/** An origin, optionally followed by the path prefix of a proxy, without a trailing slash. */
+const isNodeUrl = (text: string): boolean => isOrigin(text.replace(/(?<!\/)(\/[\w.~-]+)+$/, ''));
+
 function parseInteger(text: string, { min, max }: Range): number | undefined {
   if (!/^[+-]?\d{1,15}$/.test(text)) return undefined;
   const value = Number(text);
@@ -180,7 +183,7 @@ export class Reader {
     for (const one of given.filter((text) => text !== '')) {
       const [, idText = '', url = ''] = /^(\d+)@(.+)$/.exec(one) ?? [];
       const id = parseInteger(idText, ranges.NODE_ID);
-      if (id !== undefined && isOrigin(url) && !urls.has(id)) urls.set(id, url);
+      if (id !== undefined && isNodeUrl(url) && !urls.has(id)) urls.set(id, url);
       else {
         this.fault('NODE_URLS', nodeUrlsAccepted);
         break;

@@ -60,7 +60,7 @@ Page('asks nothing of others and runs nothing', () => {
     assert.not.match(page, /<script|javascript:|\son\w+=|@import|url\(|<iframe|<img|\sstyle="/i);
     const targets = [...page.matchAll(/(?:href|src)="([^"]*)"/g)].map(([, target = '']) => target);
     assert.equal(
-      targets.filter((target) => !/^(?:#|\?lang=|\/openapi\.json$|data:image)/.test(target)),
+      targets.filter((target) => !/^(?:#|\?lang=|\.\/openapi\.json$|data:image)/.test(target)),
       [],
     );
   }

@@ -141,7 +141,7 @@ Dashboard('is where a browser that asks for / is led, and nobody else', () =>
     const browser = await call(port, '/?lang=es', {
       headers: { Accept: 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8' },
     });
-    assert.equal([browser.status, browser.headers.location], [302, '/dashboard?lang=es']);
+    assert.equal([browser.status, browser.headers.location], [302, './dashboard?lang=es']);
     for (const Accept of ['*/*', 'application/json', 'application/json, text/html;q=0.5'])
       assert.is((await call(port, '/', { headers: { Accept } })).status, 405, Accept);
     assert.is((await call(port, '/')).status, 405);

@@ -135,10 +135,13 @@ Reading('takes the addresses of nodes for people: plain origins, each id once', 
   const { nodeUrls } = configOf({ NODE_URLS: '8001@http://127.0.0.1:8001, 8002@https://two.example' });
   assert.equal([...nodeUrls], [[8001, 'http://127.0.0.1:8001'], [8002, 'https://two.example']]); // biome-ignore format: one line
   assert.is(configOf({}).nodeUrls.size, 0);
+  assert.is(configOf({ NODE_URLS: '1@https://x/logs/one' }).nodeUrls.get(1), 'https://x/logs/one');
   for (const wrong of [
     'http://x:1',
     '1@x',
-    '1@http://x/path',
+    '1@http://x/',
+    '1@http://x/path/',
+    '1@http://x/path?query',
     '1@javascript:alert(1)',
     '0@http://x',
     '1@http://x,1@http://y',

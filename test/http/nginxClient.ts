@@ -1,0 +1,29 @@
+/** A user's program that exercises the client library at the address in its first argument. It throws on a wrong result. */
+import assert from 'node:assert/strict';
+import { connect } from '../../client/node.ts';
+
+const [url = ''] = process.argv.slice(2);
+const log = connect(url, { auth: process.env.API_TOKEN ?? '', timeoutMs: 60_000 });
+
+const { id } = await log.append('first');
+assert.equal((await log.get(id))?.value, 'first');
+
+// The tail never ends by itself, so a proxy that buffers it would hold these messages back.
+const tail = log.follow({ after: id })[Symbol.asyncIterator]();
+for (const value of ['live 1', 'live 2']) {
+  const [next] = await Promise.all([tail.next(), log.append(value)]);
+  assert.equal(next.value.value, value);
+}
+await tail.return?.();
+
+// This batch is close to the node's limit of 4 MiB; by default nginx refuses more than 1 MiB.
+const large = Array.from({ length: 4 }, (_, index) => `${index}`.repeat(1_000_000));
+await log.appendBatch(large);
+
+const streamed = Array.from({ length: 1000 }, (_, index) => `streamed ${index}`);
+assert.equal((await log.appendFrom(streamed, { session: `after-${id}` })).count, streamed.length);
+
+const values: string[] = [];
+for await (const { value } of log.read({ after: id })) values.push(value);
+assert.deepEqual(values, ['live 1', 'live 2', ...large, ...streamed]);
+await log.close();

@@ -1,0 +1,5 @@
+/** Tests that run in Node have no `location`. */
+const { location } = globalThis as { readonly location?: { readonly pathname: string } };
+
+/** The path prefix under which a proxy serves this node, such as `/log`, or the empty string. It ends where `/dashboard` begins. */
+export const basePath = location?.pathname.replace(/\/dashboard\/?$/, '') ?? '';
