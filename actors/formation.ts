@@ -17,13 +17,14 @@
  */
 import { assign, enqueueActions, setup } from 'xstate';
 import type { ConnectionKey, FormationEvent } from './events.ts';
-import type { Dice, LogLines } from './ports.ts';
+import type { Clock, Dice, LogLines } from './ports.ts';
 import { send } from './post.ts';
 import { type Configuration, newestFormat, type Roster } from './protocol/configuration.ts';
 import type { NodeId } from './protocol/epoch.ts';
 import { type About, formatOf, type Hello, maxFrameBytes, protocolVersion } from './protocol/frames.ts';
 import { drawId, type Identity, sameMembers } from './protocol/identityRecord.ts';
 import { formedAs } from './protocol/rescue.ts';
+import type { RefusedPeer } from './status.ts';
 import { tell, tellLink } from './system.ts';
 
 export type IdentityTrouble = 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH';
@@ -35,6 +36,7 @@ export interface FormationInput {
   readonly about: About;
   readonly priority: number;
   readonly memoryLost: boolean;
+  readonly clock: Pick<Clock, 'now'>;
   readonly dice: Dice;
   readonly log: LogLines;
 }
@@ -53,6 +55,8 @@ export interface FormationContext extends FormationInput {
   readonly greetings: ReadonlyMap<NodeId, Greeting>;
   /** Peers whose configuration or cluster is another, by their last HELLO. */
   readonly mismatched: ReadonlySet<NodeId>;
+  /** Why and when each peer's last HELLO was refused. It is only reported, and decides nothing. */
+  readonly refused: ReadonlyMap<NodeId, RefusedPeer & { readonly at: number }>;
   /** Another process runs as this node, and was there first: this one greets nobody (doubles.ts). */
   readonly isSecond: boolean;
   /** What the log has been told already. */
@@ -75,11 +79,12 @@ export function identityTrouble({
   return mismatched.size > 0 ? 'CONFIG_MISMATCH' : null;
 }
 
+type Because = 'version' | 'mismatch' | 'incarnation';
 export type Judgement =
   | { readonly kind: 'accept' }
   /** Not yet: one of the two belongs to no cluster. */
   | { readonly kind: 'wait' }
-  | { readonly kind: 'refuse'; readonly reason: string; readonly because: 'version' | 'mismatch' | 'incarnation' };
+  | { readonly kind: 'refuse'; readonly reason: string; readonly because: Because };
 
 /** Who this node thinks votes: the roster, or, before there is one, its configuration file. */
 const membersOf = ({ roster, membership }: Pick<Identity, 'roster' | 'membership'>): readonly NodeId[] =>
@@ -127,7 +132,7 @@ const wordsOfRescue = (ours: string, theirs: string): string =>
   ours === formedAs(ours)
     ? `the cluster was rescued without this node, and is another one now (${theirs}): to join it, start in an empty folder`
     : `the cluster was rescued without it, and is another one now (${ours}): it may join in an empty folder`;
-const refuse = (because: 'version' | 'mismatch' | 'incarnation', reason: string): Judgement => ({
+const refuse = (because: Because, reason: string): Judgement => ({
   kind: 'refuse',
   because,
   reason,
@@ -137,6 +142,23 @@ const judgeIn = (
   { clusterId, roster, identity: { membership }, configuration }: FormationContext,
   hello: Hello,
 ): Judgement => judge({ clusterId, roster, membership }, hello, configuration.format);
+
+function causeOfRefusal(because: Because, ours: string | null, { clusterId: theirs }: Hello): RefusedPeer['cause'] {
+  if (because === 'version') return 'release';
+  if (ours === null || theirs === null || ours === theirs) return because === 'mismatch' ? 'otherPeers' : 'release';
+  if (formedAs(ours) !== formedAs(theirs)) return 'otherCluster';
+  if (ours === formedAs(ours)) return 'rescuedThere';
+  return theirs === formedAs(theirs) ? 'rescuedHere' : 'rescuedTwice';
+}
+
+/** A refused peer calls again every few seconds. After this long without a call, it has been stopped. */
+const refusalMs = 15_000;
+/** A rescue cannot be undone, so a node that was left behind by one says so for as long as it runs. */
+export const refusedLately = ({ refused, clock }: FormationContext): readonly RefusedPeer[] =>
+  [...refused.values()]
+    .filter(({ cause, at }) => cause === 'rescuedThere' || clock.now() - at < refusalMs)
+    .map(({ id, cause }) => ({ id, cause }))
+    .sort((a, b) => a.id - b.id);
 
 /** Every voter kept its log in memory, and all of them are gone: there is nothing left to agree with. */
 const isLostEverywhere = ({
@@ -213,11 +235,16 @@ export const formation = setup({
         // One that is refused counts for nothing: no cluster is drawn with it.
         if (judgement.kind === 'refuse') greetings.delete(peer);
         else greetings.set(peer, { hello: frame, key: connection });
-        return { mismatched, greetings };
+        const refused = new Map(context.refused);
+        if (judgement.kind === 'refuse') {
+          const cause = causeOfRefusal(judgement.because, context.clusterId, frame);
+          refused.set(peer, { id: peer, cause, at: context.clock.now() });
+        } else refused.delete(peer);
+        return { mismatched, greetings, refused };
       },
     ),
     /** Who had other PEERS then may join now; who belongs to another cluster greets again. */
-    forgetMismatches: assign({ mismatched: new Set<NodeId>(), told: null }),
+    forgetMismatches: assign({ mismatched: new Set<NodeId>(), refused: new Map(), told: null }),
     forgetGreeting: assign(({ context }, peer: NodeId) => {
       const greetings = new Map(context.greetings);
       greetings.delete(peer);
@@ -308,6 +335,7 @@ export const formation = setup({
     hasLeader: false,
     greetings: new Map(),
     mismatched: new Set(),
+    refused: new Map(),
     isSecond: false,
     told: null,
   }),

@@ -8,7 +8,7 @@ import type { LamportClock } from './clock.ts';
 import type { Doubles } from './doubles.ts';
 import type { election } from './election.ts';
 import type { MetricsReading, Trouble } from './facade.ts';
-import { type formation, identityTrouble } from './formation.ts';
+import { type formation, identityTrouble, refusedLately } from './formation.ts';
 import type { Ingress } from './ingress.ts';
 import type { link } from './link.ts';
 import type { Metrics } from './metrics.ts';
@@ -71,6 +71,7 @@ const starting: Trouble = {
 };
 /** A voter that is behind shows what it has; an empty disk would show an empty log. */
 const copying: Trouble = { ...starting, detail: 'this node does not vote, and copies the log' };
+const leftBehind: Trouble = { ...starting, detail: 'the cluster was rescued without this node: see /health' };
 const stopped: Trouble = { kind: 'trouble', code: 'STOPPING', outcome: 'not_done', detail: 'this node is stopping' };
 
 const noMetrics: MetricsReading = {
@@ -139,7 +140,9 @@ export class Look {
       return null;
     }
     const isBehind = this.log?.commit === 0 || this.chart('replicator')?.matches('catchingUp') === true;
-    return isBehind ? { ...copying, code: why === 'IDENTITY_LOST' ? why : 'STARTING' } : null;
+    if (!isBehind) return null;
+    const isRefused = formation && refusedLately(formation.context).some(({ cause }) => cause === 'rescuedThere');
+    return { ...(isRefused ? leftBehind : copying), code: why === 'IDENTITY_LOST' ? why : 'STARTING' };
   }
   get metrics(): MetricsReading {
     return this.inside('metrics')?.read() ?? noMetrics;
@@ -174,7 +177,10 @@ export class Look {
     const { lamport, epoch, leader } = this.standing;
     const formation = this.chart('formation')?.context;
     const { log } = this;
-    const cannotVote = formation ? identityTrouble(formation) : null;
+    const refused = formation ? refusedLately(formation) : [];
+    // A mismatch ends when the peer that caused it stops calling.
+    const mismatched = new Set(refused.map(({ id }) => id).filter((id) => formation?.mismatched.has(id)));
+    const cannotVote = formation ? identityTrouble({ ...formation, mismatched }) : null;
     return {
       nodeId,
       priority: this.#ballot?.table.priorityOf(nodeId) ?? 0,
@@ -190,6 +196,9 @@ export class Look {
       logBytes: this.inside('writer')?.bytes ?? null,
       identityTrouble: cannotVote ?? (this.#ballot?.damaged ? 'DAMAGED' : null),
       doubles: this.inside('doubles')?.known ?? [],
+      refused,
+      memoryLost: formation?.memoryLost ?? false,
+      damageFound: this.inside('writer')?.damageFound ?? false,
       lastIndex: log?.last.index ?? 0,
       commitIndex: log?.commit ?? 0,
       lastId: log?.lastCommittedId ?? 0,

@@ -412,6 +412,7 @@ const formationInput = (context: NodeContext) => ({
   about: context.about,
   priority: context.priority,
   memoryLost: recoveredOf(context).memoryLost,
+  clock: context.ports.clock,
   dice: context.ports.dice,
   log: context.ports.log,
 });

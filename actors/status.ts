@@ -39,6 +39,21 @@ export interface Double {
   readonly second: string;
 }
 
+/** A peer that knows the cluster secret, but whose greeting this node refused. */
+export interface RefusedPeer {
+  readonly id: NodeId;
+  readonly cause:
+    | 'release'
+    | 'otherPeers'
+    | 'otherCluster'
+    /** The peer's cluster was rescued without this node. */
+    | 'rescuedThere'
+    /** This node's cluster was rescued without the peer. */
+    | 'rescuedHere'
+    /** Both come from a rescue, and the cluster ids do not tell which one was later. */
+    | 'rescuedTwice';
+}
+
 /** Who belongs to a cluster, as one node knows it. */
 export interface ClusterStatus {
   /** Of the newest change; 0 before the first. */
@@ -103,6 +118,12 @@ export interface NodeStatus {
   readonly identityTrouble: 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH' | 'DAMAGED' | null;
   /** Of this node and of others, as far as it is known here. */
   readonly doubles: readonly Double[];
+  /** Peers that were refused in the last seconds, by ascending id. */
+  readonly refused: readonly RefusedPeer[];
+  /** This node keeps its log in memory, lost it in a restart, and has not copied it back yet. */
+  readonly memoryLost: boolean;
+  /** Damage was found while this node ran. The next start repairs it. */
+  readonly damageFound: boolean;
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly lastId: number;

@@ -69,6 +69,9 @@ export class Writer {
   get bytes(): number {
     return this.#input.desk.segments.bytes;
   }
+  get damageFound(): boolean {
+    return this.#input.desk.segments.damageFound;
+  }
   get figures() {
     const { desk } = this.#input;
     return { waiting: desk.length, written: desk.segments.last.index };

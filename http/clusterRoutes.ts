@@ -13,11 +13,16 @@ import { isLocal } from './door/guards.ts';
 import { objectIn } from './door/objectBody.ts';
 import { parseInteger } from './door/query.ts';
 import type { Edge } from './edge.ts';
+import { leaderTooOld } from './figures/clusterAdvice.ts';
 import { viewOf } from './figures/clusterView.ts';
 
 const bodyBytesMax = 4096;
 
-export const getCluster = ({ node }: Edge, ctx: Context): void => sendJson(ctx, 200, viewOf(node.cluster()));
+/** The ETag names the revision, which is what `If-Match` of a change is compared with. */
+export function getCluster({ node }: Edge, ctx: Context): void {
+  const view = viewOf(node.cluster());
+  sendJson(ctx, 200, view, ['ETag', `"${view.revision}"`]);
+}
 
 export async function patchCluster(edge: Edge, ctx: Context): Promise<void> {
   const { node, log, limits, bodyRoom: room, access } = edge;
@@ -32,6 +37,8 @@ export async function patchCluster(edge: Edge, ctx: Context): Promise<void> {
   if (change === null) return refuse(ctx, new Refusal('PARAMETER_INVALID', accepted));
   ctx.state.asked = JSON.stringify(change);
   log.write('info', 'cluster_change_asked', 'asked to change the cluster', { change: ctx.state.asked });
+  const tooOld = leaderTooOld(viewOf(node.cluster()));
+  if (tooOld !== null) return refuse(ctx, new Refusal('CLUSTER_REFUSED', tooOld));
   const outcome = await node.order({ revision, change });
   if (outcome.kind === 'done') sendJson(ctx, 200, { revision: outcome.revision });
   else refuse(ctx, refusalIn(outcome));
@@ -50,7 +57,7 @@ const onlyHere = (): Refusal =>
 function revisionIn(header: string | undefined): number | null | Refusal {
   if (header === undefined || header === '*') return null;
   const revision = parseInteger(/^"(\d+)"$/.exec(header.trim())?.[1] ?? '');
-  return revision ?? new Refusal('HEADER_INVALID', 'If-Match is the revision of GET /cluster in quotes, such as "7"');
+  return revision ?? new Refusal('HEADER_INVALID', 'If-Match is the ETag of GET /cluster, such as "7"');
 }
 
 function refusalIn(outcome: Exclude<OrderOutcome | Trouble, { kind: 'done' }>): Refusal {

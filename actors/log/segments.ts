@@ -86,6 +86,8 @@ export class SegmentedLog {
   readonly #summarized = new Set<number>();
   #unread: number[] = [];
   #recovery: Recovery | null = null;
+  /** Damage was found after the start. */
+  damageFound = false;
   #damage: (Verdict & { readonly kind: 'damaged' }) | null = null;
   #locations = new Locations();
   #end: LogMark = logStart;
@@ -448,6 +450,7 @@ export class SegmentedLog {
 
   /** There is damage in this segment: the next start must read it. */
   distrust(segment: number, done: () => void): void {
+    this.damageFound = true;
     if (this.#summaries) this.#summaries.remove(segment, done);
     else done();
   }

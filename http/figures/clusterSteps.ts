@@ -10,22 +10,30 @@ import type { ClusterView, MemberView } from './clusterView.ts';
 /** Since this format voters can change. */
 export const formatOfChanges = 2;
 /** And since this one messages can go. */
-const formatOfLimits = 3;
+export const formatOfLimits = 3;
 
 export type Step = { /** Behind `distributed-log`. */ readonly command: string } & (
   | { readonly kind: 'upgrade' | 'upgradeFirst'; readonly format: number }
   /** Somebody copies the log who can take the place of these. */
   | { readonly kind: 'replace'; readonly lost: readonly NodeId[] }
   /** The disks of these would be full before a message goes. */
-  | { readonly kind: 'keepLess'; readonly nodes: readonly NodeId[] }
+  | { readonly kind: 'keepLess'; readonly nodes: readonly NodeId[]; readonly days: number; readonly gb: number }
 );
+
+/** Whether the voters that are up can decide. During a change, both the old and the new set need a majority. */
+export function hasMajority({ nodes }: ClusterView): boolean {
+  return (['joins', 'leaves'] as const).every((moving) => {
+    const voters = nodes.filter(({ role }) => role === 'votes' || role === moving);
+    return 2 * voters.filter(({ is_up }) => is_up).length > voters.length;
+  });
+}
 
 /** What helps now, in its order; nothing while a change is under way, or where no majority is heard. */
 export function stepsFor(view: ClusterView): readonly Step[] {
   const { is_changing, format, nodes } = view;
   const voters = nodes.filter(({ role }) => role === 'votes');
   const down = voters.filter(({ is_up }) => !is_up);
-  if (is_changing || 2 * down.length >= voters.length) return [];
+  if (is_changing || !hasMajority(view)) return [];
   const replacement = replacementIn(voters, nodes);
   const upgrade = { command: 'upgrade', format: format.known } as const;
   const less = format.agreed < formatOfLimits ? null : keepLess(view, view.keep);
@@ -68,8 +76,16 @@ export function keepLess(
   });
   const gb = Math.floor((advised * Math.min(...small.map(({ room }) => room))) / bytesInGb);
   if (small.length === 0 || gb < 1) return null;
-  const days = keep.seconds > 0 ? ` --days ${Math.ceil(keep.seconds / secondsInDay)}` : '';
-  return { kind: 'keepLess', nodes: small.map(({ id }) => id), command: `keep${days} --gb ${gb}` };
+  const days = Math.ceil(keep.seconds / secondsInDay);
+  const command = keepCommand({ bytes: gb * bytesInGb, seconds: keep.seconds });
+  return { kind: 'keepLess', nodes: small.map(({ id }) => id), days, gb, command };
+}
+
+/** `keep` replaces both limits, so a suggested command has to repeat the one that stays. It takes whole numbers only. */
+export function keepCommand({ bytes, seconds }: ClusterView['keep']): string {
+  const days = seconds > 0 ? ` --days ${Math.ceil(seconds / secondsInDay)}` : '';
+  const gb = bytes > 0 ? ` --gb ${Math.ceil(bytes / bytesInGb)}` : '';
+  return `keep${days + gb || ' --all'}`;
 }
 
 /** Who copies the log beside voters that are all there may do so on purpose. */
@@ -96,13 +112,15 @@ export interface Reasons {
   readonly upgrade: (format: number) => string;
   readonly upgradeFirst: () => string;
   readonly replace: (lost: string) => string;
-  readonly keepLess: (nodes: string) => string;
+  /** `days` is 0 where there is no age limit. */
+  readonly keepLess: (nodes: string, days: number, gb: number) => string;
 }
 export const english: Reasons = {
   upgrade: (format) => `All voters know log format ${format}. If no older release is to come back`,
   upgradeFirst: () => 'Voters can change once the log is upgraded',
   replace: (lost) => `If the data folder of ${lost} is gone for good`,
-  keepLess: (nodes) => `The log will fill the disk of ${nodes} before old messages go. To keep what fits there`,
+  keepLess: (nodes, days, gb) =>
+    `The log will fill the disk of ${nodes} before old messages go. To keep at most ${gb} GB, ${days > 0 ? `for up to ${days} days` : 'with no age limit'}`,
 };
 export function reasonFor(step: Step, reasons: Reasons = english): string {
   switch (step.kind) {
@@ -113,6 +131,6 @@ export function reasonFor(step: Step, reasons: Reasons = english): string {
     case 'replace':
       return reasons.replace(step.lost.join(', '));
     case 'keepLess':
-      return reasons.keepLess(step.nodes.join(', '));
+      return reasons.keepLess(step.nodes.join(', '), step.days, step.gb);
   }
 }

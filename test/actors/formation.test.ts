@@ -90,6 +90,7 @@ function aFormation(identity: Identity, more: Partial<FormationInput> = {}): For
     about: { release: '1', address: '' },
     priority: 0,
     memoryLost: false,
+    clock: { now: () => 0 },
     dice,
     log: aLog(),
     ...more,

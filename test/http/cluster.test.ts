@@ -66,6 +66,17 @@ Cluster(
 );
 
 Cluster(
+  'has an ETag, which a change can send as If-Match',
+  inWorld(async ({ port, node }) => {
+    node.clusterPatch = { revision: 12 };
+    const { etag } = (await call(port, '/cluster')).headers;
+    assert.is(etag, '"12"');
+    await patch(port, { format: 2 }, { 'If-Match': `${etag}` });
+    assert.equal(node.orders, [{ revision: 12, change: { format: 2 } }]);
+  }),
+);
+
+Cluster(
   'takes no order that it does not wholly understand',
   inWorld(async ({ port, node }) => {
     const bodies = ['', '[]', '{', '{}', { voters: [] }, { voters: ['8001'] }, { format: 2, voters: [8001] }];

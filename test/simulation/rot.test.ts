@@ -131,11 +131,14 @@ Rot('in a segment that a start has not read is told soon, and healed by the next
   serves(scenario, 3);
   cluster.disk(3).flip(oldest, 1500);
   assert.is(troubleOf(scenario, 3), null);
+  const isReported = (): boolean => cluster.node(3).facade.status().damageFound;
+  assert.is(isReported(), false);
   const told = (): number => scenario.lines('log_damaged').length;
   assert.ok(
     cluster.runUntil(() => told() > 0, 5000),
     scenario.because('nobody looked'),
   );
+  assert.is(isReported(), true);
   cluster.kill(3);
   cluster.start(3);
   serves(scenario, 3);

@@ -2,7 +2,7 @@
 import { computed } from '@preact/signals';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
-import { reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
+import { hasMajority, reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
 import { viewOf } from '../../http/figures/clusterView.ts';
 import { members, own, state, useWish } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
@@ -175,8 +175,15 @@ function WhatWaits({ self, cluster }: Known) {
         {w.cutOff(node, self, heardBy.join(', '))}
       </p>
     ));
+  const silentIds = silent.map(({ id }) => id).join(', ');
+  if (silent.length > 0 && !hasMajority(viewOf(cluster)))
+    return (
+      <p class="waits">
+        {w.noMajority(silentIds, self)}: <code>distributed-log rescue FOLDER</code>
+      </p>
+    );
   if (steps.length === 0 && silent.length > 0 && !cluster.isChanging)
-    return <p class="waits">{w.lost(silent.map(({ id }) => id).join(', '), self)}</p>;
+    return <p class="waits">{w.lost(silentIds, self)}</p>;
   return steps.map((step) => (
     <p key={step.command} class="waits">
       {reasonFor(step, w.steps)}: <code>distributed-log {step.command}</code>

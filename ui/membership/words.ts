@@ -33,6 +33,8 @@ export const clusterWords = dictionary(
       `${self} does not hear ${node}, but ${others} does: it runs. Look after the link between ${self} and ${node}.`,
     lost: (nodes: string, self: number) =>
       `${self} does not hear ${nodes}, which votes. Start it with its own data folder. If that is gone for good, start it with an empty one: it copies the log and can vote again.`,
+    noMajority: (nodes: string, self: number) =>
+      `${self} cannot reach a majority of the voters. Start ${nodes} with the original data folders, or repair the network. If those folders are gone for good, stop a node that still has its own, and run on its machine`,
   },
   {
     asSeenBy: (self: number) => `como lo ve el nodo ${self}`,
@@ -64,12 +66,14 @@ export const clusterWords = dictionary(
         `Todos los votantes conocen el formato ${format} del registro. Si no ha de volver ninguna versión anterior`,
       upgradeFirst: () => 'Se puede cambiar quién vota cuando se actualice el formato del registro',
       replace: (lost: string) => `Si la carpeta de datos de ${lost} se ha perdido para siempre`,
-      keepLess: (nodes: string) =>
-        `El registro llenará el disco de ${nodes} antes de que se borren mensajes. Para guardar lo que cabe`,
+      keepLess: (nodes: string, days: number, gb: number) =>
+        `El registro llenará el disco de ${nodes} antes de que se borren mensajes. Para guardar como máximo ${gb} GB, ${days > 0 ? `durante un máximo de ${days} días` : 'sin límite de antigüedad'}`,
     },
     cutOff: (node: number, self: number, others: string) =>
       `${self} no oye a ${node}, pero ${others} sí: funciona. Revisa el enlace entre ${self} y ${node}.`,
     lost: (nodes: string, self: number) =>
       `${self} no oye a ${nodes}, que vota. Arráncalo con su propia carpeta de datos. Si se ha perdido para siempre, arráncalo con una vacía: copia el registro y puede volver a votar.`,
+    noMajority: (nodes: string, self: number) =>
+      `${self} no llega a una mayoría de los votantes. Arranca ${nodes} con las carpetas de datos originales, o repara la red. Si esas carpetas se han perdido para siempre, detén un nodo que aún tenga la suya y ejecuta en su máquina`,
   },
 );

@@ -10,12 +10,12 @@ const look: Operation = {
   path: '/cluster',
   group: 'node',
   summary: { en: 'Who belongs to the cluster, and who votes', es: 'Quién forma el clúster, y quién vota' },
-  description: 'As this node knows it.',
+  description: 'As this node knows it. The `ETag` is the `revision` in quotes, for `If-Match` of a change.',
   answers: [
     {
       status: 200,
       description: 'The nodes, by id. A lost disk and the one that takes its place have the same id.',
-      headers: ['Log-Id'],
+      headers: ['Log-Id', 'ETag'],
       content: { [json]: { schema: schema('Cluster') } },
     },
   ],

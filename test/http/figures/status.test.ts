@@ -1,8 +1,9 @@
 /** What a node says of itself: health, leader, state, time, metrics. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterNode } from '../../../actors/status.ts';
+import type { ClusterNode, NodeStatus } from '../../../actors/status.ts';
 import { exposition } from '../../../http/figures/prometheus.ts';
+import type { HealthTrouble } from '../../../http/figures/troubles.ts';
 import { parseExposition } from '../../support/expositionParser.ts';
 import { inWorld } from '../../support/httpWorld.ts';
 
@@ -103,7 +104,7 @@ Status(
     node.statusPatch = {};
     const [small] = (await health()).troubles as readonly Record<string, unknown>[];
     assert.equal([small?.code, small?.nodes], ['DISK_TOO_SMALL', [8001, 8002, 8003]]);
-    assert.match(String(small?.hint), 'To keep what fits there: distributed-log keep --gb 8. Or move');
+    assert.match(String(small?.hint), 'at most 8 GB, with no age limit: distributed-log keep --gb 8. Or move');
     node.clusterPatch = {};
     const doubles = [{ node: 8002, first: 'here', second: 'there' }];
     node.statusPatch = { peers, identityTrouble: 'DAMAGED', doubles };
@@ -115,6 +116,38 @@ Status(
     };
     assert.match(String((await health()).hint), 'No other node calls this one');
   }),
+);
+Status(
+  'names a step that can work for each kind of damage, and both limits where it suggests keep',
+  inWorld(async ({ url, node }) => {
+    const hintFor = async (patch: Partial<NodeStatus>): Promise<string> => {
+      node.statusPatch = patch;
+      const { troubles = [] } = (await (await fetch(`${url}/health`)).json()) as { troubles?: HealthTrouble[] };
+      return troubles.map(({ code, hint }) => `${code}: ${hint}`).join('\n');
+    };
+    assert.match(await hintFor({ damageFound: true }), /^DAMAGED: .*Restart this node/);
+    assert.not.match(await hintFor({ identityTrouble: 'DAMAGED' }), 'rescue');
+    assert.match(await hintFor({ identityTrouble: 'DAMAGED', leaderId: null }), /majority is damaged.*rescue FOLDER/);
+    assert.match(await hintFor({ diskFull: true }), /keep --days N --gb N.*need distributed-log upgrade first/);
+    node.clusterPatch = { format: { agreed: 3, known: 3 }, keep: { bytes: 0, seconds: 30 * 86_400 } };
+    assert.not.match(await hintFor({ diskUsed: 0.95 }), 'upgrade');
+  }),
+);
+Status(
+  'names a voter that is down, and suggests no rescue while voters only have another secret',
+  inWorld(
+    async ({ url, node }) => {
+      const codesWithout = async (...down: readonly number[]): Promise<unknown> => {
+        node.clusterPatch = { nodes: node.cluster().nodes.map((one) => ({ ...one, isUp: !down.includes(one.id) })) };
+        const { troubles } = (await (await fetch(`${url}/health`)).json()) as { troubles: HealthTrouble[] };
+        return troubles.map(({ code, nodes }) => `${code} ${nodes}`);
+      };
+      assert.equal(await codesWithout(8002), ['WRONG_SECRET 8003', 'VOTER_DOWN 8002']);
+      node.statusPatch = { leaderId: null };
+      assert.equal(await codesWithout(8002, 8003), ['WRONG_SECRET 8003', 'VOTER_DOWN 8002']);
+    },
+    { wrongSecretWith: () => [8003] },
+  ),
 );
 Status(
   'is live while it can serve committed reads, leader or not',

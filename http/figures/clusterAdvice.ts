@@ -1,0 +1,45 @@
+/** Explains why a cluster cannot do what is asked of it. Pure: the node and the command give the same advice. */
+import { hasMajority } from './clusterSteps.ts';
+import type { ClusterView } from './clusterView.ts';
+
+/** "8001", "8001 and 8002", "8001, 8002 and 8003". */
+export const listed = (ids: readonly number[]): string =>
+  ids.length < 2 ? ids.join() : `${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`;
+
+/** "node 8001", "nodes 8001 and 8002". */
+export const named = (ids: readonly number[]): string => `node${ids.length > 1 ? 's' : ''} ${listed(ids)}`;
+
+/** The voters that are not connected. That includes a voter that has come back with another data folder. */
+export const absentVoters = ({ nodes }: ClusterView): readonly number[] => [
+  ...new Set(nodes.filter(({ role, is_up }) => role !== 'copies' && !is_up).map(({ id }) => id)),
+];
+
+/** Says what to do about the absent voters. `called` is how the reader runs the command. */
+export function adviceForAbsent(view: ClusterView, called = 'distributed-log'): string {
+  const absent = absentVoters(view);
+  const emptied = absent.filter((id) => view.nodes.some((node) => node.id === id && node.is_up));
+  const silent = absent.filter((id) => !emptied.includes(id));
+  const causes = [
+    silent.length > 0 ? `There is no connection to ${named(silent)}.` : '',
+    emptied.length > 0 ? `The data folder of ${named(emptied)} is not the one that votes.` : '',
+  ].filter((cause) => cause !== '');
+  const network = silent.length > 0 ? ', or repair the network' : '';
+  const advice = `${causes.join(' ')} Start ${absent.length > 1 ? 'each' : 'it'} with its original data folder${network}.`;
+  if (hasMajority(view)) {
+    const isReplaceable = view.nodes.some(({ role, is_up }) => role === 'copies' && is_up);
+    return isReplaceable ? advice : `${advice} If that folder is gone for good, start the node with an empty one.`;
+  }
+  const [best] = view.nodes
+    .filter(({ role, is_up }) => role !== 'copies' && is_up)
+    .sort((a, b) => (a.missing ?? 0) - (b.missing ?? 0));
+  const survivor = best ? `node ${best.id}` : 'a node that still has its folder';
+  return `No majority of the voters is connected. ${advice} If those folders are gone for good, stop ${survivor} and run on its machine: ${called} rescue FOLDER`;
+}
+
+/** Releases before 0.3.0 know only log format 1, and a leader that runs one never hears a request for a change. */
+export function leaderTooOld({ nodes }: ClusterView): string | null {
+  const leader = nodes.find(({ is_leader }) => is_leader);
+  if (leader?.format !== 1) return null;
+  const old = nodes.filter(({ format, is_up }) => is_up && format === 1).map(({ id }) => id);
+  return `the leader, node ${leader.id}, runs a release before 0.3.0, which cannot change the cluster. Restart ${named(old)} with the new release first`;
+}
