@@ -143,10 +143,15 @@ export class WebSocketLinks implements Links {
     this.#accept = accept;
   }
 
+  /** Where a dial goes: the address in PEERS wins over the one that the cluster `told`. Empty if neither has one. */
+  addressOf(peer: NodeId, told: string): string {
+    const known = this.#options.peers.get(peer);
+    return known ? `${hostIn(known.host)}:${known.port}` : told;
+  }
+
   dial(peer: NodeId, handlers: DialHandlers, told = ''): void {
     if (this.#stopped) return;
-    const known = this.#options.peers.get(peer);
-    const address = known ? `${hostIn(known.host)}:${known.port}` : told;
+    const address = this.addressOf(peer, told);
     if (address === '') {
       const reason = `the address of node ${peer} is not known here: another member may tell it, else add it to PEERS`;
       process.nextTick(() => handlers.closed({ byThisSide: true, reason }));

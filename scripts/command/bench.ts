@@ -1,7 +1,8 @@
 /** `distributed-log bench`: how quick a cluster is, as clients on this machine see it. */
-import type { Session } from '../../client/node.ts';
+import { LogError, type Session } from '../../client/node.ts';
 import { clientCommand, type Talk } from './clientCommand.ts';
-import { askNodes } from './nodes.ts';
+import { Ending } from './ending.ts';
+import { askNode, askNodes } from './nodes.ts';
 import { aligned } from './table.ts';
 
 /** Of each measurement but the writes. */
@@ -78,16 +79,31 @@ async function measured({ log, target, progress, signal }: Talk, clients: number
   await readLast(log); // Where nobody leads, there is nothing to measure.
   for (const { url, health } of await askNodes(target.urls)) {
     if (health === undefined) process.stderr.write(`${url} does not answer\n`);
-    else await measure(`round trip to ${health.node_id}`, async () => (await askNodes([url])).length);
+    else await measure(`round trip to ${health.node_id}`, () => roundTrip(url));
   }
   if (lastId > 0) {
-    const anyId = (): number => 1 + Math.floor(Math.random() * lastId);
-    await measure('read one message', async (session) => ((await session.get(anyId(), { signal })) ? 1 : 0));
-    await measure('read lists', async (session) => {
+    let firstId = 1;
+    // A trim or a rescue leaves ids without a message. The error says where the log goes on, so later calls start there.
+    const skippingGaps =
+      (call: Call): Call =>
+      (session) =>
+        call(session).catch((error: unknown) => {
+          if (!(error instanceof LogError) || error.firstId === undefined) throw error;
+          firstId = Math.max(firstId, error.firstId);
+          lastId = Math.max(lastId, firstId);
+          return 0;
+        });
+    const readOne: Call = async (session) => {
+      const id = firstId + Math.floor(Math.random() * (lastId - firstId + 1));
+      return (await session.get(id, { signal })) ? 1 : 0;
+    };
+    const readList: Call = async (session) => {
       let count = 0;
-      for await (const _ of session.read({ last: listedMax, signal })) count++;
+      for await (const _ of session.read({ last: Math.min(listedMax, lastId - firstId + 1), signal })) count++;
       return count;
-    });
+    };
+    await measure('read one message', skippingGaps(readOne));
+    await measure('read lists', skippingGaps(readList));
   }
   await measure('read the last, linearizable', readLast);
   if (writes > 0) {
@@ -96,6 +112,12 @@ async function measured({ log, target, progress, signal }: Talk, clients: number
     await measure('write', write, writes);
   }
   return rows;
+}
+
+async function roundTrip(url: string): Promise<number> {
+  const { health, reason } = await askNode(url);
+  if (health === undefined) throw new Ending('failed', `${url} failed while it was measured: ${reason}`);
+  return 1;
 }
 
 const tableOf = (rows: readonly Row[]): string =>

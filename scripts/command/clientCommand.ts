@@ -11,7 +11,7 @@ import { called } from './called.ts';
 import type { Command } from './command.ts';
 import { Ending, exitCodes } from './ending.ts';
 import { InputFault } from './lines.ts';
-import { adviceFor, askNodes, isLed, stateOf } from './nodes.ts';
+import { askNodes, isLed, withoutLeader } from './nodes.ts';
 import { Output } from './output.ts';
 import { Progress } from './progress.ts';
 import { type Target, targetOf, targetWords } from './target.ts';
@@ -101,9 +101,7 @@ async function endingOf(error: unknown, signal: AbortSignal, { urls }: Target): 
   if (error instanceof InputFault) return new Ending('failed', error.message);
   if (!(error instanceof LogError)) throw error;
   const nodes = await askNodes(urls);
-  if (isLed(nodes)) return new Ending('failed', wordsOf(error));
-  const lines = nodes.map((node) => `${node.url}  ${stateOf(node)}`);
-  return new Ending('noLeader', [...lines, ...adviceFor(nodes)].join('\n'));
+  return isLed(nodes) ? new Ending('failed', wordsOf(error)) : withoutLeader(nodes);
 }
 
 /** What happened, and what to do. */

@@ -1,96 +1,147 @@
-/** `GET /cluster` and `PATCH /cluster`, for commands that show or change who votes. */
+/** `GET /cluster` and `PATCH /cluster`, for commands that show or change the cluster. */
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Change } from '../../actors/protocol/changes.ts';
+import { leaderTooOld, named } from '../../http/figures/clusterAdvice.ts';
 import type { ClusterView } from '../../http/figures/clusterView.ts';
 import type { Talk } from './clientCommand.ts';
 import { Ending } from './ending.ts';
-import { adviceFor, askNodes, isLed, type NodeAnswer, stateOf } from './nodes.ts';
+import { callNode, type Failure, lacksRoute } from './nodeCall.ts';
+import { askNodes, isLed, knowsLeader, mixedLogs, type NodeAnswer, withoutLeader } from './nodes.ts';
 import type { Target } from './target.ts';
 
-const patienceMs = 3_000;
 /** The node itself gives up after 15 s. */
 const changeMs = 30_000;
+const askAgainMs = 250;
 
-const authorization = ({ auth }: Target): Record<string, string> => (auth ? { Authorization: `Bearer ${auth()}` } : {});
+type Caller = Pick<Talk, 'target' | 'signal'>;
 
-/** The word of whoever leads, else of the one who knows the newest change; undefined where no node knows this call. */
-export async function clusterSeenBy(
-  nodes: readonly NodeAnswer[],
-  target: Target,
-): Promise<{ readonly url: string; readonly view: ClusterView } | undefined> {
-  const asked = nodes
-    .filter(({ health }) => health !== undefined)
-    .map(async ({ url, health }) => {
-      const view = await viewOf(url, target).catch(() => undefined);
-      return view && { url, view, weight: health?.is_leader ? Number.POSITIVE_INFINITY : view.revision };
-    });
-  const found = (await Promise.all(asked)).filter((one) => one !== undefined);
-  return found.sort((a, b) => b.weight - a.weight)[0];
+/** The cluster as one node sees it. Only the leader's view is sure to be current. */
+export interface Seen {
+  readonly url: string;
+  readonly nodeId: number;
+  readonly isLeader: boolean;
+  readonly view: ClusterView;
+}
+/** Why no node showed the cluster. `isTooOld`: nothing is wrong, but none of them has the call. */
+export interface Unseen {
+  readonly isTooOld: boolean;
+  readonly words: string;
 }
 
-async function viewOf(url: string, target: Target): Promise<ClusterView | undefined> {
-  const headers = authorization(target);
-  const answer = await fetch(`${url}/cluster`, { headers, signal: AbortSignal.timeout(patienceMs) });
-  return answer.ok ? ((await answer.json()) as ClusterView) : undefined;
+/**
+ * Takes the view of the leader, else the newest among its followers. A node without a leader counts only while no node has one,
+ * because it may have been cut off long ago. Undefined if no node answers.
+ */
+export async function clusterSeenBy(nodes: readonly NodeAnswer[], target: Target): Promise<Seen | Unseen | undefined> {
+  const { auth, timeoutMs } = target;
+  const seen: Seen[] = [];
+  const failures: (Failure & { readonly url: string })[] = [];
+  const ask = async ({ url, health }: NodeAnswer): Promise<void> => {
+    if (health === undefined) return;
+    const reply = await callNode<ClusterView>(url, { path: '/cluster', auth, timeoutMs, isResult: isView });
+    if (reply.kind === 'result')
+      seen.push({ url, nodeId: health.node_id, isLeader: health.is_leader, view: reply.body });
+    else failures.push({ ...reply, url });
+  };
+  await Promise.all((isLed(nodes) ? nodes.filter(knowsLeader) : nodes).map(ask));
+  const up = ({ view }: Seen): number => view.nodes.filter(({ is_up }) => is_up).length;
+  const [best] = seen.sort(
+    (a, b) => +b.isLeader - +a.isLeader || b.view.revision - a.view.revision || up(b) - up(a) || a.nodeId - b.nodeId,
+  );
+  if (best !== undefined || failures.length === 0) return best;
+  const failure = failures.find((one) => !lacksRoute(one));
+  if (failure) return { isTooOld: false, words: `Cannot read the cluster from ${failure.url}: ${failure.words}` };
+  const words = 'These nodes run a release before 0.3.0, which can neither show nor change the cluster.';
+  return { isTooOld: true, words: `${words} Restart them with the new release first.` };
 }
+
+const isView = ({ revision, format, nodes }: Partial<ClusterView>, status: number): boolean =>
+  status === 200 && Number.isSafeInteger(revision) && typeof format?.agreed === 'number' && Array.isArray(nodes);
 
 /** When the oldest message was written, in Unix seconds; null where there is none, or nobody tells. */
-export async function oldestAt(url: string, target: Target): Promise<number | null> {
-  const headers = { ...authorization(target), Accept: 'application/json' };
-  const signal = AbortSignal.timeout(patienceMs);
-  const answer = await fetch(`${url}/messages?limit=1`, { headers, signal }).catch(() => undefined);
-  if (!answer?.ok) return null;
-  const [oldest] = (await answer.json()) as readonly { readonly physical_timestamp: number }[];
-  return oldest?.physical_timestamp ?? null;
+export async function oldestAt(url: string, { auth, timeoutMs }: Target): Promise<number | null> {
+  type Messages = readonly { readonly physical_timestamp?: number }[];
+  const reply = await callNode<Messages>(url, { path: '/messages?limit=1', auth, timeoutMs, isResult: Array.isArray });
+  return (reply.kind === 'result' ? reply.body[0]?.physical_timestamp : null) ?? null;
 }
 
-/** For who wants to change it: somebody must lead. */
-export async function clusterNow({
-  target,
-  signal,
-}: Pick<Talk, 'target' | 'signal'>): Promise<{ readonly url: string; readonly view: ClusterView }> {
-  const nodes = await askNodes(target.urls);
-  signal.throwIfAborted();
-  if (!isLed(nodes)) {
-    const lines = nodes.map((node) => `${node.url}  ${stateOf(node)}`);
-    throw new Ending('noLeader', [...lines, ...adviceFor(nodes)].join('\n'));
+/** For commands that change the cluster. They need a leader, so this waits for an election, up to `--timeout`. */
+export async function clusterNow({ target, signal }: Caller): Promise<Seen> {
+  const giveUpAt = performance.now() + target.timeoutMs;
+  let nodes = await askNodes(target.urls);
+  while (!isLed(nodes) && nodes.some(({ health }) => health !== undefined) && performance.now() < giveUpAt) {
+    await pause(askAgainMs, undefined, { signal });
+    nodes = await askNodes(target.urls);
   }
-  const seen = await clusterSeenBy(nodes, target);
   signal.throwIfAborted();
-  if (seen !== undefined && seen.view.nodes.length > 0) return seen;
-  throw new Ending('failed', 'No node tells who votes: they run a release before 0.3.0, or want an API_TOKEN.');
+  const mixed = mixedLogs(nodes);
+  if (mixed !== undefined) throw new Ending('failed', mixed);
+  const seen = isLed(nodes) ? await clusterSeenBy(nodes, target) : undefined;
+  signal.throwIfAborted();
+  if (seen === undefined) throw withoutLeader(nodes);
+  if ('view' in seen) return seen;
+  throw new Ending('failed', seen.words);
+}
+
+export const unchanged = (why: string): Ending => new Ending('failed', `Nothing was changed: ${why}`);
+
+/** Ends the command, before it asks anything, if a node's release stands in the way of a change that needs this log format. */
+export function checkReleases(view: ClusterView, needed: number): void {
+  const tooOld = leaderTooOld(view);
+  if (tooOld !== null) throw unchanged(tooOld);
+  const old = view.nodes.filter(({ role, is_up, format }) => role !== 'copies' && is_up && (format ?? needed) < needed);
+  if (old.length === 0) return;
+  const who = named(old.map(({ id }) => id));
+  throw unchanged(
+    `this needs log format ${needed}, which the release on ${who} does not know. Restart ${who} with the new release first`,
+  );
 }
 
 export type Told =
   | { readonly kind: 'done'; readonly revision: number }
   | { readonly kind: 'refused'; readonly code: string; readonly words: string };
 
-interface ErrorAnswer {
-  readonly code?: string;
-  readonly outcome?: string;
-  readonly detail?: string;
-  readonly hint?: string;
-}
+/** Ends a command whose change may or may not have been made. */
+export class OutcomeUnknown extends Ending {
+  /** The node answered that the leader has not finished yet. Otherwise the answer was lost. */
+  readonly isUnderWay: boolean;
 
+  constructor(url: string, { kind, words }: Failure) {
+    super('partly', kind === 'refused' ? unsure : `${url}: ${words}\n${unsure}`);
+    this.isUnderWay = kind === 'refused';
+  }
+}
 const unsure = 'The change may be made, or may yet be: status tells. To give the same command again does no harm.';
 
-/** `revision`: of what the person saw. */
+/** `revision` is the one that the person saw: the leader refuses the change if there has been another since. */
 export async function changeCluster(
   { url, revision, change }: { readonly url: string; readonly revision: number; readonly change: Change },
-  { target, signal }: Pick<Talk, 'target' | 'signal'>,
+  { target: { auth }, signal }: Caller,
 ): Promise<Told> {
-  const headers = { ...authorization(target), 'Content-Type': 'application/json', 'If-Match': `"${revision}"` };
-  const until = AbortSignal.any([signal, AbortSignal.timeout(changeMs)]);
-  let answer: Response;
-  let said: ErrorAnswer & { readonly revision?: number };
-  try {
-    answer = await fetch(`${url}/cluster`, { method: 'PATCH', headers, body: JSON.stringify(change), signal: until });
-    said = (await answer.json()) as typeof said;
-  } catch {
-    throw new Ending(signal.aborted ? 'interrupted' : 'partly', unsure);
-  }
-  if (answer.ok) return { kind: 'done', revision: said.revision ?? revision };
-  if (said.outcome === 'unknown') throw new Ending('partly', unsure);
-  const isExplained = said.code === 'CLUSTER_REFUSED' || said.code === 'CLUSTER_CHANGED';
-  const words = [said.detail, isExplained ? undefined : said.hint].filter((part) => part !== undefined).join('\n');
-  return { kind: 'refused', code: said.code ?? `${answer.status}`, words };
+  const reply = await callNode<{ readonly revision: number }>(url, {
+    path: '/cluster',
+    patch: { body: change, ifMatch: `"${revision}"` },
+    auth,
+    timeoutMs: changeMs,
+    signal,
+    // A proxy that turns the call into a GET brings a revision too, beside the nodes.
+    isResult: (body, status) => status === 200 && Number.isSafeInteger(body.revision) && !('nodes' in body),
+  });
+  if (reply.kind === 'result') return { kind: 'done', revision: reply.body.revision };
+  if (reply.mayBeDone) throw signal.aborted ? new Ending('interrupted', unsure) : new OutcomeUnknown(url, reply);
+  const words = reply.kind === 'refused' ? reply.words : `${url} ${reply.words}`;
+  return { kind: 'refused', code: reply.code ?? `${reply.status}`, words };
+}
+
+/**
+ * Makes sure that the cluster is in a state that `seen` already shows, and resolves with its revision. The view may be stale, or
+ * show a change that is not committed. Then the leader is asked for that state, and agrees only once it holds.
+ */
+export async function confirmState({ url, isLeader, view }: Seen, change: Change, caller: Caller): Promise<number> {
+  const { revision, is_changing } = view;
+  // While an old release leads, nothing can have changed.
+  if ((isLeader && !is_changing) || leaderTooOld(view) !== null) return revision;
+  const told = await changeCluster({ url, revision, change }, caller);
+  if (told.kind === 'done') return told.revision;
+  throw new Ending('failed', `It seems to be so already, but the leader has not confirmed it: ${told.words}`);
 }

@@ -7,6 +7,7 @@
 import type { VoterChoice } from '../../actors/protocol/changes.ts';
 import { maxVoters } from '../../actors/protocol/configuration.ts';
 import { isNodeId } from '../../actors/protocol/epoch.ts';
+import { listed } from '../../http/figures/clusterAdvice.ts';
 import { formatOfChanges } from '../../http/figures/clusterSteps.ts';
 import type { ClusterView, MemberView } from '../../http/figures/clusterView.ts';
 import { called } from './called.ts';
@@ -30,7 +31,7 @@ export function faultOfVoters(ids: readonly number[]): string | undefined {
 
 export type Plan =
   | { readonly kind: 'refused'; readonly words: string }
-  | { readonly kind: 'done'; readonly words: string }
+  | { readonly kind: 'done'; readonly voters: readonly VoterChoice[]; readonly words: string }
   | {
       readonly kind: 'change';
       readonly voters: readonly VoterChoice[];
@@ -48,8 +49,10 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
   const newcomers: MemberView[] = [];
   for (const id of ids) {
     const isNewDisk = newDisks.includes(id);
-    if (!isNewDisk && voters.some((voter) => voter.id === id)) continue;
+    const voter = voters.find((one) => one.id === id);
     const newcomer = copying.find((one) => one.id === id);
+    // When the command is run a second time, the new disk votes already.
+    if (voter && (!isNewDisk || (voter.is_up && !newcomer))) continue;
     if (newcomer) newcomers.push(newcomer);
     else if (isNewDisk) return refused(`Node ${id} does not run on a new disk: start it with an empty folder first.`);
     else return refused(`Node ${id} is not there: start it with the PEERS and the secret of the others first.`);
@@ -57,7 +60,7 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
   const stray = newDisks.find((id) => !ids.includes(id));
   if (stray !== undefined) return refused(`--new-disk ${stray} is not among those who shall vote.`);
   const leaving = voters.filter(({ id }) => !ids.includes(id));
-  if (newcomers.length === 0 && leaving.length === 0) return { kind: 'done', words: unchanged(ids, voters, copying) };
+  if (newcomers.length === 0 && leaving.length === 0) return unchanged(voters, copying);
   if (format.agreed < formatOfChanges)
     return refused(`Voters can change once the log is upgraded. First: ${called} upgrade\n${meaningOfUpgrade}`);
   const lines = [
@@ -81,11 +84,11 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
 export const meaningOfUpgrade =
   'After an upgrade nodes of older releases cannot join or come back, and a folder cannot go back to them.';
 
-export const listed = (ids: readonly number[]): string =>
-  ids.length === 1 ? `${ids[0]}` : `${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`;
-
-function unchanged(ids: readonly number[], voters: readonly MemberView[], copying: readonly MemberView[]): string {
-  const back = copying.find(({ id }) => ids.includes(id) && voters.some((voter) => voter.id === id && !voter.is_up));
-  const advice = back ? `\n${back.id} runs on a new disk. To let that one vote, add --new-disk ${back.id}` : '';
-  return `${listed(ids)} vote already.${advice}`;
+/** The list names the voters that there are. That is not what the person wants if one of them runs on another disk. */
+function unchanged(voters: readonly MemberView[], copying: readonly MemberView[]): Plan {
+  const ids = voters.map(({ id }) => id);
+  const back = copying.filter(({ id }) => ids.includes(id)).map(({ id }) => id);
+  if (back.length > 0)
+    return refused(`${listed(back)} cannot vote on a new disk unless you say so: add --new-disk ${back.join()}`);
+  return { kind: 'done', voters: voters.map(({ id, disk }) => ({ id, disk })), words: `${listed(ids)} vote already.` };
 }

@@ -5,11 +5,12 @@ import { duration, sentence } from '../../http/incidents/words.ts';
 import type { Arguments } from './arguments.ts';
 import { clientCommand, type Talk } from './clientCommand.ts';
 import { Ending } from './ending.ts';
-import { adviceFor, askNodes, stateOf } from './nodes.ts';
+import { callNode, lacksRoute } from './nodeCall.ts';
+import { askNodes, knowsLeader, withoutLeader } from './nodes.ts';
 import { aligned } from './table.ts';
 
-/** The node itself waits two seconds for the others. */
-const patienceMs = 10_000;
+/** The node itself waits this long for the others. */
+const recallMs = 2_000;
 
 export const incidents = clientCommand({
   word: 'incidents',
@@ -25,8 +26,8 @@ export const incidents = clientCommand({
   plan: (given) => {
     const query = queryOf(given);
     return async ({ target, isJson, out }) => {
-      const text = await ask(target, query);
-      await out.say(isJson ? `${text}\n` : tableOf(JSON.parse(text) as IncidentsView));
+      const view = await ask(target, query);
+      await out.say(isJson ? `${JSON.stringify(view)}\n` : tableOf(view));
       await out.flush();
     };
   },
@@ -50,23 +51,24 @@ function queryOf(given: Arguments): string {
   return `${query}`;
 }
 
-/** The first node that answers will do. */
-async function ask({ urls, auth }: Talk['target'], query: string): Promise<string> {
-  const headers = { Accept: 'application/json', ...(auth && { Authorization: `Bearer ${auth()}` }) };
-  let refusal: string | undefined;
-  for (const url of urls) {
-    const signal = AbortSignal.timeout(patienceMs);
-    const answer = await fetch(`${url}/incidents?${query}`, { headers, signal }).catch(() => undefined);
-    const text = await answer?.text().catch(() => undefined);
-    if (answer?.ok && text !== undefined) return text;
-    if (answer) refusal ??= answer.status === 404 ? `${url} runs a release before 0.6.0, which keeps nothing` : text;
-  }
-  if (refusal !== undefined) throw new Ending('failed', refusal.trim());
+/** A node without a leader may be cut off from the others, so it is asked last. The first answer will do. */
+async function ask({ urls, auth, timeoutMs }: Talk['target'], query: string): Promise<IncidentsView> {
   const nodes = await askNodes(urls);
-  throw new Ending(
-    'noLeader',
-    [...nodes.map((node) => `${node.url}  ${stateOf(node)}`), ...adviceFor(nodes)].join('\n'),
-  );
+  const running = nodes.filter(({ health }) => health !== undefined);
+  let failure: string | undefined;
+  for (const { url } of running.sort((a, b) => +knowsLeader(b) - +knowsLeader(a))) {
+    const reply = await callNode<IncidentsView>(url, {
+      path: query === '' ? '/incidents' : `/incidents?${query}`,
+      auth,
+      timeoutMs: timeoutMs + recallMs,
+      isResult: (body, status) => status === 200 && [body.incidents, body.leaders, body.nodes].every(Array.isArray),
+    });
+    if (reply.kind === 'result') return reply.body;
+    failure ??= lacksRoute(reply)
+      ? `${url} runs a release before 0.6.0, which keeps nothing`
+      : `Cannot read the incidents from ${url}: ${reply.words}`;
+  }
+  throw failure === undefined ? withoutLeader(nodes) : new Ending('failed', failure);
 }
 
 function tableOf({ incidents: found, leaders, nodes, from, to, known_until }: IncidentsView): string {

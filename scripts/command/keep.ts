@@ -1,25 +1,18 @@
 /** `distributed-log keep`: how much of the log is kept from now on. */
-import { keepLess, reasonFor } from '../../http/figures/clusterSteps.ts';
+import { formatOfLimits, keepCommand, keepLess, reasonFor } from '../../http/figures/clusterSteps.ts';
 import type { ClusterView } from '../../http/figures/clusterView.ts';
 import { called } from './called.ts';
 import { clientCommand } from './clientCommand.ts';
-import { changeCluster, clusterNow, oldestAt } from './clusterCalls.ts';
-import { Ending } from './ending.ts';
+import { changeCluster, checkReleases, clusterNow, confirmState, oldestAt, unchanged } from './clusterCalls.ts';
+import { ageIn, bothLimits, bytesInGb, type Limits, secondsInDay, sizeIn } from './limits.ts';
 import { confirm } from './question.ts';
-
-const secondsInDay = 86_400;
-const bytesInGb = 1e9;
-
-interface Limits {
-  readonly bytes: number;
-  readonly seconds: number;
-}
 
 export const keep = clientCommand({
   word: 'keep',
   summary: 'sets how much of the log is kept: older messages go by themselves',
-  usage: '(--days N | --gb N | --all) [--yes]',
-  help: `With both limits, a message goes when it is beyond one of them. Says what will happen, and asks.
+  usage: '([--days N] [--gb N] | --all) [--yes]',
+  help: `Sets both limits: one that you leave out ends. A message goes when it is beyond either of them.
+Says what will happen, and asks.
 
   --days N              messages older than N days go
   --gb N                messages go when the log takes more than N GB at a node
@@ -37,18 +30,24 @@ export const keep = clientCommand({
       given.faults.push('--days, --gb or --all: (nothing given)');
     const limits: Limits = { bytes: gb * bytesInGb, seconds: days * secondsInDay };
     return async (talk) => {
-      const { url, view } = await clusterNow(talk);
-      const { bytes, seconds } = view.keep;
-      if (bytes !== limits.bytes || seconds !== limits.seconds) {
-        process.stderr.write(`${wordsOf(limits)}\n`);
+      const seen = await clusterNow(talk);
+      const { url, view } = seen;
+      const change = { keep: limits };
+      if (view.keep.bytes === limits.bytes && view.keep.seconds === limits.seconds)
+        await confirmState(seen, change, talk);
+      else {
+        checkReleases(view, formatOfLimits);
+        process.stderr.write(`${[wordsOf(limits), ...endingLimits(view.keep, limits)].join('\n')}\n`);
         const step = keepLess(view, limits, expectedBytes(view, limits, await oldestAt(url, talk.target)));
         if (step !== null) process.stderr.write(`${reasonFor(step)}: ${called} ${step.command}\n`);
         await confirm(given.has('yes'), talk.signal);
-        const told = await changeCluster({ url, revision: view.revision, change: { keep: limits } }, talk);
-        if (told.kind === 'refused') throw new Ending('failed', `Nothing was changed: ${told.words}`);
+        const told = await changeCluster({ url, revision: view.revision, change }, talk);
+        if (told.kind === 'refused') throw unchanged(told.words);
       }
       const { isJson, out } = talk;
-      await out.say(isJson ? `${JSON.stringify({ keep: limits })}\n` : 'It is so from now on.\n');
+      await out.say(
+        isJson ? `${JSON.stringify({ keep: limits })}\n` : `It is so from now on: ${bothLimits(limits)}.\n`,
+      );
     };
   },
 });
@@ -63,11 +62,22 @@ function expectedBytes({ nodes }: ClusterView, { seconds }: Limits, oldest: numb
   return (bytes / age) * seconds;
 }
 
-function wordsOf({ bytes, seconds }: Limits): string {
+/** Says which limit of `before` ends, and how to keep it. */
+function endingLimits(before: Limits, after: Limits): readonly string[] {
+  const both = { bytes: after.bytes || before.bytes, seconds: after.seconds || before.seconds };
+  const toKeep = after.bytes + after.seconds > 0 ? ` To keep it: ${called} ${keepCommand(both)}` : '';
+  return [
+    ...(both.seconds > after.seconds ? [`The age limit of ${ageIn(before)} ends.${toKeep}`] : []),
+    ...(both.bytes > after.bytes ? [`The size limit of ${sizeIn(before)} ends.${toKeep}`] : []),
+  ];
+}
+
+function wordsOf(limits: Limits): string {
+  const { bytes, seconds } = limits;
   if (bytes + seconds === 0) return 'No message goes by itself any more.';
-  const limits = [
-    seconds > 0 ? `are older than ${seconds / secondsInDay} days` : [],
-    bytes > 0 ? `have ${bytes / bytesInGb} GB of the log behind them` : [],
+  const conditions = [
+    seconds > 0 ? `are older than ${ageIn(limits)}` : [],
+    bytes > 0 ? `have ${sizeIn(limits)} of the log behind them` : [],
   ].flat();
-  return `Messages go, at all nodes and for good, once they ${limits.join(' or ')}.`;
+  return `Messages go, at all nodes and for good, once they ${conditions.join(' or ')}.`;
 }

@@ -1,5 +1,10 @@
-/** How each node stands, by its own `/health`. */
+/** How each node stands, by its own `/health`, and what a person can do about it. */
+import { absentVoters, adviceForAbsent, named } from '../../http/figures/clusterAdvice.ts';
+import { hasMajority, reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
+import type { ClusterView } from '../../http/figures/clusterView.ts';
 import { called } from './called.ts';
+import { Ending } from './ending.ts';
+import { callNode } from './nodeCall.ts';
 
 export interface Health {
   readonly status: 'healthy' | 'unhealthy';
@@ -7,12 +12,16 @@ export interface Health {
   readonly leader_id: number | null;
   readonly is_leader: boolean;
   readonly uptime: number;
+  /** Present while the node is unhealthy. */
+  readonly role?: string;
   readonly troubles?: readonly { readonly code: string; readonly nodes?: readonly number[]; readonly hint: string }[];
 }
 export interface NodeAnswer {
   readonly url: string;
   readonly health?: Health;
-  /** Why there is none. */
+  /** Names the node's log, once it has one. */
+  readonly log_id?: string;
+  /** Why there is no `health`. */
   readonly reason?: string;
 }
 
@@ -21,67 +30,117 @@ const patienceMs = 3_000;
 /** All at once, in the order of their addresses. */
 export const askNodes = (urls: readonly string[]): Promise<readonly NodeAnswer[]> => Promise.all(urls.map(askNode));
 
-async function askNode(url: string): Promise<NodeAnswer> {
-  try {
-    const answer = await fetch(`${url}/health`, { signal: AbortSignal.timeout(patienceMs) });
-    const text = await answer.text();
-    const health = healthIn(text);
-    if (text.includes('"HTTPS_REQUIRED"')) return { url, reason: 'speaks HTTPS: its address begins with https://' };
-    return health === undefined
-      ? { url, reason: `answers ${answer.status}, but is no node of a log` }
-      : { url, health };
-  } catch (error) {
-    return { url, reason: reasonOf(error) };
-  }
+export async function askNode(url: string): Promise<NodeAnswer> {
+  const reply = await callNode<Health>(url, {
+    path: '/health',
+    timeoutMs: patienceMs,
+    isResult: ({ node_id, leader_id }) => typeof node_id === 'number' && leader_id !== undefined,
+  });
+  if (reply.kind === 'result') return { url, health: reply.body, ...(reply.logId !== null && { log_id: reply.logId }) };
+  if (reply.code === 'HTTPS_REQUIRED') return { url, reason: 'speaks HTTPS: its address begins with https://' };
+  return { url, reason: reply.words.replace('\n', '. ') };
 }
 
-function healthIn(text: string): Health | undefined {
-  try {
-    const said = JSON.parse(text) as Partial<Health> | null;
-    return typeof said?.node_id === 'number' ? (said as Health) : undefined;
-  } catch {
-    return undefined;
-  }
-}
+/** A node without a vote is unhealthy, but it knows the leader and passes calls on to it. */
+export const knowsLeader = ({ health }: NodeAnswer): boolean => health !== undefined && health.leader_id !== null;
+export const isLed = (nodes: readonly NodeAnswer[]): boolean => nodes.some(knowsLeader);
 
-const unknownAuthority = 'its certificate is of an authority unknown here; NODE_EXTRA_CA_CERTS names a private one';
-const words: Readonly<Record<string, string>> = {
-  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,
-  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority,
-  ECONNREFUSED: 'nothing runs there',
-  ECONNRESET: 'hung up',
-  UND_ERR_SOCKET: 'hung up',
-  ENOTFOUND: 'there is no such name',
-  EAI_AGAIN: 'its name cannot be looked up now',
-};
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  if (error.name === 'TimeoutError') return `no answer within ${patienceMs / 1000} s`;
-  const cause = (error.cause ?? error) as NodeJS.ErrnoException;
-  return words[cause.code ?? ''] ?? (cause.message || (cause.code ?? error.message));
-}
+/** Whether the node reports this trouble about itself. */
+const reports = ({ health }: NodeAnswer, code: string): boolean =>
+  health?.troubles?.some((trouble) => trouble.code === code && trouble.nodes === undefined) ?? false;
 
-export const isLed = (nodes: readonly NodeAnswer[]): boolean =>
-  nodes.some(({ health }) => health?.status === 'healthy' && health.leader_id !== null);
+const isLeftBehind = (node: NodeAnswer): boolean => reports(node, 'LEFT_BEHIND');
 
 /** What each is, in a word or two. */
-export function stateOf({ health, reason = '' }: NodeAnswer): string {
+export function stateOf(node: NodeAnswer): string {
+  const { health, reason = '' } = node;
   if (health === undefined) return `down: ${reason}`;
   if (health.is_leader) return 'leads';
-  return health.leader_id === null ? 'knows no leader' : `follows ${health.leader_id}`;
+  if (health.leader_id !== null) return `follows ${health.leader_id}`;
+  if (health.role === 'starting') return 'starts';
+  return isLeftBehind(node) ? 'refused after a rescue' : 'knows no leader';
 }
 
-/** What a person can do; empty when all is well. */
-export function adviceFor(nodes: readonly NodeAnswer[]): readonly string[] {
-  const hints = new Set(
-    nodes.flatMap(({ health }) => (health?.troubles ?? []).map(({ code, hint }) => `${code}: ${hint}`)),
-  );
-  const down = nodes.filter(({ health }) => health === undefined);
-  if (down.length === nodes.length)
+/** Ends a command that needs a leader. */
+export const withoutLeader = (nodes: readonly NodeAnswer[]): Ending =>
+  new Ending('noLeader', [...nodes.map((node) => `${node.url}  ${stateOf(node)}`), ...adviceFor(nodes)].join('\n'));
+
+/** An old address may belong to another cluster by now. A command must not pick one of the two by chance. */
+export function mixedLogs(nodes: readonly NodeAnswer[]): string | undefined {
+  const led = nodes.filter((node) => knowsLeader(node) && node.log_id !== undefined);
+  const other = led.find(({ log_id }) => log_id !== led[0]?.log_id);
+  return other && `${led[0]?.url} and ${other.url} serve different logs. Give only one cluster's addresses in --urls.`;
+}
+
+/** What a person can do; empty when all is well. With the cluster's `view`, it also covers nodes whose address nobody gave. */
+export function adviceFor(nodes: readonly NodeAnswer[], view?: ClusterView): readonly string[] {
+  if (nodes.every(({ health }) => health === undefined))
     return [`No node answers. Give their addresses by --urls, or start three nodes on this machine: ${called} start`];
-  const start = `Start again what is down: ${down.map(({ url }) => url).join(', ')}. It catches up by itself.`;
-  const lead = 'No node leads: a majority must run and reach each other.';
-  return [...(isLed(nodes) ? [] : [lead]), ...(down.length > 0 ? [start] : []), ...hints];
+  // What such a node knows about the voters is out of date.
+  if (!isLed(nodes) && nodes.some(isLeftBehind)) return hintsOf(nodes, []);
+  const lead = isLed(nodes) ? [] : ['No node leads: a majority must run and reach each other.'];
+  if (view === undefined) return [...lead, ...adviceForDown(nodes, true), ...hintsOf(nodes, [])];
+  const mayBeVoters = absentVoters(view).some((id) => !answers(nodes, id));
+  // /health speaks of small disks.
+  const steps = stepsFor(view).filter(({ kind }) => kind !== 'keepLess');
+  return [
+    ...lead,
+    ...adviceForDown(nodes, mayBeVoters),
+    ...adviceForVoters(nodes, view),
+    // One node cannot tell a dead peer from a cut link. The advice above can, so it replaces theirs.
+    ...hintsOf(nodes, ['NO_MAJORITY', 'VOTER_DOWN', 'NOT_CALLED']),
+    ...steps.map((step) => `${reasonFor(step)}: ${called} ${step.command}`),
+  ];
+}
+
+const answers = (nodes: readonly NodeAnswer[], id: number): boolean =>
+  nodes.some(({ health }) => health?.node_id === id);
+
+function adviceForDown(nodes: readonly NodeAnswer[], mayBeVoters: boolean): readonly string[] {
+  const urls = nodes.flatMap(({ url, health }) => (health === undefined ? [url] : [])).join(', ');
+  if (urls === '') return [];
+  return mayBeVoters
+    ? [`Start again what is down: ${urls}. It catches up by itself.`]
+    : [`No voter is down, but no node answers at ${urls}. Correct that address, or drop it if its node was removed.`];
+}
+
+/** Each of these troubles already says why a running node is not connected. */
+const refusals = ['LEFT_BEHIND', 'WRONG_SECRET', 'OLD_RELEASE', 'CONFIG_MISMATCH', 'TWO_PROCESSES'];
+
+function adviceForVoters(nodes: readonly NodeAnswer[], view: ClusterView): readonly string[] {
+  const troubles = nodes.flatMap(({ health }) =>
+    (health?.troubles ?? []).map(({ code, nodes: about = [] }) => ({ code, ids: [health?.node_id, ...about] })),
+  );
+  const isRefused = (id: number): boolean =>
+    troubles.some(({ code, ids }) => refusals.includes(code) && ids.includes(id));
+  const hasOtherFolder = (id: number): boolean =>
+    view.nodes.some((node) => node.id === id && node.is_up) ||
+    nodes.some((node) => node.health?.node_id === id && reports(node, 'IDENTITY_LOST'));
+  const running = absentVoters(view).filter((id) => !hasOtherFolder(id) && (answers(nodes, id) || isRefused(id)));
+  const starting = nodes.flatMap(({ health }) => (health?.role === 'starting' ? [health.node_id] : []));
+  const cutOff = running.filter((id) => !isRefused(id) && !starting.includes(id));
+  const rest = {
+    ...view,
+    nodes: view.nodes.map((node) => (running.includes(node.id) ? { ...node, is_up: true } : node)),
+  };
+  const network = `There is no connection to ${named(cutOff)}, although ${cutOff.length > 1 ? 'they are' : 'it is'} not down. Check the network between the peer ports, and the addresses in PEERS. The logs of the nodes say why a connection failed.`;
+  // While a node leads, it has a majority, even if the node that gave this view does not hear all of it.
+  const isSound = absentVoters(rest).length > 0 && (hasMajority(rest) || !isLed(nodes));
+  return [...(cutOff.length > 0 ? [network] : []), ...(isSound ? [adviceForAbsent(rest, called)] : [])];
+}
+
+/** Hints speak of "this node", so each names the nodes that gave it. */
+function hintsOf(nodes: readonly NodeAnswer[], replaced: readonly string[]): readonly string[] {
+  const sources = new Map<string, Set<number>>();
+  for (const node of nodes) {
+    const { health } = node;
+    if (health === undefined) continue;
+    for (const { code, hint } of health.troubles ?? []) {
+      // Releases up to 0.7.1 advise `voters` even without a leader, where it cannot work.
+      if (replaced.includes(code) || (!knowsLeader(node) && hint.includes('distributed-log voters'))) continue;
+      const line = `${code}: ${hint}`;
+      sources.set(line, (sources.get(line) ?? new Set()).add(health.node_id));
+    }
+  }
+  return [...sources].map(([line, ids]) => line.replace(': ', `: [${named([...ids])}] `));
 }

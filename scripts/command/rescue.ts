@@ -2,7 +2,6 @@
  * `distributed-log rescue FOLDER`: a majority of the voters is gone for good, and the log of this stopped node is the best
  * that is left (PROTOCOL R42).
  */
-import { createInterface } from 'node:readline/promises';
 import { leastGap } from '../../actors/protocol/configuration.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { Reader } from '../node/config/reader.ts';
@@ -12,11 +11,12 @@ import { messageOf } from '../node/messageOf.ts';
 import { textIn } from '../node/textFile.ts';
 import { openFolder, type StoppedNode } from '../rescue/folder.ts';
 import { judge } from '../rescue/judgement.ts';
-import { askVoter } from '../rescue/voters.ts';
+import { askVoter, wordsOfAnswer } from '../rescue/voters.ts';
 import { Arguments } from './arguments.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
 import { Ending, exitCodes } from './ending.ts';
+import { ask } from './question.ts';
 
 const name = `${called} rescue`;
 
@@ -58,7 +58,7 @@ has more, it says what will be lost, and asks. Give it CLUSTER_SECRET and PEERS 
       });
       await rescueWith(node, links, wanted).finally(() => links.stop());
       process.stdout.write(
-        `Done. Start node ${nodeId}: it leads alone. Then start the others in empty folders, and name all who shall vote:\n` +
+        `Done. Start node ${nodeId}: it leads alone. Then stop the others and start them in empty folders, even those that you emptied before the rescue. Then name all who shall vote:\n` +
           `${called} voters LIST\n`,
       );
       return exitCodes.done;
@@ -81,9 +81,12 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
   const { identity, log, lastId, sureId } = node;
   const { newest: configuration } = log.configurations;
   const others = configuration.voters.filter(({ disk }) => disk !== identity.incarnation);
-  const answers = new Map(
-    await Promise.all(others.map(async (voter) => [voter.disk, await askVoter(links, voter, identity)] as const)),
+  const asked = await Promise.all(
+    others.map(async (voter) => [voter, await askVoter(links, voter, identity)] as const),
   );
+  for (const [voter, answer] of asked)
+    process.stderr.write(`${wordsOfAnswer(voter.id, links.addressOf(voter.id, voter.address), answer)}\n`);
+  const answers = new Map(asked.map(([{ disk }, answer]) => [disk, answer]));
   const nextId = wanted.nextId ?? node.nextId;
   const { mayRescue, words } = judge({ identity, configuration, position: log.last, lastId, sureId, nextId }, answers);
   if (!mayRescue) throw new Ending('failed', `Nothing was changed. ${words}`);
@@ -99,8 +102,7 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
 async function typed(lastId: number): Promise<number> {
   if (!process.stdin.isTTY)
     throw new Ending('misused', `Nothing was changed. Where nobody can be asked, add --last-id ${lastId}`);
-  const lines = createInterface({ input: process.stdin, output: process.stderr, terminal: false });
-  const answer = await lines.question(`To do that, type the id of the last message, ${lastId}: `);
-  lines.close();
-  return /^\s*\d{1,16}\s*$/.test(answer) ? Number(answer) : Number.NaN;
+  const answer = await ask(`To do that, type the id of the last message, ${lastId}: `);
+  if (!/^\s*\d{1,16}\s*$/.test(answer)) throw new Ending('failed', 'Nothing was changed.');
+  return Number(answer);
 }

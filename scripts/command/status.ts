@@ -1,18 +1,18 @@
 /** `distributed-log status`: how each node stands, and what to do. */
-import { reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
-import type { ClusterView, RescueView } from '../../http/figures/clusterView.ts';
-import { called } from './called.ts';
+import type { RescueView } from '../../http/figures/clusterView.ts';
 import { clientCommand } from './clientCommand.ts';
-import { clusterSeenBy } from './clusterCalls.ts';
+import { clusterSeenBy, type Seen } from './clusterCalls.ts';
 import { Ending } from './ending.ts';
-import { adviceFor, askNodes, isLed, type NodeAnswer, stateOf } from './nodes.ts';
+import { bothLimits } from './limits.ts';
+import { adviceFor, askNodes, isLed, knowsLeader, mixedLogs, type NodeAnswer, stateOf } from './nodes.ts';
 import { aligned } from './table.ts';
 
 export const status = clientCommand({
   word: 'status',
   summary: 'shows which nodes are up, who leads, and what is wrong',
   usage: '',
-  help: `Asks each address. Ends with 3 when no node answers, or none leads.
+  help: `Asks each address. Exits with 3 when no node answers or none leads, and with 1 when it cannot show the whole cluster,
+for example without the right token.
 
   --json                one object: the answers of /health and of /cluster`,
   flags: [],
@@ -21,20 +21,24 @@ export const status = clientCommand({
     () =>
     async ({ target, isJson, out }) => {
       const nodes = await askNodes(target.urls);
-      const cluster = (await clusterSeenBy(nodes, target))?.view;
-      // Of small disks /health speaks.
-      const steps = (cluster ? stepsFor(cluster) : [])
-        .filter(({ kind }) => kind !== 'keepLess')
-        .map((step) => `${reasonFor(step)}: ${called} ${step.command}`);
-      const advice = [...adviceFor(nodes), ...steps];
-      const leader = nodes.find(({ health }) => health?.is_leader)?.health?.node_id ?? null;
-      const members = cluster === undefined || cluster.nodes.length === 0 ? '' : `\n${membersOf(cluster)}`;
+      const mixed = mixedLogs(nodes);
+      const found = mixed === undefined ? await clusterSeenBy(nodes, target) : { isTooOld: false, words: mixed };
+      const [seen, unseen] = found && 'view' in found ? [found] : [undefined, found];
+      const cluster = seen?.view;
+      const fault = unseen && !unseen.isTooOld ? [unseen.words] : [];
+      const hasMembers = seen !== undefined && seen.view.nodes.length > 0;
+      const advice = [...adviceFor(nodes, hasMembers ? cluster : undefined), ...fault];
+      const leader = nodes.find(({ health }) => health?.is_leader)?.health ?? nodes.find(knowsLeader)?.health;
+      const members = hasMembers ? `\n${membersOf(seen)}` : '';
       await out.say(
-        isJson ? `${JSON.stringify({ leader_id: leader, nodes, advice, cluster })}\n` : tableOf(nodes) + members,
+        isJson
+          ? `${JSON.stringify({ leader_id: leader?.leader_id ?? null, nodes, advice, cluster })}\n`
+          : tableOf(nodes) + members,
       );
       await out.flush();
-      const words = isJson ? '' : advice.join('\n');
+      const words = (isJson ? fault : advice).join('\n');
       if (!isLed(nodes)) throw new Ending('noLeader', words);
+      if (fault.length > 0) throw new Ending('failed', words);
       if (words !== '') process.stderr.write(`${words}\n`);
     },
 });
@@ -53,7 +57,8 @@ const wordsOfRescue = ({ first_id, next_id, physical_timestamp }: RescueView): s
   `rescued ${new Date(physical_timestamp * 1000).toISOString().slice(0, 16)}Z: acknowledged messages from ${first_id} on may be lost; it went on with ${next_id}`;
 
 /** Also those whose address nobody gave, and disks that are lost. */
-function membersOf({ nodes, format, is_changing, rescue }: ClusterView): string {
+function membersOf({ view, nodeId, isLeader }: Seen): string {
+  const { nodes, format, is_changing, rescue, first_id, keep } = view;
   const rows = nodes.map(({ id, role, is_leader, is_up, release, missing }) => [
     `${id}`,
     is_leader ? 'leads' : role,
@@ -62,8 +67,13 @@ function membersOf({ nodes, format, is_changing, rescue }: ClusterView): string 
     is_up && missing !== null ? `${missing}` : '',
   ]);
   const change = is_changing ? '; a change of voters is under way' : '';
-  const lost = rescue ? `${wordsOfRescue(rescue)}\n` : '';
-  return `${aligned([['node', 'role', '', 'release', 'behind'], ...rows])}log format ${format.agreed}${change}\n${lost}`;
+  const facts = [
+    `log format ${format.agreed}${change}`,
+    `first id ${first_id}, ${bothLimits(keep)}`,
+    ...(rescue ? [wordsOfRescue(rescue)] : []),
+    ...(isLeader ? [] : [`as node ${nodeId} sees it, which does not lead`]),
+  ];
+  return `${aligned([['node', 'role', '', 'release', 'behind'], ...rows])}${facts.join('\n')}\n`;
 }
 
 const units = [

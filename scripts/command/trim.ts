@@ -1,12 +1,7 @@
-/**
- * `distributed-log trim ID`: removes the messages before this one.
- *
- * T1. The cluster reads what goes, so it may take longer than a node waits with its answer: then it is asked again.
- */
-import type { Change } from '../../actors/protocol/changes.ts';
+/** `distributed-log trim ID`: removes the messages before this one. */
+import { formatOfLimits } from '../../http/figures/clusterSteps.ts';
 import { clientCommand, type Talk } from './clientCommand.ts';
-import { changeCluster, clusterNow } from './clusterCalls.ts';
-import { Ending, exitCodes } from './ending.ts';
+import { changeCluster, checkReleases, clusterNow, OutcomeUnknown, unchanged } from './clusterCalls.ts';
 import { confirm } from './question.ts';
 
 export const trim = clientCommand({
@@ -29,29 +24,41 @@ Says what will happen, and asks. Make a backup first if anybody may want them.
     return async (talk) => {
       const { view } = await clusterNow(talk);
       const first = view.first_id;
+      // The first id only grows, so a stale view cannot show a trim that has not happened.
       if (id > first) {
+        checkReleases(view, formatOfLimits);
         const which = id === first + 1 ? `Message ${first} goes` : `Messages ${first} to ${id - 1} go`;
         process.stderr.write(`${which}, at all nodes and for good.\n`);
         await confirm(given.has('yes'), talk.signal);
-        await changeForSure({ first_id: id }, talk);
+        await trimTo(id, talk);
       }
-      const begins = Math.max(first, id);
+      // A rescue leaves a gap in the ids. A log that is trimmed into the gap begins after it.
+      const { first_id: gapStart = 0, next_id: gapEnd = 0 } = view.rescue ?? {};
+      const begins = Math.max(first, id, id >= gapStart ? gapEnd : 0);
       const { isJson, out } = talk;
       await out.say(isJson ? `${JSON.stringify({ first_id: begins })}\n` : `The log begins with message ${begins}.\n`);
     };
   },
 });
 
-/** T1. */
-async function changeForSure(change: Change, talk: Talk): Promise<void> {
-  for (;;) {
-    const { url, view } = await clusterNow(talk);
+/** A node may stop while it is asked. If more answers than this are lost, something on the way swallows them. */
+const lostAnswersMax = 3;
+
+/** The cluster reads the messages that go, which may take longer than a node waits with its answer. Then it is asked again. */
+async function trimTo(id: number, talk: Talk): Promise<void> {
+  let unknown: OutcomeUnknown | undefined;
+  for (let lostAnswers = 0; ; ) {
     try {
-      const told = await changeCluster({ url, revision: view.revision, change }, talk);
+      const { url, view } = await clusterNow(talk);
+      if (view.first_id >= id) return;
+      const told = await changeCluster({ url, revision: view.revision, change: { first_id: id } }, talk);
       if (told.kind === 'done') return;
-      throw new Ending('failed', `Nothing was changed: ${told.words}`);
+      throw unchanged(told.words);
     } catch (error) {
-      if (!(error instanceof Ending) || error.code !== exitCodes.partly) throw error;
+      // After one try with an unknown outcome, nobody can say that nothing was changed.
+      if (!(error instanceof OutcomeUnknown)) throw unknown && !talk.signal.aborted ? unknown : error;
+      if (!error.isUnderWay && ++lostAnswers > lostAnswersMax) throw error;
+      unknown = error;
       talk.progress.tell(() => 'the cluster reads what goes, to remember its idempotency keys');
     }
   }

@@ -4,10 +4,12 @@
  * V1. Nothing is asked of the cluster before newcomers have the log: until then Ctrl-C leaves all as it was.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { listed } from '../../http/figures/clusterAdvice.ts';
+import { formatOfChanges } from '../../http/figures/clusterSteps.ts';
 import type { ClusterView } from '../../http/figures/clusterView.ts';
 import { clientCommand, type Talk } from './clientCommand.ts';
-import { changeCluster, clusterNow, type Told } from './clusterCalls.ts';
-import { faultOfVoters, idsIn, listed, type Plan, planOf } from './electorate.ts';
+import { changeCluster, checkReleases, clusterNow, confirmState, type Told, unchanged } from './clusterCalls.ts';
+import { faultOfVoters, idsIn, type Plan, planOf } from './electorate.ts';
 import { Ending } from './ending.ts';
 import { confirm } from './question.ts';
 
@@ -50,18 +52,27 @@ async function change(
   isSure: boolean,
   talk: Talk,
 ): Promise<number> {
-  const { view } = await clusterNow(talk);
+  const seen = await clusterNow(talk);
+  const { view } = seen;
   const plan = planOf(ids, newDisks, view);
-  if (plan.kind === 'refused') throw new Ending('failed', plan.words);
+  if (plan.kind === 'done') {
+    const revision = await confirmState(seen, { voters: plan.voters }, talk);
+    process.stderr.write(`${plan.words}\n`);
+    return revision;
+  }
+  checkReleases(view, formatOfChanges);
+  if (plan.kind === 'refused') {
+    const doubt = `\nThis is what node ${seen.nodeId} sees, which does not lead. If it is wrong, add the leader to --urls.`;
+    throw new Ending('failed', plan.words + (seen.isLeader ? '' : doubt));
+  }
   process.stderr.write(`${plan.words}\n`);
-  if (plan.kind === 'done') return view.revision;
   await confirm(isSure, talk.signal);
   for (let tries = 1; ; tries++) {
     const url = await copied(plan, talk);
     const told: Told = await changeCluster({ url, revision: view.revision, change: { voters: plan.voters } }, talk);
     if (told.kind === 'done') return told.revision;
     const mayPass = told.code === 'CLUSTER_REFUSED' && plan.newcomers.length > 0 && tries < triesMax;
-    if (!mayPass) throw new Ending('failed', `Nothing was changed: ${told.words}`);
+    if (!mayPass) throw unchanged(told.words);
     talk.progress.tell(() => told.words);
     await pause(lookMs, undefined, { signal: talk.signal });
   }
@@ -86,7 +97,6 @@ async function copied({ newcomers }: Extract<Plan, { kind: 'change' }>, talk: Ta
 
 function missingAt({ nodes }: ClusterView, id: number, disk: string): number {
   const node = nodes.find((one) => one.id === id && one.disk === disk);
-  if (node === undefined || !node.is_up)
-    throw new Ending('failed', `Nothing was changed: node ${id} has gone. Start it again, with the same folder.`);
+  if (node === undefined || !node.is_up) throw unchanged(`node ${id} has gone. Start it again, with the same folder.`);
   return node.missing ?? Number.POSITIVE_INFINITY;
 }

@@ -7,6 +7,7 @@
 import type { Configuration, Voter } from '../../actors/protocol/configuration.ts';
 import { comparePositions, type Position } from '../../actors/protocol/epoch.ts';
 import type { Identity } from '../../actors/protocol/identityRecord.ts';
+import { listed } from '../../http/figures/clusterAdvice.ts';
 import type { Answer } from './voters.ts';
 
 export interface Left {
@@ -19,9 +20,6 @@ export interface Left {
   readonly nextId: number;
 }
 export type Judgement = { readonly mayRescue: boolean; readonly words: string };
-
-const listed = (ids: readonly number[]): string =>
-  ids.length < 2 ? ids.join() : `${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`;
 
 /** `answers`: of all voters but this one, by their disks. */
 export function judge(left: Left, answers: ReadonlyMap<string, Answer>): Judgement {

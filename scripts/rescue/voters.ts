@@ -15,8 +15,15 @@ import { release } from '../release.ts';
 export type Answer =
   | { readonly kind: 'there'; readonly position: Position }
   /** Nobody answers, or its id has another disk by now. */
-  | { readonly kind: 'lost' }
+  | { readonly kind: 'lost'; readonly why: string }
   | { readonly kind: 'unclear'; readonly why: string };
+
+/** A wrong address looks like a lost node, so the person has to see where each voter was asked. */
+export function wordsOfAnswer(id: number, address: string, answer: Answer): string {
+  const where = `Asked node ${id} at ${address || 'no known address'}`;
+  if (answer.kind === 'there') return `${where}: it runs with its data folder.`;
+  return `${where}: ${answer.why}.${answer.kind === 'lost' ? ' It counts as lost.' : ''}`;
+}
 
 const answerMs = 5_000;
 
@@ -60,13 +67,14 @@ export function askVoter(links: WebSocketLinks, { id, disk, address }: Voter, id
           const received = decodeFrame(bytes);
           if (received === 'malformed') return unclear('it sends what this release cannot read');
           const { frame } = received;
-          if (frame.kind === 'hello' && frame.incarnation !== disk) settle({ kind: 'lost' });
+          if (frame.kind === 'hello' && frame.incarnation !== disk)
+            settle({ kind: 'lost', why: 'it runs with another data folder' });
           if (frame.kind === 'ping') settle({ kind: 'there', position: frame.position });
         },
         closed: ({ byThisSide, reason }) => {
           const isSilent =
             !connection && !reason.startsWith('refused: ') && (!byThisSide || reason.startsWith('no answer'));
-          if (isSilent) settle({ kind: 'lost' });
+          if (isSilent) settle({ kind: 'lost', why: reason });
           else unclear(reason);
         },
       },

@@ -60,7 +60,7 @@ List('names newcomers by the disk that was shown, and says what will happen', ()
 List('takes a new disk for a lost one only when it is told to', () => {
   const cluster = clusterOf('8001 votes, 8002 votes, 8003 votes down, 8003 copies');
   const same = planOf([8001, 8002, 8003], [], cluster);
-  assert.is(same.kind, 'done');
+  assert.is(same.kind, 'refused', 'the node that runs as 8003 does not vote');
   assert.match(same.words, 'add --new-disk 8003');
   const plan = planOf([8001, 8002, 8003], [8003], cluster);
   assert.equal(plan.kind === 'change' && plan.voters[2], { id: 8003, disk: 'disk3' });
@@ -73,7 +73,9 @@ List('is refused, with what to do first', () => {
     return plan.kind === 'refused' ? plan.words : plan.kind;
   };
   assert.match(refusal([8001, 8002, 8004], [], clusterOf(three)), 'Node 8004 is not there: start it');
-  assert.match(refusal([8001, 8002, 8003], [8003], clusterOf(three)), 'does not run on a new disk');
+  const down = clusterOf('8001 votes, 8002 votes, 8003 votes down');
+  assert.match(refusal([8001, 8002, 8003], [8003], down), 'does not run on a new disk');
+  assert.is(refusal([8001, 8002, 8003], [8003], clusterOf(three)), 'done', 'a second run finds it done');
   assert.match(refusal([8001], [8003], clusterOf(three)), '--new-disk 8003 is not among');
   const old = refusal([8001], [], clusterOf(three, { format }));
   assert.match(old, /First: .*distributed-log upgrade\n.*older releases cannot join or come back/);

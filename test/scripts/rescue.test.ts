@@ -8,7 +8,7 @@ import { at, e } from '../support/actorWorld.ts';
 
 const Judgement = suite('the judgement before a rescue');
 
-const lost: Answer = { kind: 'lost' };
+const lost: Answer = { kind: 'lost', why: 'no answer' };
 const there = (index: number): Answer => ({ kind: 'there', position: at(e(1, 1), index) });
 /** Of node 1, which ends at 10. */
 function judgementOf(answers: Readonly<Record<number, Answer>>, damaged = false, sureId = 9): string {

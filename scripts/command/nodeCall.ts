@@ -1,0 +1,127 @@
+/**
+ * One HTTP call to one node, for the commands that do not go through the client library.
+ *
+ * Anything may answer at an address: a proxy, a login page, another service. So a reply counts as a result only if it has the
+ * expected shape, and as a refusal only if it is a node's error object.
+ */
+import type { Target } from './target.ts';
+
+export interface NodeCall<T> {
+  readonly path: string;
+  /** Makes the call a PATCH. */
+  readonly patch?: { readonly body: unknown; readonly ifMatch: string };
+  readonly auth?: Target['auth'];
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+  isResult(body: Partial<T>, status: number): boolean;
+}
+
+export type Reply<T> = { readonly kind: 'result'; readonly body: T; readonly logId: string | null } | Failure;
+export interface Failure {
+  /** The node refused, something else than a node answered, or nothing did. */
+  readonly kind: 'refused' | 'foreign' | 'silent';
+  /** The node's error code, if it refused. */
+  readonly code?: string;
+  /** The HTTP status, if anything answered. */
+  readonly status?: number;
+  /** Whether a change may have been made all the same. */
+  readonly mayBeDone: boolean;
+  readonly words: string;
+}
+
+interface ErrorBody {
+  readonly code?: string;
+  readonly error?: string;
+  readonly outcome?: string;
+  readonly detail?: string;
+  readonly hint?: string;
+}
+
+const redirectsMax = 5;
+
+export async function callNode<T>(url: string, call: NodeCall<T>): Promise<Reply<T>> {
+  const { path, patch, timeoutMs } = call;
+  const deadline = new AbortController();
+  const timer = setTimeout(() => deadline.abort(), timeoutMs);
+  const signal = AbortSignal.any([deadline.signal, ...(call.signal ? [call.signal] : [])]);
+  const first = new URL(url + path);
+  try {
+    for (let at = first, redirects = 0; ; redirects++) {
+      // Like fetch, we send the token to no other origin than the one that the user named.
+      const token = at.origin === first.origin ? call.auth?.() : undefined;
+      const headers = {
+        Accept: 'application/json',
+        ...(token !== undefined && { Authorization: `Bearer ${token}` }),
+        ...(patch && { 'Content-Type': 'application/json', 'If-Match': patch.ifMatch }),
+      };
+      const request = patch && { method: 'PATCH', body: JSON.stringify(patch.body) };
+      const answer = await fetch(at, { ...request, headers, redirect: 'manual', signal });
+      const text = await answer.text();
+      const location = answer.status >= 300 && answer.status < 400 ? answer.headers.get('Location') : null;
+      if (location === null) return replyTo(call, answer, text, at.origin === first.origin ? undefined : at.origin);
+      at = new URL(location, at);
+      // Only the same request at another address is followed. A 303 asks for a GET instead.
+      if (answer.status === 303 || redirects >= redirectsMax || !at.href.endsWith(path)) {
+        const words = `redirects to ${at.origin}${at.pathname}; give the address of the node itself in --urls`;
+        return { kind: 'foreign', status: answer.status, mayBeDone: false, words };
+      }
+    }
+  } catch (error) {
+    const words = deadline.signal.aborted ? `no answer within ${timeoutMs / 1000} s` : reasonOf(error);
+    return { kind: 'silent', mayBeDone: true, words };
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function replyTo<T>(call: NodeCall<T>, answer: Response, text: string, movedTo: string | undefined): Reply<T> {
+  const { status } = answer;
+  const body = objectIn(text);
+  if (body !== undefined && call.isResult(body, status))
+    return { kind: 'result', body: body as T, logId: answer.headers.get('Log-Id') };
+  const { code, error, outcome, detail, hint }: ErrorBody = body ?? {};
+  if (status < 400 || typeof code !== 'string' || typeof error !== 'string') {
+    const mayBeDone = status < 300 || status >= 500;
+    return { kind: 'foreign', status, mayBeDone, words: `answers ${status}, but is no node of a log` };
+  }
+  const refusal = { kind: 'refused', code, status, mayBeDone: outcome === 'unknown' } as const;
+  if (code === 'TOKEN_REQUIRED' && detail === undefined) return { ...refusal, words: tokenAdvice(call, movedTo) };
+  const isExplained = code === 'CLUSTER_REFUSED' || code === 'CLUSTER_CHANGED';
+  return { ...refusal, words: isExplained || hint === undefined ? (detail ?? error) : `${detail ?? error}\n${hint}` };
+}
+
+function tokenAdvice({ auth }: Pick<NodeCall<unknown>, 'auth'>, movedTo: string | undefined): string {
+  if (auth === undefined) return 'the node needs a token. Set API_TOKEN or API_TOKEN_FILE.';
+  if (movedTo === undefined) return 'the node does not know this token. Check API_TOKEN or API_TOKEN_FILE.';
+  return `the call was redirected to ${movedTo}, and a token does not follow a redirect. Give that address in --urls.`;
+}
+
+function objectIn(text: string): object | undefined {
+  try {
+    const value: unknown = JSON.parse(text);
+    return typeof value === 'object' && value !== null ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** A node answers so when its release does not have the route yet. */
+export const lacksRoute = ({ kind, status }: Failure): boolean => kind === 'refused' && status === 404;
+
+const unknownAuthority = 'its certificate is of an authority unknown here; NODE_EXTRA_CA_CERTS names a private one';
+const reasons: Readonly<Record<string, string>> = {
+  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,
+  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority,
+  ECONNREFUSED: 'nothing runs there',
+  ECONNRESET: 'hung up',
+  UND_ERR_SOCKET: 'hung up',
+  ENOTFOUND: 'there is no such name',
+  EAI_AGAIN: 'its name cannot be looked up now',
+};
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const cause = (error.cause ?? error) as NodeJS.ErrnoException;
+  return reasons[cause.code ?? ''] ?? (cause.message || (cause.code ?? error.message));
+}

@@ -1,0 +1,177 @@
+/** A command exits with 0 only when the cluster is in the state that was asked for, and otherwise says what is wrong. */
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { makeToken, tokensIn } from '../../http/door/tokenFile.ts';
+import { anHttpWorld, type HttpWorld, inWorld } from '../support/httpWorld.ts';
+import { type Ran, run } from './running.ts';
+
+const Success = suite('exit codes of the commands for operators');
+
+const keepWeek = ['keep', '--days', '7', '--yes'];
+const week = { bytes: 0, seconds: 7 * 86_400 };
+
+function assertEnds({ code, out, err }: Ran, expected: number, words: RegExp | string): void {
+  assert.is(code, expected, out + err);
+  assert.match(out + err, words, out + err);
+}
+
+/** A proxy in front of the world's node. It passes on each request that `answers` does not answer itself. */
+async function behindProxy(
+  { port }: HttpWorld,
+  answers: (req: IncomingMessage, res: ServerResponse) => unknown,
+  use: (url: string) => Promise<void>,
+): Promise<void> {
+  const proxy = createServer((req, res) => {
+    if (answers(req, res)) return;
+    const { method, url: path, headers } = req;
+    const passed = request({ host: '127.0.0.1', port, method, path, headers }, (answer) =>
+      answer.pipe(res.writeHead(answer.statusCode ?? 502, answer.headers)),
+    );
+    req.pipe(passed);
+  }).listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  try {
+    await use(`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+  } finally {
+    proxy.close();
+    proxy.closeAllConnections();
+  }
+}
+
+const reader = makeToken('reader', ['read']);
+const writer = makeToken('writer', ['write']);
+Success(
+  'a missing, wrong or too weak token is a failure that names the token',
+  inWorld(
+    async ({ url, node }) => {
+      const by = (API_TOKEN: string, words: readonly string[]) => run([url], words, { env: { API_TOKEN } });
+      assertEnds(await run([url], ['status']), 1, /leads\n.*needs a token\. Set API_TOKEN/);
+      assertEnds(await by('wrong', ['status', '--json']), 1, 'does not know this token');
+      assertEnds(await by(writer.token, ['status']), 1, 'this needs read or admin');
+      assertEnds(await by('wrong', ['incidents']), 1, 'does not know this token');
+      assertEnds(await by(writer.token, keepWeek), 1, 'this needs read or admin');
+      assertEnds(await by(reader.token, keepWeek), 1, 'Nothing was changed: this needs admin');
+      assertEnds(await by(reader.token, ['status']), 0, 'log format');
+      assert.equal(node.orders, []);
+    },
+    { tokens: tokensIn(`${reader.line}\n${writer.line}\n`), tokenFor: 'all' },
+  ),
+);
+
+Success(
+  'an answer that is not from a node is never a result',
+  inWorld(async (world) => {
+    const isChange = ({ method }: IncomingMessage): boolean => method === 'PATCH';
+    const cases: readonly (readonly [Parameters<typeof behindProxy>[1], readonly string[], number, string])[] = [
+      [(req, res) => isChange(req) && res.writeHead(303, { Location: '/cluster' }).end(), keepWeek, 1, 'redirects to'],
+      [(req, res) => isChange(req) && res.writeHead(301, { Location: '/health' }).end(), keepWeek, 1, 'redirects to'],
+      [(req, res) => isChange(req) && res.end('{}'), keepWeek, 4, 'is no node of a log'],
+      [(req, res) => isChange(req) && res.writeHead(405).end('<html>'), ['trim', '9', '--yes'], 1, 'answers 405'],
+      [(req, res) => isChange(req) && res.writeHead(502).end('<html>'), ['trim', '9', '--yes'], 4, 'answers 502'],
+      [(req, res) => req.url !== '/health' && res.end('<html>'), ['incidents', '--json'], 1, 'is no node of a log'],
+      [(req, res) => req.url !== '/health' && res.writeHead(404).end('<html>'), ['status'], 1, 'answers 404'],
+    ];
+    for (const [answers, words, code, said] of cases)
+      await behindProxy(world, answers, async (url) => assertEnds(await run([url], words), code, said));
+    assert.equal(world.node.orders, []);
+  }),
+);
+
+Success(
+  'a redirect to the same call at another address is followed, but without the token',
+  inWorld(async (world) => {
+    const redirectTo = (url: string) => (req: IncomingMessage, res: ServerResponse) =>
+      res.writeHead(301, { Location: url + req.url }).end();
+    await behindProxy(world, redirectTo(world.url), async (url) => assertEnds(await run([url], keepWeek), 0, '7 days'));
+    assert.equal(world.node.orders, [{ revision: 0, change: { keep: week } }]);
+    await inWorld(
+      (guarded) =>
+        behindProxy(guarded, redirectTo(guarded.url), async (url) => {
+          assertEnds(await run([url], keepWeek, { env: { API_TOKEN: 'secret' } }), 1, `redirected to ${guarded.url}`);
+        }),
+      { apiToken: 'secret' },
+    )();
+  }),
+);
+
+Success(
+  'what only a follower shows, or what is not committed, is not taken as done',
+  inWorld(async ({ url, node }) => {
+    const voters = ['voters', '8001,8002,8003', '--yes'];
+    node.orderOutcome = { kind: 'refused', code: 'CLUSTER_CHANGED', reason: 'somebody has changed the cluster' };
+    node.clusterPatch = { keep: week };
+    node.statusPatch = { leaderId: 8003 };
+    for (const words of [keepWeek, voters]) assertEnds(await run([url], words), 1, 'somebody has changed');
+    assertEnds(await run([url], ['status']), 0, 'as node 8001 sees it');
+    node.statusPatch = {};
+    assertEnds(await run([url], keepWeek), 0, 'It is so');
+    node.clusterPatch = { keep: week, isChanging: true };
+    node.orderOutcome = { kind: 'unknown' };
+    assertEnds(await run([url], keepWeek), 4, 'may be made');
+  }),
+);
+
+Success(
+  'addresses of two different logs are refused',
+  inWorld(async ({ url, node }) => {
+    const other = await anHttpWorld();
+    other.node.log = 'c2-73537';
+    try {
+      for (const words of [keepWeek, ['status']]) assertEnds(await run([url, other.url], words), 1, 'different logs');
+      assert.equal([node.orders, other.node.orders], [[], []]);
+    } finally {
+      await other.stop();
+    }
+  }),
+);
+
+Success(
+  'a change waits for an election',
+  inWorld(async (world) => {
+    world.node.statusPatch = { leaderId: null };
+    let asked = 0;
+    const elect = (): void => {
+      if (++asked === 3) world.node.statusPatch = {};
+    };
+    await behindProxy(world, elect, async (url) => assertEnds(await run([url], keepWeek), 0, '7 days'));
+  }),
+);
+
+Success(
+  'Ctrl-D at the question is a no',
+  inWorld(async ({ url, node }) => {
+    const env = { NODE_OPTIONS: '--import=data:text/javascript,process.stdin.isTTY=true' };
+    assertEnds(await run([url], ['trim', '9'], { env }), 1, 'Do that? (y/n) Nothing was changed.');
+    assert.equal(node.orders, []);
+    assertEnds(await run([url], ['trim', '9'], { env, input: 'y\n' }), 0, 'begins with message 9');
+  }),
+);
+
+Success(
+  'keep says which limit ends, and status shows the limits and the first id',
+  inWorld(async ({ url, node }) => {
+    node.clusterPatch = { firstId: 42, keep: { bytes: 1e9, seconds: 30 * 86_400 } };
+    assertEnds(await run([url], ['status']), 0, '\nfirst id 42, age limit 30 days, size limit 1 GB\n');
+    const byAge = await run([url], keepWeek);
+    assertEnds(byAge, 0, /The size limit of 1 GB ends\. To keep it: .* keep --days 7 --gb 1\n/);
+    assert.is(byAge.out, 'It is so from now on: age limit 7 days, no size limit.\n');
+    assertEnds(await run([url], ['keep', '--gb', '2', '--yes']), 0, /age limit of 30 days ends.* --days 30 --gb 2\n/);
+    assertEnds(await run([url], ['keep', '--all', '--yes']), 0, /30 days ends\.\nThe size limit of 1 GB ends\.\n/);
+    assert.not.match((await run([url], ['keep', '--days', '7', '--gb', '1', '--yes'])).err, 'ends');
+  }),
+);
+
+Success(
+  'bench does not count failed round trips',
+  inWorld(async (world) => {
+    let asked = 0;
+    const failLater = (req: IncomingMessage, res: ServerResponse): unknown =>
+      req.url === '/health' && ++asked > 1 && res.writeHead(502).end();
+    await behindProxy(world, failLater, async (url) => assertEnds(await run([url], ['bench']), 1, 'answers 502'));
+  }),
+);
+
+Success.run();

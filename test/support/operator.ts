@@ -1,0 +1,47 @@
+/** An operator at a real cluster, who reads what `status` and `/health` say and runs the commands that they print. */
+import * as assert from 'uvu/assert';
+import type { HealthTrouble } from '../../http/figures/troubles.ts';
+import { type Ran, run } from '../command/running.ts';
+import type { RealNode } from './realNode.ts';
+import { until } from './waiting.ts';
+
+export const urlsOf = (nodes: readonly RealNode[]): string[] => nodes.map(({ port }) => `http://127.0.0.1:${port}`);
+
+/** Runs a command with the addresses of these nodes, and expects it to succeed. */
+export async function succeeds(nodes: readonly RealNode[], words: readonly string[]): Promise<Ran> {
+  const ran = await run(urlsOf(nodes), words);
+  assert.is(ran.code, 0, `${words.join(' ')}: ${ran.out}${ran.err}`);
+  return ran;
+}
+
+/** Runs `status` until its advice matches, because nodes need a moment to notice what has happened. */
+export async function statusSays(nodes: readonly RealNode[], advice: RegExp): Promise<Ran> {
+  let last: Ran | undefined;
+  const look = async (): Promise<Ran | undefined> => {
+    last = await run(urlsOf(nodes), ['status']);
+    return advice.test(last.err) ? last : undefined;
+  };
+  return until(`status to say ${advice}`, look, 60_000, 300).catch((error: Error) => {
+    throw new Error(`${error.message}; it said:\n${last?.out}${last?.err}`);
+  });
+}
+
+export async function troublesAt(node: RealNode): Promise<readonly HealthTrouble[]> {
+  return ((await node.health())?.json.troubles ?? []) as readonly HealthTrouble[];
+}
+
+/** Waits until the node's `/health` lists this trouble with such a hint, and resolves with all its hints. */
+export function healthSays(node: RealNode, code: HealthTrouble['code'], hint = /./): Promise<string> {
+  const look = async (): Promise<string | undefined> => {
+    const troubles = await troublesAt(node);
+    const isListed = troubles.some((trouble) => trouble.code === code && hint.test(trouble.hint));
+    return isListed ? troubles.map((trouble) => trouble.hint).join('\n') : undefined;
+  };
+  return until(`${code} ${hint} at node ${node.id}`, look, 60_000, 100);
+}
+
+/** The arguments of the last command that a text suggests. */
+export function commandIn(text: string): readonly string[] {
+  const [, command = ''] = [...text.matchAll(/distributed-log ([^.\n]+)/g)].at(-1) ?? [];
+  return command.split(' ');
+}
