@@ -1,5 +1,7 @@
 /** One WebSocket of an append stream: frames out, answers in, and how it ended. */
 import { LogError } from './errors.ts';
+import { objectIn } from './failure.ts';
+import { isPosition } from './write.ts';
 
 /** As browsers have it, and `ws`. */
 export interface Socket {
@@ -33,20 +35,34 @@ export interface End {
 export class AppendSocket {
   readonly #socket: Socket;
   readonly #onEnd: () => void;
+  /** How many frames have been sent and not answered. */
+  #unanswered = 0;
   end: End | undefined;
 
-  constructor(socket: Socket, on: { answer(answer: Answer): void; change(): void }) {
+  /** `from` is the number of the first frame. */
+  constructor(socket: Socket, from: number, on: { answer(answer: Answer): void; change(): void }) {
     this.#socket = socket;
     this.#onEnd = on.change;
     let error: LogError | undefined;
+    let answeredTo = from - 1;
     socket.onopen = on.change;
     socket.onerror = () => {}; // Its end follows.
     socket.onmessage = ({ data }: { readonly data: unknown }) => {
       if (this.end !== undefined) return; // Its frames go by another way now, and are answered there.
       for (const line of String(data).trimEnd().split('\n')) {
-        const said = JSON.parse(line);
-        if ('error' in said) error = new LogError(said.code, said.error, { outcome: said.outcome, hint: said.hint });
-        else on.answer(said);
+        const said = objectIn(line);
+        if (typeof said.code === 'string') {
+          error = new LogError(said.code, said.error, { outcome: said.outcome, hint: said.hint });
+          continue;
+        }
+        // Each frame is one message, and a line answers the frames that follow the last line.
+        const { n, count, first_id: id, lamport_timestamp: lamport } = said;
+        const fits = Number.isInteger(count) && count > 0 && count <= this.#unanswered && n === answeredTo + count;
+        if (!fits || !isPosition({ id, lamport }))
+          return this.close(new LogError('UNREACHABLE', 'the answer is not a confirmation of these messages'));
+        answeredTo = n;
+        this.#unanswered -= count;
+        on.answer(said);
       }
     };
     socket.onclose = ({ code, reason }: { readonly code: number; readonly reason: string }) => {
@@ -63,6 +79,7 @@ export class AppendSocket {
     return this.#socket.bufferedAmount;
   }
   send(text: string): void {
+    this.#unanswered++;
     this.#socket.send(text);
   }
   close(error = new LogError('CLOSED', 'closed by this side')): void {

@@ -1,4 +1,4 @@
-/** The one kind of error that calls end with. */
+/** The errors of the client. Calls end with a LogError. */
 
 /** What became of a write. */
 export type Outcome = 'done' | 'not_done' | 'unknown';
@@ -10,7 +10,7 @@ export interface LogErrorDetails extends ErrorOptions {
 }
 
 export class LogError extends Error {
-  /** Of the API, or UNREACHABLE, TIMEOUT, ABORTED, BUFFER_FULL, CLOSED, LOG_REPLACED. */
+  /** An error code of the API, or UNREACHABLE, REDIRECTED, TIMEOUT, ABORTED, BUFFER_FULL or CLOSED. */
   readonly code: string;
   /** Of a write. */
   declare readonly outcome?: Outcome;
@@ -25,5 +25,12 @@ export class LogError extends Error {
     if (details.outcome !== undefined) this.outcome = details.outcome;
     if (details.hint !== undefined) this.hint = details.hint;
     if (details.firstId !== undefined) this.firstId = details.firstId;
+  }
+}
+
+/** An answer that claims success but is not what a node would send. It counts as a failure of that address. */
+export class InvalidAnswer extends Error {
+  constructor(expected: string) {
+    super(`the answer is not ${expected}`);
   }
 }

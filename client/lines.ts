@@ -2,52 +2,53 @@
 import type { Answer } from './nodes.ts';
 import { within } from './waiting.ts';
 
-/** Two heartbeats of a node, and a little. */
-const silentMs = 35_000;
 const newline = 0x0a;
 
 export class Lines {
   readonly url: string;
-  readonly #answer: Answer;
-  readonly #pieces: { read(): Promise<{ readonly value?: Uint8Array | undefined }> } | undefined;
+  /** The Lamport-Time of the answer. */
+  readonly lamport: number;
+  readonly #stop: AbortController;
+  readonly #pieces: ReadableStreamDefaultReader<Uint8Array> | undefined;
   readonly #decoder = new TextDecoder();
   /** The line that has not ended: a long one comes in hundreds of pieces. */
   #rest: Uint8Array[] = [];
   #next: Promise<string | undefined> | undefined;
 
-  constructor(answer: Answer) {
-    this.url = answer.url;
-    this.#answer = answer;
-    this.#pieces = answer.response.body?.getReader();
+  constructor({ url, response, stop }: Answer) {
+    this.url = url;
+    this.lamport = Number(response.headers.get('lamport-time'));
+    this.#stop = stop;
+    this.#pieces = response.body?.getReader();
   }
 
-  /** Whether the first ones are there in so long; they are kept. */
-  async begins(ms: number): Promise<boolean> {
-    this.#next = this.next();
-    return (
-      (await within(
-        ms,
-        this.#next.then(() => true),
-      )) === true
-    );
+  /** Resolves when `next()` has its result, and rejects if the connection breaks. */
+  get ready(): Promise<true> {
+    this.#next ??= this.#read();
+    return this.#next.then(() => true);
+  }
+  async isReadyWithin(ms: number, signal?: AbortSignal): Promise<boolean> {
+    return (await within(ms, this.ready, signal)) === true;
   }
 
-  /** Some, perhaps none yet; undefined at the end. */
-  next(withinMs = silentMs): Promise<string | undefined> {
-    const next = this.#next ?? this.#read(Math.min(withinMs, silentMs));
+  /** The next complete lines, perhaps none yet; undefined at the end. */
+  next(): Promise<string | undefined> {
+    const next = this.#next ?? this.#read();
     this.#next = undefined;
     return next;
   }
 
+  get isStopped(): boolean {
+    return this.#stop.signal.aborted;
+  }
   stop(): void {
-    this.#answer.stop.abort();
+    this.#stop.abort();
+    this.#pieces?.cancel().catch(() => {}); // A custom fetch may not pass the abort on to the body.
   }
 
-  async #read(withinMs: number): Promise<string | undefined> {
-    if (this.#pieces === undefined) return undefined;
-    const piece = await within(withinMs, this.#pieces.read());
-    if (piece === undefined) throw new Error('nothing came in time');
-    if (piece.value === undefined) return undefined;
+  async #read(): Promise<string | undefined> {
+    const piece = await this.#pieces?.read();
+    if (piece?.value === undefined) return undefined;
     const end = piece.value.lastIndexOf(newline) + 1;
     if (end === 0) {
       this.#rest.push(piece.value);

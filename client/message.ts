@@ -1,5 +1,5 @@
 /** Messages as nodes write them, and as programs get them. */
-import { LogError } from './errors.ts';
+import { InvalidAnswer, LogError } from './errors.ts';
 import type { Codec, Message } from './types.ts';
 
 export interface Raw {
@@ -9,6 +9,12 @@ export interface Raw {
   readonly node_id: number;
   readonly physical_timestamp: number;
   readonly seen: number;
+}
+
+export function checkedMessage(value: unknown): Raw {
+  const { id, content, lamport_timestamp: lamport } = Object(value);
+  if (Number.isInteger(id) && Number.isInteger(lamport) && typeof content === 'string') return value as Raw;
+  throw new InvalidAnswer('a message');
 }
 
 export class Received<T> implements Message<T> {
@@ -46,11 +52,11 @@ export class Received<T> implements Message<T> {
  */
 export function saidIn(lines: string): readonly (Raw | number)[] {
   // That is much quicker than line by line.
-  if (lines.startsWith('{')) return JSON.parse(`[${lines.trimEnd().replaceAll('\n', ',')}]`);
+  if (lines.startsWith('{')) return JSON.parse(`[${lines.trimEnd().replaceAll('\n', ',')}]`).map(checkedMessage);
   return lines.split('\n').flatMap((line) => {
     if (line.startsWith('data: ')) {
       const said = JSON.parse(line.slice(6));
-      if ('content' in said) return said;
+      if (typeof said?.code !== 'string') return checkedMessage(said);
       throw new LogError(said.code, said.detail ? `${said.error}: ${said.detail}` : said.error, {
         hint: said.hint,
         firstId: said.first_id,

@@ -2,8 +2,12 @@
  * The WebSocket of programs on Node. Frames that are sent in one go leave together: a system call for each would cost more than all
  * else that the client does with it.
  */
+import './lendRequire.ts'; // It must be evaluated just before ws.
 import { WebSocket } from 'ws';
 import type { OpenSocket } from './appendSocket.ts';
+import { takeBackRequire } from './lendRequire.ts';
+
+takeBackRequire();
 
 /** A source that never waits would keep them all. */
 const maxHeld = 64;

@@ -5,11 +5,13 @@
  * N2. The next is the one with the fewest failures in the last minute, then the one that answered first when all were met.
  * N3. At rest there is no timer.
  */
-import { LogError } from './errors.ts';
+import { InvalidAnswer } from './errors.ts';
+import { type Failure, failureOfAnswer, failureOfThrow } from './failure.ts';
 import { Memory } from './memory.ts';
-import type { Failure, Tries } from './tries.ts';
+import { request } from './request.ts';
+import type { Tries } from './tries.ts';
 import type { Options } from './types.ts';
-import { sleep, within } from './waiting.ts';
+import { onAbort, sleep, within } from './waiting.ts';
 
 export interface Call {
   readonly path: string;
@@ -28,6 +30,8 @@ export interface Question<R> {
   readonly signal?: AbortSignal | undefined;
   readonly tries: Tries;
   readonly firstTryMs?: number;
+  /** The address to try first, whatever its record. */
+  readonly firstUrl?: string | undefined;
 }
 
 export interface Answer {
@@ -35,6 +39,14 @@ export interface Answer {
   readonly response: Response;
   /** Ends the connection, also while it is read. */
   readonly stop: AbortController;
+}
+
+export interface Health {
+  readonly url: string;
+  /** The status of /health, or 0 if no answer came. */
+  readonly status: number;
+  /** The Lamport time of the node's newest message, or 0 if it does not say. */
+  readonly lamport: number;
 }
 
 interface Node {
@@ -49,19 +61,23 @@ const firstTryMs = 2_000;
 /** What an answer may take beside what the node was told to wait. */
 const wayMs = 1_000;
 const shortestTryMs = 100;
+/** Readers share an answer of /health for this long. */
+const healthFreshMs = 1_000;
 const rememberMs = 60_000;
 const [pauseMsMin, pauseMsMax] = [50, 2_000];
 
 export class Nodes {
+  readonly urls: readonly string[];
   readonly #nodes: readonly Node[];
+  readonly #health = new Map<string, { readonly askedAt: number; readonly answer: Promise<Health> }>();
   readonly #options: Options;
   #met: Promise<void> | undefined;
   #haveMet = false;
   #token: string | undefined;
 
   constructor(urls: readonly string[], options: Options) {
-    const bases = [...new Set(urls.map(baseOf))];
-    this.#nodes = bases.map((url) => ({ url, roundTripMs: Number.POSITIVE_INFINITY, failedAt: [] }));
+    this.urls = [...new Set(urls.map(baseOf))];
+    this.#nodes = this.urls.map((url) => ({ url, roundTripMs: Number.POSITIVE_INFINITY, failedAt: [] }));
     if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
     this.#options = options;
   }
@@ -69,11 +85,12 @@ export class Nodes {
   async ask<R>(question: Question<R>): Promise<R> {
     const { signal, until, tries } = question;
     const tried = new Set<string>();
+    const refusing = new Set<string>();
     let round = 0;
     let waitMs = 0;
     let isTokenNew = false;
     for (;;) {
-      const node = await this.#next(tried, until - Date.now(), signal);
+      const node = await this.#next(tried, until - Date.now(), signal, question.firstUrl);
       if (signal?.aborted) throw tries.aborted(signal.reason);
       const leftMs = until - Date.now();
       // A last try that ends too late would leave in doubt what became of all. And timers may come a millisecond early.
@@ -82,7 +99,7 @@ export class Nodes {
       tries.begin();
       const result = await this.#try(node, question, Math.ceil(tryMs));
       if ('value' in result) return result.value;
-      const { error, again } = result;
+      const { error, retry } = result;
       tries.note(node.url, error);
       if (signal?.aborted) throw tries.aborted(signal.reason);
       if (error.code === 'TOKEN_REQUIRED' && typeof this.#options.auth === 'function' && !isTokenNew) {
@@ -90,9 +107,8 @@ export class Nodes {
         this.forgetToken();
         continue;
       }
-      // A node of an earlier release, that does not know what is asked for: one of the others may.
-      const isOlder = error.code === 'UNKNOWN_PARAMETER' && tries.count(error.code) < this.#nodes.length;
-      if (!again && !isOlder) throw tries.refused(error);
+      if (retry === 'elsewhere') refusing.add(node.url);
+      if (retry === 'never' || refusing.size === this.#nodes.length) throw tries.refused(error);
       this.failed(node.url, error);
       tried.add(node.url);
       waitMs = Math.max(waitMs, result.waitMs);
@@ -103,9 +119,6 @@ export class Nodes {
     }
   }
 
-  get count(): number {
-    return this.#nodes.length;
-  }
   /** Which one to open something else than a request at. */
   async next(tried: ReadonlySet<string>, signal?: AbortSignal): Promise<string> {
     return (await this.#next(tried, maxWaitMs, signal)).url;
@@ -117,6 +130,15 @@ export class Nodes {
   /** It was refused: a function is asked for another one. */
   forgetToken(): void {
     this.#token = undefined;
+  }
+
+  /** Never rejects. */
+  health(url: string): Promise<Health> {
+    const known = this.#health.get(url);
+    if (known && performance.now() - known.askedAt < healthFreshMs) return known.answer;
+    const answer = this.#askHealth(url);
+    this.#health.set(url, { askedAt: performance.now(), answer });
+    return answer;
   }
 
   /** Counts against a node, and is told. */
@@ -131,7 +153,12 @@ export class Nodes {
     return sleep(Math.max(ms, atLeastMs), signal);
   }
 
-  async #next(tried: ReadonlySet<string>, ms: number, signal: AbortSignal | undefined): Promise<Node> {
+  async #next(
+    tried: ReadonlySet<string>,
+    ms: number,
+    signal: AbortSignal | undefined,
+    firstUrl?: string,
+  ): Promise<Node> {
     this.#met ??= this.#meet().then(() => {
       this.#haveMet = true;
     });
@@ -140,6 +167,7 @@ export class Nodes {
     for (const node of this.#nodes) node.failedAt = node.failedAt.filter((at) => at > since);
     const rank = (node: Node): readonly number[] => [
       tried.has(node.url) ? 1 : 0,
+      node.url === firstUrl ? 0 : 1,
       node.failedAt.length,
       node.roundTripMs,
     ];
@@ -152,27 +180,28 @@ export class Nodes {
     const beganAt = performance.now();
     await new Promise<void>((resolve) => {
       const meet = async (node: Node): Promise<void> => {
-        const stop = new AbortController();
-        const timer = setTimeout(() => stop.abort(), firstTryMs);
-        try {
-          const { ok, body } = await this.#fetch(
-            node,
-            { path: '/health' },
-            await this.headersFor(new Memory()),
-            stop.signal,
-          );
-          node.roundTripMs = performance.now() - beganAt;
-          if (ok) resolve();
-          else node.failedAt.push(Date.now());
-          await body?.cancel();
-        } catch {
-          node.failedAt.push(Date.now());
-        } finally {
-          clearTimeout(timer);
-        }
+        const { status } = await this.health(node.url);
+        // An address that redirects or refuses is the quickest to answer, but must not become the favourite.
+        if (status === 200 || status >= 500) node.roundTripMs = performance.now() - beganAt;
+        if (status === 200) resolve();
+        else node.failedAt.push(Date.now());
       };
       void Promise.all(this.#nodes.map(meet)).then(() => resolve());
     });
+  }
+
+  async #askHealth(url: string): Promise<Health> {
+    const stop = new AbortController();
+    const timer = setTimeout(() => stop.abort(), firstTryMs);
+    try {
+      const response = await this.#fetch(url, { path: '/health' }, new Memory(), stop.signal);
+      await response.text(); // Reading the body keeps the connection for the next request.
+      return { url, status: response.status, lamport: Number(response.headers.get('lamport-time')) };
+    } catch {
+      return { url, status: 0, lamport: 0 };
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   async #try<R>(node: Node, question: Question<R>, tryMs: number): Promise<{ readonly value: R } | Failure> {
@@ -180,32 +209,27 @@ export class Nodes {
     const { url } = node;
     const call = question.call(tryMs);
     const stop = new AbortController();
-    const abort = (): void => stop.abort(signal?.reason);
-    signal?.addEventListener('abort', abort);
+    const unsubscribe = onAbort(signal, () => stop.abort(signal?.reason));
     let isLate = false;
     const timer = setTimeout(() => {
       isLate = true;
       stop.abort();
     }, tryMs + wayMs);
-    let isDone = false;
+    let isAccepted = false;
     try {
-      const response = await this.#fetch(node, call, await this.headersFor(memory), stop.signal);
-      if (!response.ok) return await failureOf(response);
-      if (!response.headers.has('lamport-time')) return noNode(response);
-      isDone = true;
+      const response = await this.#fetch(url, call, memory, stop.signal);
+      if (!response.ok) return await failureOfAnswer(response);
+      if (!/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
+        throw new InvalidAnswer('from a node: this is no node of a log, or a proxy answers for it');
+      isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteAnswer(response.headers);
       return { value: await question.read({ url, response, stop }) };
     } catch (error) {
-      if (error instanceof LogError) return { error, again: false, waitMs: 0 };
-      const outcome = isDone ? 'done' : wasSent(error) ? 'unknown' : 'not_done';
-      const details = { outcome, cause: error } as const;
-      const why = isLate
-        ? new LogError('TIMEOUT', `no answer within ${tryMs} ms`, details)
-        : new LogError('UNREACHABLE', reasonOf(error), details);
-      return { error: why, again: true, waitMs: 0 };
+      stop.abort();
+      return failureOfThrow(error, isAccepted, isLate ? tryMs : undefined);
     } finally {
       clearTimeout(timer);
-      signal?.removeEventListener('abort', abort);
+      unsubscribe();
     }
   }
 
@@ -215,14 +239,9 @@ export class Nodes {
     return this.#token;
   }
 
-  #fetch(node: Node, call: Call, headers: Record<string, string>, signal: AbortSignal): Promise<Response> {
-    const { fetch: ownFetch = fetch } = this.#options;
-    return ownFetch(node.url + call.path, {
-      method: call.body === undefined ? 'GET' : 'POST',
-      headers: { ...headers, ...call.headers },
-      ...(call.body !== undefined && { body: call.body }),
-      signal,
-    });
+  async #fetch(url: string, call: Call, memory: Memory, signal: AbortSignal): Promise<Response> {
+    const headers = { ...(await this.headersFor(memory)), ...call.headers };
+    return request(this.#options.fetch ?? fetch, url + call.path, { headers, body: call.body, signal });
   }
 }
 
@@ -241,47 +260,3 @@ const isLess = (a: readonly number[], b: readonly number[]): boolean => {
   const at = a.findIndex((value, i) => value !== b[i]);
   return at >= 0 && (a[at] as number) < (b[at] as number);
 };
-
-/** An error of the API, or of a proxy. */
-async function failureOf(response: Response): Promise<Failure> {
-  const { status, statusText, headers } = response;
-  const text = await response.text();
-  let said: Record<string, unknown> = {};
-  try {
-    said = Object(JSON.parse(text));
-  } catch {
-    // A page of a proxy, for people.
-  }
-  const { error, code, outcome, hint, detail, retry_after_ms: retryAfterMs, first_id: firstId } = said;
-  const isOurs = typeof code === 'string';
-  const message = isOurs
-    ? `${error}${detail === undefined ? '' : `: ${detail}`}`
-    : `it answered ${status} ${statusText}`;
-  const again = status >= 500 || status === 408 || status === 429;
-  return {
-    error: new LogError(isOurs ? code : 'UNREACHABLE', message.trim(), {
-      outcome: outcome === 'not_done' || outcome === 'unknown' ? outcome : again ? 'unknown' : 'not_done',
-      hint: typeof hint === 'string' ? hint : undefined,
-      firstId: typeof firstId === 'number' ? firstId : undefined,
-    }),
-    again,
-    waitMs: typeof retryAfterMs === 'number' ? retryAfterMs : Number(headers.get('retry-after') ?? 0) * 1000 || 0,
-  };
-}
-
-const noNode = (response: Response): Failure => ({
-  error: new LogError('UNREACHABLE', `${response.url} is no node of a log, or a proxy answers for it`, {
-    outcome: 'unknown',
-  }),
-  again: true,
-  waitMs: 0,
-});
-
-/** Node tells that no connection came to be; browsers do not. */
-const neverSent = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT/;
-const causeOf = (error: unknown): unknown => (error instanceof Error ? (error.cause ?? error) : error);
-const wasSent = (error: unknown): boolean => !neverSent.test(String(Object(causeOf(error)).code));
-function reasonOf(error: unknown): string {
-  const cause = causeOf(error);
-  return cause instanceof Error ? cause.message || String(Object(cause).code ?? cause.name) : String(cause);
-}

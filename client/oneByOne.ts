@@ -4,17 +4,17 @@
 export class OneByOne<Piece, Item> implements AsyncIterableIterator<Item> {
   readonly #pieces: AsyncGenerator<readonly Piece[]>;
   readonly #made: (piece: Piece) => Item;
-  readonly #isOver: () => boolean;
+  readonly #ended: AbortController;
   #some: readonly Piece[] = [];
   #at = 0;
   #isDone = false;
   #coming: Promise<void> | undefined;
 
-  /** `isOver`: what is there is no longer wanted. */
-  constructor(pieces: AsyncGenerator<readonly Piece[]>, made: (piece: Piece) => Item, isOver: () => boolean) {
+  /** Once `ended` aborts, buffered items are dropped and `pieces` must stop waiting. `return()` aborts it too. */
+  constructor(pieces: AsyncGenerator<readonly Piece[]>, made: (piece: Piece) => Item, ended: AbortController) {
     this.#pieces = pieces;
     this.#made = made;
-    this.#isOver = isOver;
+    this.#ended = ended;
   }
 
   [Symbol.asyncIterator](): this {
@@ -22,13 +22,14 @@ export class OneByOne<Piece, Item> implements AsyncIterableIterator<Item> {
   }
   next(): Promise<IteratorResult<Item>> {
     if (this.#isDone) return Promise.resolve({ done: true, value: undefined });
-    if (this.#at < this.#some.length && !this.#isOver())
+    if (this.#at < this.#some.length && !this.#ended.signal.aborted)
       return Promise.resolve({ done: false, value: this.#made(this.#some[this.#at++] as Piece) });
     this.#coming ??= this.#come();
     return this.#coming.then(() => this.next());
   }
   async return(): Promise<IteratorResult<Item>> {
     this.#isDone = true;
+    this.#ended.abort(); // A generator would take the return only after a pending next().
     await this.#pieces.return(undefined);
     return { done: true, value: undefined };
   }
@@ -40,7 +41,7 @@ export class OneByOne<Piece, Item> implements AsyncIterableIterator<Item> {
       isDone = next.done === true;
       if (next.done !== true) [this.#some, this.#at] = [next.value, 0];
     } finally {
-      this.#isDone = isDone;
+      this.#isDone ||= isDone;
       this.#coming = undefined;
     }
   }

@@ -4,19 +4,20 @@
  * R1. Only the message that comes next is taken: what was seen is passed over, and a node that leaves one
  *     out is left.
  * R2. A reader reads no further than its loop has come. A node that has given up waiting for it is asked anew.
- * R3. A tail from which nothing comes for longer than its node would be silent is opened elsewhere. Where a proxy holds it
- *     back, lists are asked for instead.
+ * R3. A reader leaves a node that has stopped delivering (watchdog.ts). If a proxy holds a tail back, it reads a list instead.
  * R4. The end of a connection does not prove that a list is complete: proxies and Node 20's fetch can report a broken connection
  *     as a normal end. `read()` takes its end from the headers of its first list, and asks again until it has arrived there.
  */
-import { LogError } from './errors.ts';
+import { InvalidAnswer, LogError } from './errors.ts';
 import { Lines } from './lines.ts';
 import type { Memory } from './memory.ts';
-import { type Raw, Received, saidIn } from './message.ts';
+import { checkedMessage, type Raw, Received, saidIn } from './message.ts';
 import type { Answer, Nodes } from './nodes.ts';
 import { OneByOne } from './oneByOne.ts';
 import { Tries } from './tries.ts';
 import type { Codec, Message, ReadOptions } from './types.ts';
+import { onAbort } from './waiting.ts';
+import { Stalled, Watchdog } from './watchdog.ts';
 
 const firstTryMs = 5_000;
 /** A node's first line comes with its header. */
@@ -27,7 +28,7 @@ export interface Source<T> {
   readonly memory: Memory;
   readonly codec: Codec<T>;
   readonly timeoutMs: number;
-  /** The client closes: readers end as if there was no more. */
+  /** Aborts when the client closes. Then `follow()` ends, and an unfinished `read()` fails. */
   readonly closing: AbortSignal;
 }
 
@@ -50,13 +51,19 @@ export class Reader<T> {
   /** R1: behind what was taken of these lines. */
   #gap: Error | undefined;
   readonly #ended = new AbortController();
-  #isOver = false;
+  readonly #watchdog: Watchdog;
+  /** The node that the watchdog has chosen for the next request. */
+  #betterUrl: string | undefined;
+  /** How many messages have been received but not yet handed to the loop. */
+  #buffered = 0;
 
   constructor(source: Source<T>, options: ReadOptions, follows: boolean) {
     const { after, last, limit = Number.POSITIVE_INFINITY, linearizable = false } = options;
     if (last !== undefined && after !== undefined)
       throw new TypeError('a reader begins at `after` or at `last`, not both');
+    if (Number.isNaN(limit)) throw new TypeError('`limit` must be a number, not NaN');
     this.#source = source;
+    this.#watchdog = new Watchdog(source.nodes);
     this.#options = options;
     this.#follows = follows;
     this.#at = after;
@@ -68,29 +75,30 @@ export class Reader<T> {
   messages(): AsyncIterable<Message<T>> {
     const { memory, codec } = this.#source;
     const made = (message: Raw): Message<T> => {
+      this.#buffered--;
       memory.noteTime(message.lamport_timestamp);
       return new Received(message, codec);
     };
-    return new OneByOne(this.#pieces(), made, () => this.#isOver);
+    return new OneByOne(this.#pieces(), made, this.#ended);
   }
 
   async *#pieces(): AsyncGenerator<readonly Raw[]> {
     const { closing } = this.#source;
     const { signal } = this.#options;
-    const end = (): void => {
-      this.#isOver = true;
-      this.#ended.abort();
-      this.#lines?.stop();
-    };
-    for (const each of [signal, closing]) each?.addEventListener('abort', end);
+    const end = (): void => this.#ended.abort();
+    const subscriptions = [onAbort(signal, end), onAbort(closing, end)];
+    onAbort(this.#ended.signal, () => this.#lines?.stop());
     if (signal?.aborted || closing.aborted) end();
     try {
       for (let some = await this.#next(); some !== undefined; some = await this.#next()) yield some;
     } finally {
-      for (const each of [signal, closing]) each?.removeEventListener('abort', end);
+      for (const unsubscribe of subscriptions) unsubscribe();
       end();
+      this.#lines?.stop(); // The lines may have been opened just as the reader ended.
     }
     if (signal?.aborted) throw new Tries('read').aborted(signal.reason);
+    if (closing.aborted && !this.#follows && !(this.#isComplete && this.#buffered === 0))
+      throw new LogError('CLOSED', 'the client was closed before read() had reached the end');
   }
 
   get #isComplete(): boolean {
@@ -110,8 +118,11 @@ export class Reader<T> {
           this.#lines = await this.#open(beganAt, tries);
           continue;
         }
-        // A tail has a deadline only while it is being opened.
-        const lines = await this.#lines.next(this.#follows ? undefined : this.#timeoutMs);
+        // A tail has a deadline only while it is being opened, and newer messages do not concern a list.
+        if (this.#follows) await this.#watchdog.wait(this.#lines, Math.max(this.#lamport, this.#lines.lamport));
+        else await this.#watchdog.wait(this.#lines, Number.POSITIVE_INFINITY, this.#timeoutMs);
+        const lines = await this.#lines.next();
+        if (signal.aborted) break;
         if (lines !== undefined) {
           const taken = this.#taken(lines);
           if (taken.length > 0) return taken;
@@ -123,6 +134,7 @@ export class Reader<T> {
       } catch (error) {
         if (signal.aborted) return undefined;
         if (error instanceof LogError || this.#lines === undefined) throw error;
+        if (error instanceof Stalled) this.#betterUrl = error.betterUrl;
         nodes.failed(this.#lines.url, error as Error);
         tries.note(this.#lines.url, new LogError('TIMEOUT', (error as Error).message, { cause: error }));
         this.#failures++;
@@ -148,8 +160,8 @@ export class Reader<T> {
   #peek(place: string, wantedAt: number): Promise<Raw | undefined> {
     return this.#ask(wantedAt, new Tries('read'), `${place}&limit=1`, 'application/json', async ({ response }) => {
       const list: unknown = await response.json();
-      if (!Array.isArray(list)) throw new Error('the answer is not a list of messages');
-      return list[0];
+      if (!Array.isArray(list)) throw new InvalidAnswer('a list of messages');
+      return list.map(checkedMessage)[0];
     });
   }
 
@@ -168,8 +180,12 @@ export class Reader<T> {
       this.#at = found.id;
       this.#lamport = found.lamport_timestamp;
       this.#left--;
-      this.#failures = 0;
       taken.push(found);
+    }
+    if (taken.length > 0) {
+      this.#buffered += taken.length;
+      this.#failures = 0;
+      this.#watchdog.noteProgress();
     }
     return taken;
   }
@@ -193,13 +209,15 @@ export class Reader<T> {
     const type = isTail ? 'text/event-stream' : 'application/x-ndjson';
     const lines = await this.#ask(wantedAt, tries, query, type, async (answer) => {
       const opened = new Lines(answer);
-      isHeldBack = isTail && !(await opened.begins(firstLineMs));
+      isHeldBack = isTail && !(await opened.isReadyWithin(firstLineMs, this.#ended.signal));
       // A reader that has no position yet starts over, so it takes the new end too.
-      if (!this.#follows && (this.#end === undefined || this.#at === undefined)) this.#end = endOf(answer.response);
+      if (!this.#follows && (this.#end === undefined || this.#at === undefined))
+        this.#end = { id: lastIdOf(answer.response), lamport: opened.lamport };
       return opened;
     });
     this.#isLinearizable = false; // The session's Lamport time now covers what the first answer had to show.
-    if (!isHeldBack) return lines;
+    this.#betterUrl = undefined;
+    if (!isHeldBack || this.#ended.signal.aborted) return lines;
     lines.stop();
     const why = new Error('something on the way there holds live messages back: lists are read instead');
     this.#source.nodes.failed(lines.url, why);
@@ -226,14 +244,14 @@ export class Reader<T> {
       signal: this.#ended.signal,
       tries,
       firstTryMs,
+      firstUrl: this.#betterUrl,
       call: (tryMs) => ({ path: `/messages?timeout=${tryMs}${query}${consistency}`, headers: { Accept: type } }),
       read,
     });
   }
 }
 
-function endOf({ headers }: Response): { readonly id: number; readonly lamport: number } {
+function lastIdOf({ headers }: Response): number {
   const lastId = headers.get('last-id') ?? '';
-  const id = /^\d+$/.test(lastId) ? Number(lastId) : Number.POSITIVE_INFINITY;
-  return { id, lamport: Number(headers.get('lamport-time')) };
+  return /^\d+$/.test(lastId) ? Number(lastId) : Number.POSITIVE_INFINITY;
 }

@@ -1,8 +1,8 @@
 /** Sessions: what one user of the log sees and does, over connections that all share. */
 import type { OpenSocket } from './appendSocket.ts';
-import { LogError } from './errors.ts';
+import { InvalidAnswer, LogError } from './errors.ts';
 import { Memory } from './memory.ts';
-import { type Raw, Received } from './message.ts';
+import { checkedMessage, Received } from './message.ts';
 import type { Nodes } from './nodes.ts';
 import { Reader } from './reader.ts';
 import { Stream } from './stream.ts';
@@ -85,18 +85,26 @@ class ClientSession<T> implements Session<T> {
 
   async get(id: number, options?: CallOptions): Promise<Message<T> | undefined> {
     try {
-      return new Received((await this.#ask(`/messages/${id}`, options)) as Raw, this.#shared.codec);
+      return await this.#ask(`/messages/${id}`, options, (answer) => {
+        const message = checkedMessage(answer);
+        if (message.id !== Number(id)) throw new InvalidAnswer(`message ${id}`);
+        return new Received(message, this.#shared.codec);
+      });
     } catch (error) {
       if (error instanceof LogError && error.code === 'MESSAGE_NOT_FOUND') return undefined;
       throw error;
     }
   }
   async relation(a: number, b: number, options?: CallOptions): Promise<Relation> {
-    const answer = await this.#ask(`/messages/${a}/relation/${b}`, options);
-    return (answer as { readonly relation: Relation }).relation;
+    return this.#ask(`/messages/${a}/relation/${b}`, options, (answer) => {
+      const { relation } = Object(answer);
+      if (!['before', 'after', 'concurrent', 'same'].includes(relation)) throw new InvalidAnswer('a relation');
+      return relation as Relation;
+    });
   }
 
-  async #ask(path: string, { signal, timeoutMs = this.#shared.timeoutMs }: CallOptions = {}): Promise<unknown> {
+  async #ask<R>(path: string, options: CallOptions | undefined, resultOf: (answer: unknown) => R): Promise<R> {
+    const { signal, timeoutMs = this.#shared.timeoutMs } = options ?? {};
     this.#checkOpen();
     return this.#shared.nodes.ask({
       memory: this.#memory,
@@ -104,7 +112,7 @@ class ClientSession<T> implements Session<T> {
       signal,
       tries: new Tries('read'),
       call: (tryMs) => ({ path: `${path}?timeout=${tryMs}` }),
-      read: ({ response }) => response.json(),
+      read: async ({ response }) => resultOf(await response.json()),
     });
   }
 

@@ -12,7 +12,8 @@ import { LogError } from './errors.ts';
 import type { Memory } from './memory.ts';
 import type { Nodes } from './nodes.ts';
 import { Tries } from './tries.ts';
-import type { Codec, StreamOptions, Tally } from './types.ts';
+import type { Codec, Position, StreamOptions, Tally } from './types.ts';
+import { onAbort } from './waiting.ts';
 import { marked, refusalOf, write } from './write.ts';
 import type { Busy } from './writer.ts';
 
@@ -39,6 +40,8 @@ export class Stream<T> implements Busy {
   readonly #values: Iterator<T> | AsyncIterator<T>;
   #isExhausted = false;
   #taking: Promise<void> | undefined;
+  /** Why the source failed or one of its values was refused. Nothing may be waiting for the source at that moment. */
+  #sourceFailure: { readonly error: unknown } | undefined;
   /** T2; the first is number `#next`. */
   readonly #frames: string[] = [];
   #length = 0;
@@ -62,6 +65,7 @@ export class Stream<T> implements Busy {
     this.#options = options;
     this.#values = Symbol.asyncIterator in values ? values[Symbol.asyncIterator]() : values[Symbol.iterator]();
     this.#next = options.from ?? 1;
+    if (!Number.isInteger(this.#next)) throw new TypeError(`\`from\` must be a whole number, not ${options.from}`);
     this.#changed();
     this.idle = this.#run();
   }
@@ -75,7 +79,7 @@ export class Stream<T> implements Busy {
     const { nodes } = this.#parts;
     const { signal } = this.#options;
     const timer = setInterval(this.#changed, lookEveryMs);
-    signal?.addEventListener('abort', this.#changed);
+    const unsubscribe = onAbort(signal, this.#changed);
     const tried = new Set<string>();
     try {
       while (!(await this.#isDone())) {
@@ -87,7 +91,7 @@ export class Stream<T> implements Busy {
         nodes.failed(url, end.error);
         if (this.#next > before) tried.clear();
         else tried.add(url);
-        if (tried.size < nodes.count) continue;
+        if (tried.size < nodes.urls.length) continue;
         tried.clear();
         await this.#post();
       }
@@ -100,7 +104,7 @@ export class Stream<T> implements Busy {
       throw new LogError(code, message, { outcome, cause, hint: `${hint} Go on with from: ${this.#next}.`.trim() });
     } finally {
       clearInterval(timer);
-      signal?.removeEventListener('abort', this.#changed);
+      unsubscribe();
       void this.#values.return?.();
     }
   }
@@ -120,13 +124,14 @@ export class Stream<T> implements Busy {
 
   async #isDone(): Promise<boolean> {
     while (this.#frames.length === 0 && !this.#isExhausted) {
-      this.#checkTime();
+      this.#throwIfOver();
       await Promise.race([this.#take(), this.#change]);
     }
     return this.#isExhausted && this.#frames.length === 0;
   }
-  /** Throws when the caller has had enough, or a frame has waited for so long. */
-  #checkTime(): void {
+  /** Throws when the source has failed, the caller has given up, or a frame has waited too long. */
+  #throwIfOver(): void {
+    if (this.#sourceFailure) throw this.#sourceFailure.error;
     const { signal, timeoutMs } = this.#options;
     const end = signal?.aborted ? signal : this.#abandoned;
     if (end) throw new Tries('write').aborted(end.reason);
@@ -136,9 +141,15 @@ export class Stream<T> implements Busy {
 
   /** One at a time, whoever asks: what comes is lost to none. */
   #take(): Promise<void> {
-    this.#taking ??= this.#takeOne().finally(() => {
-      this.#taking = undefined;
-    });
+    this.#taking ??= this.#takeOne().then(
+      () => {
+        this.#taking = undefined;
+      },
+      (error) => {
+        this.#sourceFailure = { error };
+        this.#changed();
+      },
+    );
     return this.#taking;
   }
   async #takeOne(): Promise<void> {
@@ -170,14 +181,17 @@ export class Stream<T> implements Busy {
     const address = `${url.replace(/^http/, 'ws')}/append?session=${encodeURIComponent(session)}&from=${this.#next}`;
     const opened = openSocket(address, await nodes.headersFor(memory));
     if (opened === undefined) return cannotOpen;
-    const socket = new AppendSocket(opened, { answer: (answer) => this.#note(answer), change: this.#changed });
+    const socket = new AppendSocket(opened, this.#next, {
+      answer: (answer) => this.#note(answer),
+      change: this.#changed,
+    });
     const beganAt = Date.now();
     let sent = this.#next - 1;
     try {
       while (socket.end === undefined) {
         const last = this.#next + this.#frames.length - 1;
         const isFull = this.#frames.length >= maxFrames || this.#length >= maxLength;
-        this.#checkTime();
+        this.#throwIfOver();
         if (socket.isReady && sent < last && socket.bufferedAmount < maxBuffered) {
           this.#hasOpened = true;
           socket.send(marked(this.#frames[++sent - this.#next] as string));
@@ -209,7 +223,7 @@ export class Stream<T> implements Busy {
         signal,
         tries: new Tries('write'),
       });
-      const { id = 0, lamport = 0 } = position ?? {};
+      const { id, lamport } = position as Position;
       this.#note({ n: this.#next, first_id: id, count: 1, lamport_timestamp: lamport });
     } while (!(await this.#isDone()) && Date.now() < until);
   }

@@ -1,15 +1,6 @@
 /** What became of the tries of one call so far, and the error that it ends with if none succeeds. */
 import { LogError, type Outcome } from './errors.ts';
 
-/** A try that led nowhere. */
-export interface Failure {
-  readonly error: LogError;
-  /** Whether another try may succeed. */
-  readonly again: boolean;
-  /** What the node asks for. */
-  readonly waitMs: number;
-}
-
 const gravity: readonly Outcome[] = ['not_done', 'unknown', 'done'];
 const graver = (one: Outcome, other: Outcome = 'not_done'): Outcome =>
   gravity.indexOf(one) > gravity.indexOf(other) ? one : other;
@@ -33,10 +24,6 @@ export class Tries {
 
   get areMade(): boolean {
     return this.#failures.size > 0;
-  }
-  /** How many nodes have said this last. */
-  count(code: string): number {
-    return [...this.#failures.values()].filter((error) => error.code === code).length;
   }
   begin(): void {
     this.#isUnderWay = true;

@@ -27,7 +27,7 @@ export interface Session<T> {
   appendBatch(values: readonly T[], options?: AppendOptions): Promise<Position[]>;
   /** As fast as it is taken. Run it again after a crash: nothing is there twice. */
   appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally>;
-  /** What is there now. */
+  /** What is there now. The loop ends normally only after the last message. */
   read(options?: ReadOptions): AsyncIterable<Message<T>>;
   /** What is there, then what comes. */
   follow(options?: ReadOptions): AsyncIterable<Message<T>>;
@@ -40,7 +40,7 @@ export interface Session<T> {
 export interface Log<T> extends Session<T> {
   /** The same connections, a memory of its own: one for each user of a server. */
   session(bookmark?: string): Session<T>;
-  /** Ends readers and waits for appends; late ones reject. */
+  /** Waits for appends, and rejects those that take too long. `follow()` ends; an unfinished `read()` fails with CLOSED. */
   close(options?: CallOptions): Promise<void>;
 }
 

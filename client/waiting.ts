@@ -1,19 +1,38 @@
-/** Time that passes, unless a signal ends it. */
+/** Waiting for time to pass or for a signal to abort. */
 
-/** Ends early, and does not fail, when the signal says so. */
+/** The callbacks for each signal. They share one listener, because Node warns when a signal has more than ten. */
+const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>();
+
+function runCallbacks(this: AbortSignal): void {
+  for (const callback of callbacksOf.get(this) ?? []) callback();
+}
+
+/** Calls back when the signal aborts, but not if it has aborted already. Returns the function that unsubscribes. */
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
+  if (signal === undefined) return () => {};
+  const callbacks = callbacksOf.get(signal) ?? new Set();
+  callbacksOf.set(signal, callbacks);
+  if (callbacks.size === 0) signal.addEventListener('abort', runCallbacks);
+  callbacks.add(callback);
+  return () => {
+    if (callbacks.delete(callback) && callbacks.size === 0) signal.removeEventListener('abort', runCallbacks);
+  };
+}
+
+/** Resolves early, and does not reject, when the signal aborts. */
 export const sleep = (ms: number, signal?: AbortSignal): Promise<void> =>
   within(ms, new Promise<void>(() => {}), signal);
 
-/** What is promised, or undefined if that takes too long or the signal says so; no timer is left behind. */
+/** The promise's value, or undefined if that takes too long or the signal aborts. No timer is left behind. */
 export function within<R>(ms: number, promise: Promise<R>, signal?: AbortSignal): Promise<R | undefined> {
   return new Promise((resolve, reject) => {
     const end = (): void => {
       clearTimeout(timer);
-      signal?.removeEventListener('abort', end);
-      resolve(undefined); // Unless it has what was promised.
+      unsubscribe();
+      resolve(undefined); // This has no effect if the promise has settled first.
     };
     const timer = setTimeout(end, Math.min(ms, 2 ** 31 - 1));
-    signal?.addEventListener('abort', end);
+    const unsubscribe = onAbort(signal, end);
     if (signal?.aborted) end();
     promise.then(resolve, reject).finally(end);
   });

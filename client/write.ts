@@ -1,12 +1,12 @@
 /** One write: a request that keeps its key through all tries, so that however many there are, it is done once. */
-import { LogError } from './errors.ts';
+import { InvalidAnswer, LogError } from './errors.ts';
 import type { Memory } from './memory.ts';
 import type { Call, Nodes, Question } from './nodes.ts';
 import type { Position } from './types.ts';
 
 const maxMessageBytes = 1024 * 1024;
-/** Of a request as JSON, in UTF-16; as UTF-8 that is at most 3 MiB, and a node takes 4. */
-export const maxJsonLength = 1024 * 1024;
+/** A message whose JSON has more UTF-16 units goes as a form. As UTF-8 this is at most 3 MiB, and a node takes 4. */
+const maxJsonLength = 1024 * 1024;
 
 export interface Batch {
   readonly texts: readonly string[];
@@ -24,6 +24,7 @@ export function write(
   { batch, until, signal, tries }: Write,
 ): Promise<readonly Position[]> {
   const since = memory.lamport;
+  let count = 0;
   return nodes.ask({
     memory,
     until,
@@ -31,11 +32,12 @@ export function write(
     tries,
     call: (tryMs) => {
       const { texts, jsons, key } = batch();
+      count = texts.length;
       const keyHeaders = { 'Idempotency-Key': key, ...(since > 0 && { 'Key-Since': String(since) }) };
       const { path, headers, body } = requestOf(texts, jsons);
       return { path: `${path}?timeout=${tryMs}`, headers: { ...headers, ...keyHeaders }, body };
     },
-    read: async ({ response }) => positionsIn((await response.json()) as Written | WrittenBatch),
+    read: async ({ response }) => positionsIn(await response.json(), count),
   });
 }
 
@@ -54,15 +56,21 @@ function requestOf(texts: readonly string[], jsons: readonly string[]): Call & {
 /** What begins so might be taken for another encoding. A byte order mark says that it is none, and is not stored. */
 export const marked = (text: string): string => (/[^\t-\ufefe]/.test(text.slice(0, 4)) ? `\ufeff${text}` : text);
 
-interface Written {
-  readonly id: number;
-  readonly lamport_timestamp: number;
+/** The answer must give a position for each of the `count` messages that were sent. */
+function positionsIn(answer: unknown, count: number): readonly Position[] {
+  const { messages = [answer] } = Object(answer);
+  const positions: Position[] = Array.isArray(messages)
+    ? messages.map((one) => ({ id: one?.id, lamport: one?.lamport_timestamp }))
+    : [];
+  if (positions.length === count && positions.every(isPosition)) return positions;
+  throw new InvalidAnswer('a confirmation of this write');
 }
-interface WrittenBatch {
-  readonly messages: readonly Written[];
-}
-const positionsIn = (answer: Written | WrittenBatch): readonly Position[] =>
-  ('messages' in answer ? answer.messages : [answer]).map((one) => ({ id: one.id, lamport: one.lamport_timestamp }));
+
+export const isPosition = ({ id, lamport }: Position): boolean =>
+  Number.isInteger(id) && id > 0 && Number.isInteger(lamport);
+
+export const byteLength = (text: string): number =>
+  /[^ -~]/.test(text) ? new TextEncoder().encode(text).length : text.length;
 
 /** What no node would take is refused here, so that it does not keep its neighbours out. */
 export function refusalOf(text: string): LogError | undefined {
@@ -70,6 +78,6 @@ export function refusalOf(text: string): LogError | undefined {
   if (typeof text !== 'string')
     return refused('MESSAGE_NOT_TEXT', `a message is a string, not ${typeof text}; for other values give a codec`);
   if (/\p{Cs}/u.test(text)) return refused('NOT_UTF8', 'the message holds half of a surrogate pair');
-  if (text.length * 3 <= maxMessageBytes || new TextEncoder().encode(text).length <= maxMessageBytes) return undefined;
+  if (text.length * 3 <= maxMessageBytes || byteLength(text) <= maxMessageBytes) return undefined;
   return refused('MESSAGE_TOO_LARGE', 'a message is at most 1 MiB of UTF-8');
 }

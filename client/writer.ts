@@ -11,9 +11,12 @@ import type { Memory } from './memory.ts';
 import type { Nodes } from './nodes.ts';
 import { Tries } from './tries.ts';
 import type { AppendOptions, Position } from './types.ts';
-import { type Batch, maxJsonLength, refusalOf, write } from './write.ts';
+import { onAbort } from './waiting.ts';
+import { type Batch, byteLength, refusalOf, write } from './write.ts';
 
 const maxMessagesInRequest = 10_000;
+/** Appends are joined up to this body size, which nginx's default limit of 1 MiB lets through. */
+const maxJoinedBytes = 1_000_000;
 /** A tab that slept notices so soon that its time is over. */
 const lookEveryMs = 5_000;
 
@@ -21,7 +24,8 @@ const lookEveryMs = 5_000;
 interface Item {
   readonly texts: readonly string[];
   readonly jsons: readonly string[];
-  readonly length: number;
+  /** What it adds to a request body, with a comma or bracket after each message. */
+  readonly bytes: number;
   readonly key: string | undefined;
   readonly until: number;
   readonly end: (result: readonly Position[] | LogError) => void;
@@ -82,19 +86,18 @@ export class Writer implements Busy {
       const item: Item = {
         texts,
         jsons,
-        length,
+        bytes: jsons.reduce((sum, json) => sum + byteLength(json) + 1, 0),
         key,
         until: Date.now() + (timeoutMs ?? this.#limits.timeoutMs),
         end: (result) => {
           if (!this.#open.delete(item)) return;
           held.length -= length;
-          signal?.removeEventListener('abort', abort);
-          if (result instanceof LogError) reject(result);
-          else resolve(result);
+          unsubscribe();
+          if (Array.isArray(result)) resolve(result);
+          else reject(result);
         },
       };
-      const abort = (): void => this.#giveUp([item], (tries) => tries.aborted(signal?.reason));
-      signal?.addEventListener('abort', abort);
+      const unsubscribe = onAbort(signal, () => this.#giveUp([item], (tries) => tries.aborted(signal?.reason)));
       held.length += length;
       this.#open.add(item);
       this.#queue.push(item);
@@ -160,11 +163,11 @@ export class Writer implements Busy {
   /** W1, W2: the next request. */
   #take(): readonly Item[] {
     this.#queue = this.#queue.filter((item) => this.#open.has(item));
-    let [count, length, messages] = [0, 0, 0];
+    let [count, bytes, messages] = [0, '['.length, 0];
     for (const item of this.#queue) {
-      length += item.length;
+      bytes += item.bytes;
       messages += item.texts.length;
-      if (count > 0 && (item.key !== undefined || length > maxJsonLength || messages > maxMessagesInRequest)) break;
+      if (count > 0 && (item.key !== undefined || bytes > maxJoinedBytes || messages > maxMessagesInRequest)) break;
       count++;
       if (item.key !== undefined) break;
     }

@@ -61,6 +61,7 @@ const rules: readonly Rule[] = [
   { of: 'http/', may: ['http/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
   // Also for browsers: it needs nothing but `fetch`. In Node it opens WebSockets by a package.
   { of: 'client/nodeSocket.ts', may: ['client/', 'ws'] },
+  { of: 'client/lendRequire.ts', may: ['node:module'] },
   { of: 'client/', may: ['client/'] },
   // Run by the build, never in a browser.
   { of: 'ui/build.mjs', may: ['ui/', ...building] },

@@ -96,6 +96,16 @@ Writes('are cut into requests that a node takes', async () => {
   );
 });
 
+Writes('are joined into bodies of at most 1,000,000 bytes, which nginx lets through by default', async () => {
+  for (const text of ['x'.repeat(997), '€'.repeat(333), '\n'.repeat(500)]) {
+    const { fetch, asked } = falseNodes(takes());
+    const log = connect(a, { fetch });
+    await Promise.all(Array.from({ length: 3_000 }, () => log.append(text)));
+    const largest = Math.max(...asked.map(({ body }) => Buffer.byteLength(body)));
+    assert.ok(largest > 990_000 && largest <= 1_000_000, `${largest} bytes`);
+  }
+});
+
 Writes('that no node would take are refused at once, and their neighbours go', async () => {
   const { fetch, asked } = falseNodes(takes());
   const log = connect(a, { fetch });

@@ -1,0 +1,68 @@
+/** What a try that failed means: its error, what became of a write, and whether another try can help. */
+import { InvalidAnswer, LogError } from './errors.ts';
+
+export interface Failure {
+  readonly error: LogError;
+  /** Who may still succeed: any address, only the other addresses, or none. */
+  readonly retry: 'anywhere' | 'elsewhere' | 'never';
+  /** How long the node asks the client to wait. */
+  readonly waitMs: number;
+}
+
+/** These say that the address is wrong or its node is too old, not that the call is. UNREACHABLE is a proxy's refusal. */
+const addressCodes = ['HTTPS_REQUIRED', 'REDIRECTED', 'FOREIGN_HOST', 'UNKNOWN_PARAMETER', 'UNREACHABLE'];
+const retryAfterRefusal = ({ code }: LogError): Failure['retry'] =>
+  addressCodes.includes(code) ? 'elsewhere' : 'never';
+
+/** The JSON object in a text; empty if there is none, as in a proxy's error page. */
+export function objectIn(text: string): ReturnType<typeof JSON.parse> {
+  try {
+    return Object(JSON.parse(text));
+  } catch {
+    return {};
+  }
+}
+
+/** An error answer from a node or a proxy. */
+export async function failureOfAnswer(response: Response): Promise<Failure> {
+  const { status, statusText, headers } = response;
+  const said: Record<string, unknown> = objectIn(await response.text());
+  const { code, outcome, hint, detail, retry_after_ms: retryAfterMs, first_id: firstId } = said;
+  const isOurs = typeof code === 'string';
+  const message = isOurs
+    ? `${said.error}${detail === undefined ? '' : `: ${detail}`}`
+    : `it answered ${status} ${statusText}`;
+  const willPass = status >= 500 || status === 408 || status === 429;
+  const error = new LogError(isOurs ? code : 'UNREACHABLE', message.trim(), {
+    outcome: outcome === 'not_done' || outcome === 'unknown' ? outcome : willPass ? 'unknown' : 'not_done',
+    hint: typeof hint === 'string' ? hint : undefined,
+    firstId: typeof firstId === 'number' ? firstId : undefined,
+  });
+  return {
+    error,
+    retry: willPass ? 'anywhere' : retryAfterRefusal(error),
+    waitMs: typeof retryAfterMs === 'number' ? retryAfterMs : Number(headers.get('retry-after') ?? 0) * 1000 || 0,
+  };
+}
+
+/** A try that threw. `isAccepted`: a node's headers had already announced success. `lateAfterMs`: the try timed out. */
+export function failureOfThrow(cause: unknown, isAccepted: boolean, lateAfterMs: number | undefined): Failure {
+  if (cause instanceof LogError) return { error: cause, retry: retryAfterRefusal(cause), waitMs: 0 };
+  const isDone = isAccepted && !(cause instanceof InvalidAnswer);
+  const details = { outcome: isDone ? 'done' : wasSent(cause) ? 'unknown' : 'not_done', cause } as const;
+  const error =
+    lateAfterMs === undefined
+      ? new LogError('UNREACHABLE', reasonOf(cause), details)
+      : new LogError('TIMEOUT', `no answer within ${lateAfterMs} ms`, details);
+  return { error, retry: 'anywhere', waitMs: 0 };
+}
+
+/** Node reports that no connection was made, or that https met a plain port. Browsers do not. */
+const neverSent =
+  /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT|ERR_SSL_WRONG_VERSION/;
+const causeOf = (error: unknown): unknown => (error instanceof Error ? (error.cause ?? error) : error);
+const wasSent = (error: unknown): boolean => !neverSent.test(String(Object(causeOf(error)).code));
+function reasonOf(error: unknown): string {
+  const cause = causeOf(error);
+  return cause instanceof Error ? cause.message || String(Object(cause).code ?? cause.name) : String(cause);
+}

@@ -1,0 +1,52 @@
+/**
+ * One HTTP request to a node, with its redirects.
+ *
+ * Left to itself, fetch turns a POST into a GET after a 301, 302 or 303, and the write is never made. So the client decides:
+ * reads follow any redirect and writes only 307 and 308, never from https to http, and the token stays with its origin.
+ * Browsers hide the status and target of a redirect, so none is followed there.
+ */
+import { LogError } from './errors.ts';
+
+const maxRedirects = 5;
+const redirectStatuses = [301, 302, 303, 307, 308];
+
+export interface Outgoing {
+  readonly headers: Readonly<Record<string, string>>;
+  /** A request with a body is a POST. */
+  readonly body?: string | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** Throws REDIRECTED for a redirect that must not be followed. */
+export async function request(
+  send: typeof fetch,
+  firstUrl: string,
+  { body, signal, ...outgoing }: Outgoing,
+): Promise<Response> {
+  const method = body === undefined ? { method: 'GET' } : { method: 'POST', body };
+  const { Authorization: token, ...withoutToken } = outgoing.headers;
+  let { headers } = outgoing;
+  for (let url = firstUrl, count = 0; ; count++) {
+    const response = await send(url, { ...method, headers, signal, redirect: 'manual' });
+    const { status, type } = response;
+    const missesToken = status === 401 && token !== undefined && headers === withoutToken;
+    if (!missesToken && !redirectStatuses.includes(status) && type !== 'opaqueredirect') return response;
+    await response.body?.cancel();
+    if (missesToken) throw redirected(url, 'the token is not sent to another origin');
+    const location = response.headers.get('location');
+    if (location === null || !URL.canParse(location, url)) throw redirected('another address', 'its target is hidden');
+    const [from, to] = [new URL(url), new URL(location, url)];
+    url = to.href;
+    if (to.protocol !== 'https:' && to.protocol !== from.protocol) throw redirected(url, 'that is not https');
+    if (body !== undefined && status < 307) throw redirected(url, `a write cannot follow a ${status}`);
+    if (count === maxRedirects) throw redirected(url, 'there are too many redirects');
+    if (to.origin !== from.origin) headers = withoutToken;
+  }
+}
+
+/** Nodes never redirect, so no node has seen the request. */
+const redirected = (target: string, problem: string): LogError =>
+  new LogError('REDIRECTED', `the request was redirected to ${target.split('?')[0]}, but ${problem}`, {
+    outcome: 'not_done',
+    hint: 'Connect to the address at which the log really is, often the same one with https://.',
+  });
