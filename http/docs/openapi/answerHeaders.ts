@@ -26,7 +26,11 @@ export const answerHeaders = {
   Upgrade: { description: '`websocket`', schema: { type: 'string' } },
   'Sec-WebSocket-Accept': { description: 'The handshake of RFC 6455.', schema: { type: 'string' } },
   'Sec-WebSocket-Version': { description: '`13`', schema: { type: 'string' } },
-  ETag: { description: 'Names this very text, for `If-None-Match`.', schema: { type: 'string' } },
+  ETag: {
+    description:
+      'Identifies this version, for `If-None-Match`; that of `GET /cluster` is for `If-Match` on `PATCH /cluster`.',
+    schema: { type: 'string' },
+  },
   'Content-Language': { description: 'Language of the headings.', schema: { type: 'string' } },
 } as const satisfies Readonly<Record<string, { readonly description: string; readonly schema: Schema }>>;
 

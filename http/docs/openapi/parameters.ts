@@ -78,7 +78,8 @@ export const lamportTime = header(
 const idempotencyKey = header(
   'Idempotency-Key',
   { type: 'string', pattern: `^[\\x20-\\x7e]{1,${maxKeyBytes}}$` },
-  'The same key gives the same answer and never a second message, at any node. Remembered for at least ten minutes.',
+  'The same key gives the same answer and never a second message, at any node. It is remembered for at least ten minutes. ' +
+    'Keys are compared byte for byte, so `"k"` with quotes and `k` without are two different keys.',
 );
 export const logId = header(
   'Log-Id',
@@ -104,7 +105,7 @@ export const ifNoneMatch = header(
 export const ifMatch = header(
   'If-Match',
   { type: 'string', pattern: '^(\\*|"\\d{1,16}")$' },
-  'The `revision` that you saw, in quotes: if somebody has changed the cluster since, nothing is done.',
+  'The `ETag` of `GET /cluster`, which is its `revision` in quotes. If the cluster has changed since, nothing is done.',
 );
 
 export const idIn = (name: string, description: string): Parameter => ({

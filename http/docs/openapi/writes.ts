@@ -17,6 +17,8 @@ import {
 import { schema } from './schemas.ts';
 import { form, json, ndjson, type Operation, text } from './vocabulary.ts';
 
+const unconditional = 'Appends are not conditional: `If-Match` is refused with 400 `HEADER_INVALID`.';
+
 const physical_timestamp = 1795418878.819;
 const batch = {
   count: 2,
@@ -46,7 +48,8 @@ const postMessage: Operation = {
   summary: { en: 'Append one message', es: 'Añadir un mensaje' },
   description:
     'Answers once a majority of the nodes has the message on disk. The message is a body, or the parameter `message`, ' +
-    'but not both. A body without a Content-Type is text. A form has this one field; one that begins with a brace is taken as JSON.',
+    'but not both. A body without a Content-Type is text. A form has this one field; one that begins with a brace is taken as JSON. ' +
+    unconditional,
   parameters: [message, ...writeParameters],
   bodyOptional: true,
   body: {
@@ -102,7 +105,7 @@ const postMessages: Operation = {
   summary: { en: 'Append many messages', es: 'Añadir muchos mensajes' },
   description:
     'All or none of them, side by side in the log. ' +
-    `At most ${maxMessagesInWrite} messages and ${maxBatchBodyBytes / 1024 / 1024} MiB.`,
+    `At most ${maxMessagesInWrite} messages and ${maxBatchBodyBytes / 1024 / 1024} MiB. ${unconditional}`,
   parameters: writeParameters,
   body: {
     [json]: { schema: schema('NewMessages') },
