@@ -220,7 +220,7 @@ export class Nodes {
       const response = await this.#fetch(url, call, memory, stop.signal);
       if (!response.ok) return await failureOfAnswer(response);
       if (!/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
-        throw new InvalidAnswer('from a node: this is no node of a log, or a proxy answers for it');
+        throw new InvalidAnswer('what a node sends: this is no node of a log, or a proxy answers for it');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteAnswer(response.headers);
       return { value: await question.read({ url, response, stop }) };
