@@ -1,5 +1,6 @@
 /**
  * Lines of text files, in whatever way people saved them: UTF-8, with a byte order mark or without one; with one also UTF-16.
+ * A line ends with LF, CRLF or CR.
  *
  * L1. Only a piece of a file is in memory, however long it is.
  * L2. What is no text ends the reading, with the name of the file and the line. No character is replaced.
@@ -9,8 +10,9 @@ import { TextDecoder } from 'node:util';
 export interface Line {
   /** From 1. */
   readonly number: number;
+  /** The line without its line end. */
   readonly text: string;
-  /** False for what stands behind the last line end. */
+  /** False for a last line that has no line end. */
   readonly isEnded: boolean;
 }
 
@@ -27,18 +29,20 @@ const lineBytesMax = 16 * 1024 * 1024;
 
 interface Spelling {
   readonly name: string;
-  readonly lineEnd: Buffer;
+  readonly lf: Buffer;
+  readonly cr: Buffer;
   readonly decoder: TextDecoder;
 }
-const spelling = (name: string, ...lineEnd: readonly number[]): Spelling => ({
+const spelling = (name: string, encode: (ascii: number) => readonly number[]): Spelling => ({
   name,
-  lineEnd: Buffer.from(lineEnd),
+  lf: Buffer.from(encode(0x0a)),
+  cr: Buffer.from(encode(0x0d)),
   decoder: new TextDecoder(name, { fatal: true, ignoreBOM: true }),
 });
-const utf8 = spelling('UTF-8', 0x0a);
+const utf8 = spelling('UTF-8', (ascii) => [ascii]);
 const byMark: Readonly<Record<string, Spelling>> = {
-  '\xff\xfe': spelling('UTF-16LE', 0x0a, 0),
-  '\xfe\xff': spelling('UTF-16BE', 0, 0x0a),
+  '\xff\xfe': spelling('UTF-16LE', (ascii) => [ascii, 0]),
+  '\xfe\xff': spelling('UTF-16BE', (ascii) => [0, ascii]),
 };
 
 /** Takes a file piece by piece, and gives the lines that end in each. */
@@ -49,6 +53,8 @@ export class LineCutter {
   #room: Buffer = Buffer.alloc(0);
   #length = 0;
   #count = 0;
+  /** The last line ended with CR. If LF comes next, even in the next piece, it belongs to that line end. */
+  #isAfterCr = false;
 
   constructor(file: string) {
     this.#file = file;
@@ -58,16 +64,22 @@ export class LineCutter {
     const known = this.#length;
     this.#add(piece);
     const bytes = this.rest;
-    // A mark has two bytes; an empty line begins none.
-    if (this.#spelling === undefined && bytes.length < 2 && bytes[0] !== 0x0a) return [];
+    // A byte order mark has two bytes, and never starts with a line end.
+    if (this.#spelling === undefined && bytes.length < 2 && bytes[0] !== 0x0a && bytes[0] !== 0x0d) return [];
     this.#spelling ??= this.#spellingOf(bytes);
-    const { lineEnd } = this.#spelling;
+    const { lf, cr } = this.#spelling;
     const lines: Line[] = [];
     let start = 0;
-    let end = endIn(bytes, lineEnd, Math.max(0, known - 1));
-    for (; end >= 0; end = endIn(bytes, lineEnd, start)) {
-      lines.push(this.#line(bytes.subarray(start, end), true));
-      start = end + lineEnd.length;
+    let lfAt = endIn(bytes, lf, Math.max(0, known - 1));
+    let crAt = endIn(bytes, cr, Math.max(0, known - 1));
+    while (lfAt !== crAt) {
+      const isCr = crAt < lfAt;
+      const end = isCr ? crAt : lfAt;
+      if (isCr || !this.#isAfterCr || end > start) lines.push(this.#line(bytes.subarray(start, end), true));
+      this.#isAfterCr = isCr;
+      start = end + lf.length;
+      if (isCr) crAt = endIn(bytes, cr, start);
+      else lfAt = endIn(bytes, lf, start);
     }
     if (start > 0) this.#room.copyWithin(0, start, this.#length);
     this.#length -= start;
@@ -120,9 +132,9 @@ export class LineCutter {
   }
 }
 
-/** A line end of two bytes stands at an even place. */
+/** Finds the next line end, or returns the length if there is none. In UTF-16 it must be at an even offset. */
 function endIn(bytes: Buffer, lineEnd: Buffer, from: number): number {
   let at = bytes.indexOf(lineEnd, from);
   while (at >= 0 && at % lineEnd.length !== 0) at = bytes.indexOf(lineEnd, at + 1);
-  return at;
+  return at < 0 ? bytes.length : at;
 }

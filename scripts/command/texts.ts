@@ -11,8 +11,7 @@ export function plainTexts(file: string): TextReader {
   let emptyLines = 0;
   return (lines) => {
     const texts: string[] = [];
-    for (const { number, text: whole, isEnded } of lines) {
-      const text = isEnded && whole.endsWith('\r') ? whole.slice(0, -1) : whole;
+    for (const { number, text } of lines) {
       if (text === '') emptyLines++;
       else {
         for (; emptyLines > 0; emptyLines--) texts.push('');
@@ -28,7 +27,7 @@ export function jsonTexts(file: string): TextReader {
   return (lines) =>
     lines.flatMap(({ number, text }) => {
       const json = text.replace(/^\ufeff/, '');
-      return /^[ \t\r]*$/.test(json) ? [] : [bounded(file, number, messageIn(file, number, json))];
+      return /^[ \t]*$/.test(json) ? [] : [messageIn(file, number, json)];
     });
 }
 
@@ -43,8 +42,13 @@ function messageIn(file: string, line: number, json: string): string {
   }
   const message = typeof value === 'object' && value !== null && 'message' in value ? value.message : value;
   if (typeof message !== 'string') throw new InputFault(file, line, `this is no message. ${form}`);
-  if (halfPair.test(message)) throw new InputFault(file, line, 'the message holds half of a surrogate pair');
-  return message;
+  return storable(file, line, message);
+}
+
+/** Returns a string from JSON if a node would accept it as a message, and throws otherwise. */
+export function storable(file: string, line: number, text: string): string {
+  if (halfPair.test(text)) throw new InputFault(file, line, 'the message holds half of a surrogate pair');
+  return bounded(file, line, text);
 }
 
 function bounded(file: string, line: number, text: string): string {

@@ -32,15 +32,19 @@ Texts('are the same however a file was saved, and wherever it is cut into pieces
     marked(windows),
     utf16(windows),
     utf16(clean).swap16(),
+    Buffer.from(clean.replaceAll('\n', '\r')),
+    utf16(clean.replaceAll('\n', '\r')),
+    Buffer.from(clean.replace('\n\n', '\r\r\n')),
   ];
   for (const file of files) {
     for (const pieceBytes of [1, 2, 3, 5, file.length]) assert.equal(textsIn(file, plainTexts, pieceBytes), lines);
   }
-  for (const empty of ['', '\n', '\r\n\r\n']) assert.equal(textsIn(Buffer.from(empty), plainTexts), []);
+  for (const empty of ['', '\n', '\r\n\r\n', '\r']) assert.equal(textsIn(Buffer.from(empty), plainTexts), []);
 });
 Texts('of NDJSON are texts or objects, a line each', () => {
   const file = '\ufeff"one"\r\n\n{"message": "two"}\n\ufeff"\\u0000"\n \t\n';
   assert.equal(textsIn(Buffer.from(file), jsonTexts), ['one', 'two', '\0']);
+  assert.equal(textsIn(Buffer.from('"a\\rb"\r"c"\r'), jsonTexts), ['a\rb', 'c']);
 });
 Texts('that are none end with the line that is wrong', () => {
   const faults: readonly (readonly [Buffer, (name: string) => TextReader, string])[] = [
