@@ -2,6 +2,8 @@
  * Appends the lines of its input, each once and in order, whichever nodes end meanwhile:
  *
  *   node docs/append.mjs <session> <ws://node> …
+ *
+ * A token comes from API_TOKEN. The exit code is 0 only if a node has acknowledged every line.
  */
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
@@ -9,36 +11,58 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { WebSocket } from 'ws';
 
 const [session = '', ...nodes] = process.argv.slice(2);
+if (nodes.length === 0) fail('node docs/append.mjs <session> <ws://node> …');
+const token = process.env.API_TOKEN?.trim();
 const messages = linesIn(readFileSync(0));
 /** Frame n is messages[n - 1]. */
 let answered = 0;
+/** Set after an answer that a retry would not change. */
+let isRefused = false;
 
-/** However a file was saved: with LF or CRLF, empty lines at its end, a byte order mark, and with one also in UTF-16. */
+/** Accepts LF, CRLF and CR line ends, in UTF-8 or in UTF-16 with a byte order mark. Empty lines at the end are dropped. */
 function linesIn(file) {
   const mark = file.toString('latin1', 0, 2);
   if (mark.includes('\0')) refuse('this is UTF-16 without a byte order mark');
+  const lineEnd = /\r\n|\r|\n/;
   const encoding = { '\xff\xfe': 'utf-16le', '\xfe\xff': 'utf-16be' }[mark] ?? 'utf-8';
   try {
-    const lines = new TextDecoder(encoding, { fatal: true }).decode(file).split(/\r?\n/);
+    const lines = new TextDecoder(encoding, { fatal: true }).decode(file).split(lineEnd);
     while (lines.at(-1) === '') lines.pop();
     return lines;
   } catch {
     const isText = (line) => isUtf8(Buffer.from(line, 'latin1'));
     const before = file
       .toString('latin1')
-      .split('\n')
+      .split(lineEnd)
       .findIndex((line) => !isText(line));
     return refuse(`line ${before + 1} is not UTF-8`);
   }
 }
 function refuse(why) {
-  process.stderr.write(`${why}: save the input as UTF-8\n`);
+  fail(`${why}: save the input as UTF-8`);
+}
+function fail(why) {
+  process.stderr.write(`${why}\n`);
   process.exit(1);
+}
+
+function parsed(line) {
+  try {
+    return Object(JSON.parse(line));
+  } catch {
+    return {};
+  }
 }
 
 /** Goes on where the last stream ended; resolves with the code of its close frame. */
 function stream(node) {
-  const socket = new WebSocket(`${node}/append?session=${encodeURIComponent(session)}&from=${answered + 1}`);
+  const url = `${node}/append?session=${encodeURIComponent(session)}&from=${answered + 1}`;
+  const socket = new WebSocket(url, { headers: token ? { authorization: `Bearer ${token}` } : {} });
+  const giveUp = (why) => {
+    process.stderr.write(`${node}: ${why}\n`);
+    isRefused = true;
+    socket.terminate();
+  };
   let sent = answered;
   const send = () => {
     if (socket.readyState !== WebSocket.OPEN) return;
@@ -49,14 +73,23 @@ function stream(node) {
   socket.on('open', send);
   socket.on('message', (lines) => {
     for (const line of String(lines).trimEnd().split('\n')) {
-      const answer = JSON.parse(line);
-      if ('error' in answer) process.stderr.write(`${node}: ${line}\n`);
-      else answered = answer.n;
+      const { error, n, count, first_id: firstId } = parsed(line);
+      // Each frame is one message, so an acknowledgement must account for exactly the frames since the last one.
+      const isAcknowledgement = Number.isInteger(firstId) && count > 0 && n === answered + count && n <= sent;
+      if (error !== undefined) process.stderr.write(`${node}: ${line}\n`);
+      else if (isAcknowledgement) answered = n;
+      else return giveUp(`this is not an answer from a node: ${line.slice(0, 200)}`);
     }
     // Not before: 30 s behind its close frame ws gives up, and a busy node may need longer for what is on the way to it.
     if (answered === messages.length) socket.close();
   });
-  socket.on('error', (error) => process.stderr.write(`${node}: ${error.message}\n`));
+  socket.on('unexpected-response', (_, { statusCode, statusMessage, headers: { location } }) => {
+    const why = `answered ${statusCode} ${statusMessage}${location ? `, and redirects to ${location}` : ''}`;
+    if (statusCode < 500 && statusCode !== 408 && statusCode !== 429) return giveUp(why);
+    process.stderr.write(`${node}: ${why}\n`);
+    socket.terminate();
+  });
+  socket.on('error', (error) => isRefused || process.stderr.write(`${node}: ${error.message}\n`));
   return new Promise((resolve) => socket.on('close', resolve));
 }
 
@@ -64,6 +97,7 @@ for (let turn = 0; answered < messages.length; turn++) {
   const before = answered;
   const node = nodes[turn % nodes.length];
   const code = await stream(node);
+  if (isRefused) break;
   if (answered < messages.length) process.stderr.write(`${node}: ended with ${code} behind message ${answered}\n`);
   if (code === 1008 || code === 1009) break; // What the client did wrong does not get better.
   if (answered === before) await pause(500);

@@ -1,6 +1,7 @@
 /** The example of how to write a stream, before a node that takes its time. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
@@ -41,6 +42,27 @@ Example('closes behind the last answer, however long that takes: ws gives up 30 
   server.close();
   assert.equal([code, said], [0, '3 of 3 messages appended\n']);
   assert.equal(story, ['answers 3', 'closed 1005']);
+});
+
+Example('exits with 1 after a redirect, a refusal, or an answer that acknowledges nothing', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const sockets = new WebSocketServer({ noServer: true });
+  server.on('upgrade', (request, socket, head) => {
+    const answer = new URL(request.url ?? '', 'ws://node').searchParams.get('session') ?? '';
+    if (/^\d/.test(answer)) socket.end(`HTTP/1.1 ${answer}\r\nContent-Length: 0\r\n\r\n`);
+    else sockets.handleUpgrade(request, socket, head, (opened) => opened.once('message', () => opened.send(answer)));
+  });
+  const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const check = async (answer: string): Promise<void> => {
+    const child = spawn(process.execPath, [script, answer, url], {
+      stdio: ['pipe', 'ignore', 'ignore'],
+      timeout: 30_000,
+    });
+    child.stdin.end('a\nb\n');
+    assert.is((await once(child, 'close'))[0], 1, answer);
+  };
+  await Promise.all(['301 Moved Permanently', '401 Unauthorized', '{"n":2}'].map(check)).finally(() => server.close());
 });
 
 Example.run();
