@@ -1,9 +1,12 @@
 /** `distributed-log append`: lines become messages, in their order. */
+import { LogError } from '../../client/node.ts';
 import { quoted } from '../cluster/shell.ts';
 import { inSession, inWrites, type Job } from './appending.ts';
 import { called } from './called.ts';
 import { clientCommand, type Talk } from './clientCommand.ts';
+import { Ending } from './ending.ts';
 import { isPassing, linesOf, nameOf } from './inputs.ts';
+import { firstIn } from './missing.ts';
 import { jsonTexts, plainTexts } from './texts.ts';
 
 const sessionPattern = /^[\x21-\x7e]{1,100}$/;
@@ -37,13 +40,24 @@ export const append = clientCommand({
     return async (talk) => {
       if (process.stdin.isTTY && files.includes('-')) process.stderr.write('A line is a message; Ctrl-D ends.\n');
       const total = await checked({ files, isNdjson }, talk);
-      // Else nobody could say whether the first write, which was sent in vain, may still get there.
-      for await (const _ of talk.log.read({ last: 0, linearizable: true, signal: talk.signal }));
+      await awaitLeader(talk);
       const job: Job = { texts: textsOf({ files, isNdjson, from }, talk.signal), from, total, again };
       await (session === undefined ? inWrites(job, talk) : inSession(job, session, talk));
     };
   },
 });
+
+/**
+ * Without a leader, it is better to fail on a read than on the first write, whose outcome could be unknown. A write-only token
+ * cannot make this check, so its first write has to find out.
+ */
+async function awaitLeader({ log, signal }: Talk): Promise<void> {
+  try {
+    await firstIn(log, { linearizable: true, signal });
+  } catch (error) {
+    if (!(error instanceof LogError) || error.code !== 'RIGHT_MISSING') throw error;
+  }
+}
 
 interface Input {
   readonly files: readonly string[];
@@ -63,6 +77,8 @@ async function* textsOf({ files, isNdjson, from = 1 }: Input, signal: AbortSigna
       left = Math.max(0, left - texts.length);
     }
   }
+  if (left > 0)
+    throw new Ending('failed', `--from ${from} is past the end of the input, which has ${from - 1 - left} messages.`);
 }
 
 /**

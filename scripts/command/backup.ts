@@ -1,61 +1,160 @@
-/** `distributed-log backup`: all messages in a file, and later what is new. */
-import { type Log, LogError } from '../../client/node.ts';
+/**
+ * `distributed-log backup`: saves the log to a file, or extends an earlier backup.
+ *
+ * It succeeds only if the file holds every message of the log, from one log and with none left out in between, and if a
+ * restore of the file would not reuse an id. After a failure the file is still a valid backup of an earlier moment.
+ */
+import { leapFrom } from '../../actors/protocol/rescue.ts';
+import { connect, type Log, LogError, type ReadOptions } from '../../client/node.ts';
+import { bookmarkPathOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';
-import { clientCommand, goingOn } from './clientCommand.ts';
+import { called } from './called.ts';
+import { clientCommand, goingOn, type Talk, wordsOf } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { fileTrouble } from './inputs.ts';
-import { over, wordsOfMissing } from './missing.ts';
+import { firstIn, idAfter, lastIdIn, over, wereTrimmed, wordsOfMissing } from './missing.ts';
+import { askNodes, isLed } from './nodes.ts';
 
 export const backup = clientCommand({
   word: 'backup',
   summary: 'writes all messages to a file, and later what is new',
-  usage: 'FILE',
-  help: `The first run writes all messages, each further one adds what came since. restore reads the file.
+  usage: 'FILE [--stale]',
+  help: `The first run saves all messages, and later runs add the new ones. restore reads the file.
 
+  --stale               works without a majority, by reading the node that has the most; the newest messages may be missing
   --json                one object: {"count":1000,"new":10,"bytes":130000}`,
-  flags: [],
+  flags: ['stale'],
   values: [],
   files: [1, 1],
-  plan:
-    ({ files: [path = ''] }) =>
-    async ({ log, isJson, out, progress, signal }) => {
-      try {
-        const file = await BackupFile.open(path);
-        const before = file.count;
-        try {
-          // From the last one on that it has.
-          const place = before === 0 ? {} : { after: file.lastId - 1 };
-          if (file.firstId > 1) await checkBeginning(log, file.firstId, path);
-          const missed = (from: number, to: number): void => {
-            if (from <= file.lastId) throw new Ending('failed', `${path} cannot go on: ${lostMeanwhile}`);
-            process.stderr.write(wordsOfMissing(from, to));
-          };
-          for await (const message of over(log.read.bind(log), { ...place, linearizable: true, signal }, missed)) {
-            await file.add(message);
-            progress.tell(() => `${file.count} messages`);
-          }
-          await file.finish();
-        } finally {
-          await file.close();
-        }
-        const { count, bytes } = file;
-        const added = count - before;
-        const words = `${count} messages, ${sizeOf(bytes)}: ${added} new`;
-        await out.say(isJson ? `${JSON.stringify({ count, new: added, bytes })}\n` : `${words}\n`);
-      } catch (error) {
-        throw goingOn(fileTrouble(path, error), signal);
-      }
-    },
+  plan: (given) => async (talk) => {
+    const [path = ''] = given.files;
+    const isStale = given.has('stale');
+    const { isJson, out, progress, signal } = talk;
+    const log = isStale ? await connectToFullestNode(talk) : talk.log;
+    try {
+      const warn = (text: string): void => {
+        progress.clear();
+        process.stderr.write(text);
+      };
+      const saved = await saveLog({ log, path, isStale, signal, progress, warn });
+      const { count, added, bytes } = saved;
+      const json = JSON.stringify({ count, new: added, bytes, ...(isStale && { stale: true }) });
+      await out.say(`${isJson ? json : `${count} messages, ${sizeOf(bytes)}: ${added} new`}\n`);
+    } catch (error) {
+      if (error instanceof LogError && !isStale && !signal.aborted) await suggestStale(talk);
+      throw goingOn(fileTrouble(path, error), signal);
+    } finally {
+      if (log !== talk.log) await log.close();
+    }
+  },
 });
 
-const lostMeanwhile =
-  'the log has lost messages that came behind its last one. It was left as it is; a back-up to a new file has what there is';
+export interface BackupJob extends Pick<Talk, 'log' | 'signal' | 'progress'> {
+  readonly path: string;
+  readonly isStale: boolean;
+  warn(text: string): void;
+}
 
-/** A file that begins later has all only if the log does, too. */
-async function checkBeginning(log: Log<string>, firstId: number, path: string): Promise<void> {
-  const gone = await log.get(firstId - 1).catch((error: unknown) => error);
-  if (!(gone instanceof LogError) || gone.code !== 'MESSAGE_GONE')
-    throw new Ending('failed', `${path} cannot go on: it begins with message ${firstId}, and the log has earlier ones`);
+export async function saveLog(job: BackupJob): Promise<{ count: number; added: number; bytes: number }> {
+  const { log, path, isStale, warn } = job;
+  const file = await BackupFile.open(path);
+  const countBefore = file.count;
+  try {
+    const nextId = await copyMessages(file, job);
+    // The other nodes may have committed any number of further messages, so a restore skips ids as a rescue does.
+    if (isStale) await file.finish({ nextId: leapFrom(nextId), isStale });
+    else await file.finish(nextId > file.lastId + 1 ? { nextId, isStale } : undefined);
+  } finally {
+    // A failed run also keeps what it has read, because the log may no longer have it.
+    await file.flush().finally(() => file.close());
+    if (file.isConfirmed && file.count > 0 && file.bytes > 0)
+      await saveBookmark(file, log.bookmark).catch((error: Error) => warn(`Warning: ${error.message}\n`));
+  }
+  if (isStale)
+    warn(
+      `No majority confirmed this backup: acknowledged messages after id ${file.lastId} may be missing.\n` +
+        `A cluster restored from it continues at id ${file.trailer?.nextId}, so that their ids are not reused.\n`,
+    );
+  return { count: file.count, added: file.count - countBefore, bytes: file.bytes };
+}
+
+/** Adds the messages that the file lacks, and returns the id that follows its last message in the log. */
+async function copyMessages(file: BackupFile, { log, isStale, signal, progress, warn }: BackupJob): Promise<number> {
+  const options = { linearizable: !isStale, signal };
+  if (file.firstId > 1) {
+    const oldest = await firstIn(log, options);
+    if (oldest !== undefined && oldest.id < file.firstId)
+      throw file.refusal(`it begins with message ${file.firstId}, and the log has earlier ones`);
+  }
+  const checkMissing = async (from: number, to: number): Promise<void> => {
+    if (file.count === 0) return;
+    const isTrimmed = await wereTrimmed(log, from, to, options);
+    if (!isTrimmed && !file.isConfirmed)
+      throw file.refusal(`it ends with message ${file.lastId}, which the log has lost in a rescue or never had`);
+    const expectedId = file.trailer?.isStale === false ? file.trailer.nextId : file.lastId + 1;
+    if (isTrimmed && to > expectedId) throw overtaken(file, to);
+    if (!file.isConfirmed) await confirmByBookmark(file, log, options);
+    if (!isTrimmed) warn(wordsOfMissing(from, to));
+  };
+  // The read starts with the file's last message, which shows whether this is the same log.
+  let knownUpTo = Math.max(0, file.lastId - 1);
+  const missed = (from: number, to: number): Promise<void> => {
+    knownUpTo = to - 1;
+    return checkMissing(from, to);
+  };
+  for await (const message of over(log.read.bind(log), { ...options, after: knownUpTo }, missed)) {
+    await file.add(message);
+    knownUpTo = message.id;
+    progress.tell(() => `${file.count} messages`);
+  }
+  if (!file.isConfirmed && isStale) throw file.refusal('it has messages that this node does not have');
+  // A list does not show a gap that follows its last message.
+  const nextId = await idAfter(log, knownUpTo, options);
+  if (nextId > knownUpTo + 1) await checkMissing(knownUpTo + 1, nextId);
+  return nextId;
+}
+
+const overtaken = ({ path, firstId, lastId }: BackupFile, startId: number): Ending =>
+  new Ending(
+    'failed',
+    `${path} ends with message ${lastId}, but the log now starts at id ${startId}: any messages in between were trimmed before they could be saved.\n` +
+      `Keep the file, which holds messages ${firstId} to ${lastId}, and back up to a new one.`,
+  );
+
+async function confirmByBookmark(file: BackupFile, log: Log<string>, options: ReadOptions): Promise<void> {
+  const bookmark = await loadBookmark(file);
+  if (bookmark === undefined)
+    throw file.refusal(
+      `its last message was trimmed from the log, and without ${bookmarkPathOf(file)} nothing shows that this is the same log`,
+    );
+  try {
+    await firstIn(log.session(bookmark), options);
+  } catch (error) {
+    throw error instanceof LogError && error.code === 'LOG_REPLACED' ? file.refusal('it is from another log') : error;
+  }
+  file.confirm();
+}
+
+/** Returns a client for the one node that has committed the most messages. Throws if no node can be read. */
+async function connectToFullestNode({ target: { urls, timeoutMs, auth }, signal }: Talk): Promise<Log<string>> {
+  const logs = urls.map((url) => connect([url], { timeoutMs, ...(auth && { auth }) }));
+  const answers = await Promise.allSettled(logs.map((log) => lastIdIn(log, { signal })));
+  const lastIds = answers.map((answer) => (answer.status === 'fulfilled' ? answer.value : -1));
+  const newestId = Math.max(...lastIds);
+  if (newestId >= 0) return logs[lastIds.indexOf(newestId)] as Log<string>;
+  signal.throwIfAborted();
+  const errors = answers.map((answer) => (answer as PromiseRejectedResult).reason as LogError);
+  const refusal = errors.find(({ code }) => code === 'TOKEN_REQUIRED' || code === 'RIGHT_MISSING');
+  throw refusal ? new Ending('failed', wordsOf(refusal)) : errors[0];
+}
+
+async function suggestStale({ target, progress }: Talk): Promise<void> {
+  const nodes = await askNodes(target.urls);
+  if (isLed(nodes) || nodes.every(({ health }) => health === undefined)) return;
+  progress.clear();
+  process.stderr.write(
+    `A backup needs a majority. To save what the remaining nodes have: ${called} backup --stale FILE\n`,
+  );
 }
 
 function sizeOf(bytes: number): string {

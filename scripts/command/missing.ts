@@ -1,12 +1,24 @@
-/** Where messages are missing in a log, after a rescue or a restore, commands say so and read on (PROTOCOL R42). */
-import { type Log, LogError, type Message, type ReadOptions } from '../../client/node.ts';
+/**
+ * Ids that have no message. Either the messages were trimmed, which only happens at the start of the log, or the ids are a gap
+ * that a rescue or a restore skipped (R42).
+ */
+import { leastGap } from '../../actors/protocol/configuration.ts';
+import { LogError, type Message, type ReadOptions, type Session } from '../../client/node.ts';
 
-/** Everything that there is in this range. `missed` hears of ids from the first that is missing up to that which follows. */
+type Reader = Pick<Session<string>, 'read'>;
+
+/** Returns the id at which the log continues if the error is MESSAGE_GONE, and rethrows any other error. */
+function idAfterGone(error: unknown): number {
+  if (error instanceof LogError && error.code === 'MESSAGE_GONE' && error.firstId !== undefined) return error.firstId;
+  throw error;
+}
+
+/** Reads a range across missing ids. `missed` is called with the first missing id and the id at which the log continues. */
 export async function* over(
-  read: Log<string>['read'],
+  read: Reader['read'],
   options: ReadOptions,
-  missed: (from: number, to: number) => void,
-): AsyncGenerator<Message<string>> {
+  missed: (from: number, to: number) => void | Promise<void> = () => {},
+): AsyncGenerator<Message<string>, undefined> {
   let { after, limit = Number.POSITIVE_INFINITY, ...others } = options;
   for (;;) {
     try {
@@ -18,13 +30,49 @@ export async function* over(
       }
       return;
     } catch (error) {
-      if (!(error instanceof LogError) || error.code !== 'MESSAGE_GONE' || error.firstId === undefined) throw error;
-      missed((after ?? 0) + 1, error.firstId);
-      after = error.firstId - 1;
+      const nextId = idAfterGone(error);
+      await missed((after ?? 0) + 1, nextId);
+      after = nextId - 1;
       const { last: _, ...rest } = others;
       others = rest;
     }
   }
+}
+
+/** Returns the first message of a range, or undefined if the range is empty. */
+export async function firstIn(log: Reader, options: ReadOptions): Promise<Message<string> | undefined> {
+  for await (const message of over(log.read.bind(log), { ...options, limit: 1 })) return message;
+  return undefined;
+}
+
+/** Returns the id of the newest message, or 0 if there is none. */
+export async function lastIdIn(log: Reader, options: ReadOptions): Promise<number> {
+  try {
+    return (await firstIn(log, { ...options, last: 1 }))?.id ?? 0;
+  } catch (error) {
+    if (!(error instanceof LogError) || error.code !== 'UNKNOWN_PARAMETER') throw error;
+    // Nodes of release 0.1.0 cannot list from the end.
+    let lastId = 0;
+    for await (const { id } of log.read(options)) lastId = id;
+    return lastId;
+  }
+}
+
+/** Returns the id that follows `id` in the log, whether or not a message has it yet. */
+export async function idAfter(log: Reader, id: number, options: ReadOptions): Promise<number> {
+  try {
+    for await (const _ of log.read({ ...options, after: id, limit: 1 }));
+    return id + 1;
+  } catch (error) {
+    return idAfterGone(error);
+  }
+}
+
+/** Tells a trim from a gap: a gap is wide, and the log still has messages before it. `to` is exclusive. */
+export async function wereTrimmed(log: Reader, from: number, to: number, options: ReadOptions): Promise<boolean> {
+  if (to - from < leastGap) return true;
+  const oldest = await firstIn(log, options);
+  return oldest === undefined || oldest.id >= from;
 }
 
 export const wordsOfMissing = (from: number, to: number): string =>

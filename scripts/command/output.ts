@@ -4,6 +4,7 @@
  * O1. Who says much waits for the reader, so little of it is in memory. What is said in one turn leaves in one piece.
  * O2. When the reader has gone, or the disk behind it is full, `onEnd` hears how the command is to end.
  */
+import { createWriteStream, fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { neverWaitFor } from '../standardOutput.ts';
 import { Ending } from './ending.ts';
@@ -13,15 +14,19 @@ const pieceLength = 64 * 1024;
 
 export class Output {
   readonly #stream: Writable;
+  readonly #fail: (error: NodeJS.ErrnoException) => void;
   #waiting = '';
   #written: Promise<void> = Promise.resolve();
 
-  constructor(stream: Writable, onEnd: (ending: unknown) => void) {
-    this.#stream = stream;
+  constructor(stream: Writable & { readonly fd?: number }, onEnd: (ending: unknown) => void) {
+    const { fd } = stream;
+    // When it is redirected to a file, process.stdout ignores a short write, so a disk that fills up could go unnoticed.
+    this.#stream =
+      fd !== undefined && fstatSync(fd).isFile() ? createWriteStream('', { fd, autoClose: false }) : stream;
+    this.#fail = (error) =>
+      onEnd(error.code === 'EPIPE' ? new Ending('unheard') : fileTrouble('standard output', error));
     neverWaitFor(stream);
-    stream.on('error', (error: NodeJS.ErrnoException) =>
-      onEnd(error.code === 'EPIPE' ? new Ending('unheard') : fileTrouble('standard output', error)),
-    );
+    this.#stream.on('error', this.#fail);
   }
 
   /** Resolves when there is room for more. */
@@ -35,7 +40,13 @@ export class Output {
   flush(): Promise<void> {
     const text = this.#waiting;
     this.#waiting = '';
-    if (text !== '') this.#written = new Promise((resolve) => this.#stream.write(text, () => resolve()));
+    if (text === '' || this.#stream.errored) return this.#written;
+    this.#written = new Promise((resolve) =>
+      this.#stream.write(text, (error) => {
+        if (error) this.#fail(error); // The error event may come too late for the exit code.
+        resolve();
+      }),
+    );
     return this.#written;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Cuts messages into writes. Always at the same places, which are those of docs/restore.mjs: a write that is repeated with its
- * key must hold the same.
+ * Groups messages into writes. The boundaries must never change: a restore that is resumed, even by another release, repeats
+ * its writes with the same idempotency keys.
  */
 const messagesMax = 5_000;
 const bytesMax = 1024 * 1024;

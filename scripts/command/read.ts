@@ -1,15 +1,17 @@
 /** `distributed-log read`: messages as texts, one a line, or as the API has them. */
 import { clientCommand } from './clientCommand.ts';
-import { over, wordsOfMissing } from './missing.ts';
+import { Ending } from './ending.ts';
+import { over, wereTrimmed, wordsOfMissing } from './missing.ts';
 import { lineOf } from './record.ts';
 
 export const read = clientCommand({
   word: 'read',
   summary: 'shows messages, or follows them',
   usage: '[--after ID | --last N] [--limit N] [--follow]',
-  help: `Writes each message as a line: all that there are, if nothing else is asked.
+  help: `Writes each message as a line: all that there are, if nothing else is asked. If some of them are trimmed before
+they are read, it shows the rest and exits with 1.
 
-  --after ID            begin behind this one
+  --after ID            start after this id
   --last N              begin with the last N
   --limit N             end after N
   --follow              go on with what comes, until Ctrl-C
@@ -29,12 +31,18 @@ export const read = clientCommand({
     return async ({ log, isJson, out, progress, signal }) => {
       const { isTTY } = process.stdout;
       const read = given.has('follow') ? log.follow.bind(log) : log.read.bind(log);
-      const missed = (from: number, to: number): void => void process.stderr.write(wordsOfMissing(from, to));
+      let isIncomplete = false;
+      const missed = async (from: number, to: number): Promise<void> => {
+        process.stderr.write(wordsOfMissing(from, to));
+        isIncomplete ||= await wereTrimmed(log, from, to, { signal });
+      };
       for await (const message of over(read, { ...place, signal }, missed)) {
         progress.clear(); // While no node answered, it said so.
         const line = isJson ? lineOf(message).trimEnd() : message.text;
         await out.say(`${isTTY ? visible(line, isJson) : line}\n`);
       }
+      if (isIncomplete)
+        throw new Ending('failed', 'The output is incomplete: messages were trimmed before they could be read.');
     };
   },
 });

@@ -1,112 +1,149 @@
 /**
- * `distributed-log restore`: a back-up into a new, empty cluster, each message once, in order, under its old id. It cuts and
- * names its writes as docs/restore.mjs does, so each goes on for the other.
+ * `distributed-log restore`: writes a backup into a new cluster, each message once, in order and under its old id.
+ *
+ * Each write has an idempotency key made from its first id, so an interrupted restore can be run again. It succeeds only after
+ * it has read the whole log back and found it equal to the file.
  */
 
+import { createHash, type Hash } from 'node:crypto';
 import type { Change } from '../../actors/protocol/changes.ts';
-import { type Log, LogError } from '../../client/node.ts';
+import { LogError, type Message } from '../../client/node.ts';
 import { clientCommand, goingOn, type Talk, toGoOn, wordsOf } from './clientCommand.ts';
 import { changeCluster, clusterNow } from './clusterCalls.ts';
 import { Ending } from './ending.ts';
 import { isPassing, linesOf, nameOf } from './inputs.ts';
+import { idAfter, lastIdIn, over } from './missing.ts';
 import { Pieces } from './pieces.ts';
-import { messageIn } from './record.ts';
+import { BackupParser } from './record.ts';
 
-/** Since this one a log can leave ids out. */
+/** The first log format that can skip ids. */
 const formatOfGaps = 3;
 
 export const restore = clientCommand({
   word: 'restore',
   summary: 'writes a back-up into a new cluster',
   usage: 'FILE',
-  help: `The cluster must be new and empty. Ids, order and contents stay, times do not. Where a back-up begins above 1 or has a gap, the log gets the newest format. If it is stopped, run it again: it goes on.
+  help: `The cluster must be new and empty. Ids, order and contents are kept, but times are not. If the backup skips ids, the log is
+upgraded to the newest format. At the end, every message is read back and compared. If a restore is interrupted, run it again.
 
   --json                one object: {"count":1000}`,
   flags: [],
   values: [],
   files: [1, 1],
   plan:
-    ({ files: [file = '-'] }) =>
+    ({ files: [path = '-'] }) =>
     async (talk) => {
-      const { log, isJson, out, progress, signal } = talk;
-      let total: number | undefined;
-      if (!isPassing(file)) {
-        total = 0;
-        for await (const { texts } of piecesIn(file, signal)) total += texts.length; // Nothing is written of a file with a fault.
-      }
-      const there = await lastIdIn(log, signal);
-      if (there > 0) process.stderr.write(`${there} messages are there already\n`);
-      let [count, lastId] = [0, 0];
-      let isBegun = false;
-      try {
-        for await (const piece of piecesIn(file, signal)) {
-          const isBehindGap = piece.firstId > lastId + 1;
-          lastId = piece.firstId + piece.texts.length - 1;
-          count += piece.texts.length;
-          if (there >= piece.firstId) await compare(log, piece, there);
-          else {
-            if (isBehindGap) await leaveOut(piece.firstId, talk);
-            await write(log, piece, signal);
-            isBegun = true;
-          }
-          progress.tell(() => `${count}${total === undefined ? '' : ` of ${total}`} messages`);
-        }
-      } catch (error) {
-        const outcome = error instanceof LogError ? (error.outcome ?? 'not_done') : undefined;
-        if (signal.aborted || outcome === undefined || (!isBegun && outcome === 'not_done'))
-          throw goingOn(error, signal);
-        throw new Ending('partly', `${wordsOf(error as LogError)}\n${toGoOn}`);
-      }
-      if (there > lastId)
-        throw new Ending('failed', `the cluster has message ${there}, the back-up ends with ${lastId}`);
-      await out.say(isJson ? `{"count":${count}}\n` : `${count} messages restored\n`);
+      const count = await restoreLog({ ...talk, path, warn: (text) => process.stderr.write(text) });
+      await talk.out.say(talk.isJson ? `{"count":${count}}\n` : `${count} messages restored\n`);
     },
 });
 
+export interface RestoreJob extends Pick<Talk, 'log' | 'target' | 'signal' | 'progress'> {
+  readonly path: string;
+  warn(text: string): void;
+}
+
+/** Returns the number of messages in the backup. */
+export async function restoreLog(job: RestoreJob): Promise<number> {
+  const { log, path, signal, progress, warn } = job;
+  const total = await checkFile(job);
+  const options = { linearizable: true, signal };
+  const there = await lastIdIn(log, options);
+  if (there > 0) warn(`${there} messages are there already\n`);
+  const firstFreeId = await idAfter(log, there, options);
+  const existing = messagesIn(job);
+  const parser = new BackupParser(nameOf(path));
+  const digest = createHash('sha256');
+  let [count, nextId] = [0, firstFreeId];
+  try {
+    for await (const piece of piecesIn(parser, job)) {
+      const { firstId, texts } = piece;
+      if (firstId < firstFreeId) await compare(piece, existing);
+      else {
+        if (nextId === firstFreeId) await checkNothingElse(existing, there);
+        if (firstId > nextId) await skipTo(firstId, job);
+        await write(piece, job);
+        nextId = firstId + texts.length;
+      }
+      for (const [i, text] of texts.entries()) addTo(digest, firstId + i, text);
+      count += texts.length;
+      progress.tell(() => `${count}${total === undefined ? '' : ` of ${total}`} messages`);
+    }
+    const { lastId, trailer } = parser;
+    if (there > lastId) throw new Ending('failed', `the cluster has message ${there}, the back-up ends with ${lastId}`);
+    if (trailer && trailer.nextId > nextId) await skipTo(trailer.nextId, job);
+    await verify(parser, digest, job);
+    if (trailer?.isStale) warn(`This backup was made with --stale: messages after id ${lastId} may be missing.\n`);
+    return count;
+  } catch (error) {
+    if (signal.aborted || !(error instanceof LogError)) throw goingOn(error, signal);
+    if (nextId === firstFreeId && (error.outcome ?? 'not_done') === 'not_done') throw error;
+    throw new Ending('partly', `${wordsOf(error)}\n${toGoOn}`);
+  } finally {
+    await existing.return(undefined);
+  }
+}
+
+/** Parses the whole file before anything is written, unless it can be read only once. Returns the number of messages. */
+async function checkFile(job: RestoreJob): Promise<number | undefined> {
+  if (isPassing(job.path)) return undefined;
+  let count = 0;
+  for await (const { texts } of piecesIn(new BackupParser(nameOf(job.path)), job)) count += texts.length;
+  return count;
+}
+
+/** Messages with consecutive ids that go into one write. */
 interface Piece {
   readonly firstId: number;
   readonly texts: readonly string[];
 }
 
-async function* piecesIn(file: string, signal: AbortSignal): AsyncGenerator<Piece> {
+async function* piecesIn(parser: BackupParser, { path, signal }: RestoreJob): AsyncGenerator<Piece> {
   const pieces = new Pieces();
-  let [lastId, firstId] = [0, 0];
-  for await (const lines of linesOf(file, signal)) {
+  let nextId = 1;
+  for await (const lines of linesOf(path, signal)) {
     for (const line of lines) {
-      if (line.text.trim() === '') continue;
-      const { id, content } = messageIn(nameOf(file), line, lastId);
-      // Behind a gap a write of its own begins.
-      const before = id > lastId + 1 ? pieces.end() : [];
-      if (before.length > 0) yield { firstId, texts: before };
-      if (id > lastId + 1) firstId = id;
-      lastId = id;
-      firstId ||= id;
-      const texts = pieces.add(content);
-      if (texts === undefined) continue;
-      yield { firstId, texts };
-      firstId = id;
+      const message = parser.parse(line);
+      if (message === undefined) continue;
+      const beforeGap = message.id > nextId ? pieces.end() : undefined;
+      const texts = pieces.add(message.content) ?? beforeGap ?? [];
+      if (texts.length > 0) yield { firstId: nextId - texts.length, texts };
+      nextId = message.id + 1;
     }
   }
   const texts = pieces.end();
-  if (texts.length > 0) yield { firstId, texts };
+  if (texts.length > 0) yield { firstId: nextId - texts.length, texts };
 }
 
-async function lastIdIn(log: Log<string>, signal: AbortSignal): Promise<number> {
-  let lastId = 0;
-  for await (const { id } of log.read({ last: 1, linearizable: true, signal })) lastId = id;
-  return lastId;
+type Messages = AsyncGenerator<Message<string>, undefined>;
+
+const messagesIn = ({ log, signal }: RestoreJob): Messages => over(log.read.bind(log), { linearizable: true, signal });
+
+const notNew = (id: number): Ending =>
+  new Ending('failed', `message ${id} there is not of this restore: the cluster is not new`);
+
+/** Checks that an earlier run of this restore has written the piece. */
+async function compare({ firstId, texts }: Piece, existing: Messages): Promise<void> {
+  for (const [i, text] of texts.entries()) {
+    const { value: found } = await existing.next();
+    if (found?.id !== firstId + i || found.text !== text) throw notNew(Math.min(firstId + i, found?.id ?? Infinity));
+  }
 }
 
-/** Ids go on where the back-up does (PROTOCOL R42). */
-async function leaveOut(nextId: number, talk: Talk): Promise<void> {
+/** A message after `lastId` may be a late write of an interrupted run, which its idempotency key will find again. */
+async function checkNothingElse(existing: Messages, lastId: number): Promise<void> {
+  const { value: found } = await existing.next();
+  if (found !== undefined && found.id <= lastId) throw notNew(found.id);
+  await existing.return(undefined);
+}
+
+/** Makes the cluster skip ids, so that its next message gets `nextId` (R42). */
+async function skipTo(nextId: number, talk: Pick<Talk, 'target' | 'signal'>): Promise<void> {
   for (;;) {
     const { url, view } = await clusterNow(talk);
     const { format, revision } = view;
     if (format.known < formatOfGaps)
-      throw new Ending(
-        'failed',
-        `the back-up has no message before ${nextId}, which these nodes cannot keep: upgrade them`,
-      );
+      throw new Ending('failed', `The backup skips to id ${nextId}, which these nodes cannot do. Upgrade them first.`);
     const isUpgraded = format.agreed >= formatOfGaps;
     const change: Change = isUpgraded ? { next_id: nextId } : { format: format.known };
     const told = await changeCluster({ url, revision, change }, talk);
@@ -115,17 +152,26 @@ async function leaveOut(nextId: number, talk: Talk): Promise<void> {
   }
 }
 
-/** A piece that is there already, from a restore that was stopped. */
-async function compare(log: Log<string>, { firstId, texts }: Piece, there: number): Promise<void> {
-  const lastId = firstId + texts.length - 1;
-  const id = Math.min(lastId, there);
-  const found = await log.get(id);
-  if (found?.text !== texts[id - firstId] || there < lastId)
-    throw new Ending('failed', `message ${id} there is not of this restore: the cluster is not new`);
-}
-
-async function write(log: Log<string>, { firstId, texts }: Piece, signal: AbortSignal): Promise<void> {
+async function write({ firstId, texts }: Piece, { log, signal }: RestoreJob): Promise<void> {
   const [found] = await log.appendBatch(texts, { key: `restore:${firstId}`, signal });
   if (found?.id !== firstId)
     throw new Ending('failed', `message ${firstId} has become ${found?.id}: somebody else writes here`);
+}
+
+const addTo = (digest: Hash, id: number, text: string): Hash => digest.update(`${id} ${text.length} ${text}`);
+
+/** Reads the log back. It compares digests because standard input cannot be read a second time. */
+async function verify({ lastId, trailer }: BackupParser, expected: Hash, job: RestoreJob): Promise<void> {
+  const { log, signal, progress } = job;
+  const digest = createHash('sha256');
+  for await (const { id, text } of messagesIn(job)) {
+    addTo(digest, id, text);
+    progress.tell(() => `verifying message ${id}`);
+  }
+  const skipsIds = !trailer || (await idAfter(log, lastId, { linearizable: true, signal })) >= trailer.nextId;
+  if (!skipsIds || !digest.digest().equals(expected.digest()))
+    throw new Ending(
+      'failed',
+      'The restored log differs from the backup: it was written to or trimmed meanwhile. Restore into a new cluster that nothing else uses.',
+    );
 }

@@ -63,7 +63,7 @@ File('is refused, and left as it is, where it is not of this log', async () => {
   assert.match(await backup(`${first}${second.replace('"seen":1', '"seen":0')}`), foreign);
   assert.match(await backup(whole, log.slice(0, 3)), foreign);
   assert.match(await backup(`${whole}{"id":5`), foreign);
-  assert.match(await backup('my notes\n'), /line 1 is not message 1/);
+  assert.match(await backup('my notes\n'), /line 1: this is not JSON/);
   assert.match(await backup(second), foreign);
   assert.match(await backup(Buffer.from(`\ufeff${first}`, 'utf16le')), /it is UTF-16\. Save it as UTF-8/);
   assert.match(await backup(Buffer.from(first.replace('é', '\xe9'), 'latin1')), /line 1: this is not UTF-8/);

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { makeToken, tokensIn } from '../../http/door/tokenFile.ts';
 import { anHttpWorld, type HttpWorld, inWorld } from '../support/httpWorld.ts';
 import { run } from './running.ts';
 
@@ -35,6 +36,8 @@ async function example(
   child.stdin.end(input);
   assert.equal((await once(child, 'close'))[0], 0);
 }
+
+const writer = makeToken('writer', ['write']);
 
 const Append = suite('distributed-log append');
 
@@ -68,6 +71,32 @@ Append(
     const missing = { code: 1, out: '', err: `${folder}/none: no such file or directory\n` };
     assert.equal(await run([world.url], ['append', good, `${folder}/none`]), missing);
     assert.equal(contentsIn(world), []);
+  }),
+);
+Append(
+  'works with a token that may only write',
+  inWorld(
+    async (world) => {
+      const env = { API_TOKEN: writer.token };
+      for (const session of [[], ['--session', 's']]) {
+        const { code, err } = await run([world.url], ['append', ...session], { input: 'x\n', env });
+        assert.is(code, 0, err);
+      }
+      assert.equal(contentsIn(world), ['x', 'x']);
+    },
+    { tokens: tokensIn(writer.line), tokenFor: 'all' },
+  ),
+);
+Append(
+  'fails if --from is past the end of its input',
+  inWorld(async ({ url }) => {
+    const from = (n: number): Promise<unknown> => run([url], ['append', '--from', `${n}`], { input: 'a\nb\n' });
+    assert.equal(await from(3), { code: 0, out: '0 messages\n', err: '' });
+    assert.equal(await from(4), {
+      code: 1,
+      out: '',
+      err: '--from 4 is past the end of the input, which has 2 messages.\n',
+    });
   }),
 );
 Append('goes on where docs/append.mjs has stopped, and the other way round', async () => {
@@ -117,28 +146,35 @@ Backup(
     await other.stop();
   }),
 );
-Backup('restore in the very writes of docs/restore.mjs, so each goes on for the other', async () => {
-  const records = Array.from(
-    { length: 12_000 },
-    (_, i) => `${JSON.stringify({ id: i + 1, content: `${i}`.repeat(50) })}\n`,
-  );
-  const input = records.join('');
-  const writesOf = async (restore: (world: HttpWorld) => Promise<unknown>): Promise<unknown[]> => {
-    const world = await anHttpWorld();
-    try {
-      await restore(world);
-      return writesTo(world);
-    } finally {
-      await world.stop();
-    }
-  };
-  const [ours, theirs] = await Promise.all([
-    writesOf(({ url }) => run([url], ['restore', '-'], { input })),
-    writesOf((world) => example('restore.mjs', input, ({ url }) => [url], world)),
-  ]);
-  assert.is(theirs.length, 3);
-  assert.equal(ours, theirs);
-});
+Backup(
+  'restore with the writes that earlier releases made, as does docs/restore.mjs, so each can resume the other',
+  async () => {
+    const records = Array.from(
+      { length: 12_000 },
+      (_, i) => `${JSON.stringify({ id: i + 1, content: `${i}`.repeat(50) })}\n`,
+    );
+    const input = records.join('');
+    const writesOf = async (restore: (world: HttpWorld) => Promise<unknown>): Promise<unknown[]> => {
+      const world = await anHttpWorld();
+      try {
+        await restore(world);
+        return writesTo(world);
+      } finally {
+        await world.stop();
+      }
+    };
+    const [ours, theirs] = await Promise.all([
+      writesOf(({ url }) => run([url], ['restore', '-'], { input })),
+      writesOf((world) => example('restore.mjs', input, ({ url }) => [url], world)),
+    ]);
+    assert.equal(theirs, [
+      ['restore:1', 5000],
+      ['restore:5001', 5000],
+      ['restore:10001', 2000],
+    ]);
+    assert.equal(ours, theirs);
+  },
+);
 Backup(
   'refuse a back-up with a gap, and a cluster that is not new',
   inWorld(async (world) => {
@@ -153,3 +189,26 @@ Backup(
   }),
 );
 Backup.run();
+
+const FullDisk = suite('on a full disk');
+
+/** Runs a shell command in which `"$@"` is our command and files cannot grow beyond 2 KiB. Returns its exit code. */
+async function withLittleRoom({ url }: HttpWorld, script: string): Promise<number> {
+  const verb = fileURLToPath(new URL('./verb.js', import.meta.url));
+  const words = ['-c', `ulimit -f 2; ${script} --urls ${url}`, 'bash', process.execPath, verb];
+  return (await once(spawn('bash', words, { cwd: folder, stdio: 'ignore' }), 'close'))[0];
+}
+
+FullDisk(
+  'read fails even if only its last write is short, and backup leaves the earlier backup intact',
+  inWorld(async (world) => {
+    world.node.fill(['small']);
+    assert.is(await withLittleRoom(world, '"$@" backup full.ndjson'), 0);
+    const saved = readFileSync(join(folder, 'full.ndjson'), 'utf8');
+    world.node.fill(['x'.repeat(3000)]);
+    assert.is(await withLittleRoom(world, '"$@" read > full.txt'), 1);
+    assert.is(await withLittleRoom(world, '"$@" backup full.ndjson'), 1);
+    assert.is(readFileSync(join(folder, 'full.ndjson'), 'utf8'), saved);
+  }),
+);
+FullDisk.run();

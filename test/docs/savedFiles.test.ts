@@ -53,7 +53,8 @@ Append('takes the same lines out of every way to save them, with the spaces at t
   const lines = ['café €5', '', ' two  ', '三'];
   const clean = `${lines.join('\n')}\n`;
   const windows = `${clean}\n\n`.replaceAll('\n', '\r\n');
-  await each([marked(windows), utf16(windows), utf16(clean).swap16()], async (file) =>
+  const mac = Buffer.from(clean.replaceAll('\n', '\r'));
+  await each([marked(windows), utf16(windows), utf16(clean).swap16(), mac], async (file) =>
     assert.equal(await append(file), { code: 0, said: '4 of 4 messages appended\n', log: lines }),
   );
 });
@@ -76,7 +77,8 @@ const contents = ['café €5', '\ufeff a\u2028b ', '\0', `\ufeff${'\u0001'.repe
 const backup = contents.map((content, i) => `${JSON.stringify({ id: i + 1, content })}\n`).join('');
 
 Restore('takes the same messages out of every way to save a back-up, its byte order mark in two pieces', async () => {
-  await each([marked(`${backup}\n\n`.replaceAll('\n', '\r\n')), utf16(backup)], async (file) =>
+  const mac = Buffer.from(backup.replaceAll('\n', '\r'));
+  await each([marked(`${backup}\n\n`.replaceAll('\n', '\r\n')), utf16(backup), mac], async (file) =>
     assert.equal(await restore(file.subarray(0, 1), file.subarray(1)), {
       code: 0,
       said: '4 messages restored\n',
@@ -89,9 +91,12 @@ Restore('refuses what is no text, and names the line', async () => {
     [
       [
         cp1252('{"id":1,"content":"a"}\n{"id":2,"content":"café €5"}\n'),
-        'line 2 is not UTF-8: save the back-up as UTF-8\n',
+        'standard input, line 2: this is not UTF-8. Save the file as UTF-8\n',
       ],
-      [Buffer.from(backup, 'utf16le'), 'line 1 has NULs, as UTF-16 without a byte order mark: save it as UTF-8\n'],
+      [
+        Buffer.from(backup, 'utf16le'),
+        'standard input, line 1: this is UTF-16 without a byte order mark. Save the file as UTF-8\n',
+      ],
     ] as const,
     async ([file, said]) => assert.equal(await restore(file), { code: 1, said, log: [] }),
   );

@@ -8,7 +8,6 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { messagesIn } from '../history/messages.ts';
-import { needs } from '../support/needs.ts';
 import { type RealCluster, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -26,7 +25,7 @@ function commands(heading: string): string {
 const typed = (text: string, cluster: RealCluster): string =>
   text
     .replace(/127\.0\.0\.1:8[01]0(\d)/g, (_, n) => `127.0.0.1:${cluster.node(Number(n)).port}`)
-    .replaceAll('docs/restore.mjs', join(root, 'docs/restore.mjs'));
+    .replace(/^distributed-log/gm, `node ${join(root, 'scripts/command.mjs')}`);
 
 interface Ran {
   readonly code: number | null;
@@ -66,70 +65,77 @@ async function fillOdd(cluster: RealCluster): Promise<void> {
 }
 
 const Restore = suite('back-up and restore');
-const Runs = needs('curl') ? Restore : Restore.skip;
 
-Runs('bring every message into a new cluster, once, in order, under its old id, whatever ends meanwhile', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dlog-restore-'));
-  const file = (): Buffer => readFileSync(join(folder, 'messages.ndjson'));
-  try {
-    await withRunningCluster({}, async (cluster) => {
-      await fill(cluster, numbers(4_000));
-      await fillOdd(cluster);
-      assert.equal(await run(typed(commands('Backup and restore'), cluster), folder), { code: 0, said: '' });
-      assert.ok(file().equals(await cluster.node(3).messages()));
-      await fill(cluster, ['later', 'and later']);
-      assert.equal(await run(typed(commands('What came since'), cluster), folder), { code: 0, said: '' });
-      assert.ok(file().equals(await cluster.node(3).messages()), 'what came since is added');
-    });
-    const contents = contentsOf(file());
-    assert.is(contents.length, odd.length + 4_002);
+Restore(
+  'bring every message into a new cluster, once, in order, under its old id, whatever ends meanwhile',
+  async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'dlog-restore-'));
+    const file = (): Buffer => readFileSync(join(folder, 'messages.ndjson'));
+    try {
+      await withRunningCluster({}, async (cluster) => {
+        await fill(cluster, numbers(4_000));
+        await fillOdd(cluster);
+        const backup = async (heading: string, said: RegExp): Promise<void> => {
+          const ran = await run(typed(commands(heading), cluster), folder);
+          assert.is(ran.code, 0, ran.said);
+          assert.match(ran.said, said);
+        };
+        await backup('Backup and restore', /^4008 messages, .*: 4008 new\n$/);
+        assert.ok(file().equals(await cluster.node(3).messages()));
+        await fill(cluster, ['later', 'and later']);
+        await backup('Backup and restore', /^4010 messages, .*: 2 new\n$/);
+        assert.ok(file().equals(await cluster.node(3).messages()), 'what came since is added');
+        await backup('Without a majority', /after id 4010 may be missing/);
+      });
+      const contents = contentsOf(file());
+      assert.is(contents.length, odd.length + 4_002);
 
-    await withRunningCluster({}, async (cluster) => {
-      const restore = typed(commands('Restore'), cluster);
-      // The first try ends in the middle, without a word.
-      const script = restore.match(/^node (\S+) (.*) < messages\.ndjson$/m) ?? [];
-      const [, program = '', nodes = ''] = script;
-      const child = spawn(process.execPath, [program, ...nodes.split(' ')], { stdio: ['pipe', 'ignore', 'ignore'] });
-      child.stdin.on('error', () => {}); // It ends before it has read all.
-      const half = file();
-      child.stdin.write(half.subarray(0, half.length / 2));
-      await untilTrue(
-        'some of it',
-        async () => Number((await cluster.node(2).metrics()).messages_received) > 8,
-      ).finally(() => child.kill('SIGKILL'));
-      if (child.exitCode === null && child.signalCode === null) await once(child, 'close');
-      await cluster.kill(3);
-      assert.is(contentsOf(await cluster.node(1).messages()).length < contents.length, true, 'in the middle');
-      // The second goes on, also while the first node that it is told of is dead.
-      cluster.start(3);
-      await cluster.kill(1);
-      const { code, said } = await run(restore, folder);
-      assert.is(code, 0, said);
-      assert.match(said, /^\d+ messages are there already\n(?:\d+ messages\n)*4010 messages restored\n$/);
-      cluster.start(1);
-      await cluster.ready();
-      const there = await cluster.node(1).messages();
-      assert.ok(contentsOf(there).every((content, i) => content === contents[i]));
-      assert.equal(
-        messagesIn(there).map(({ id }) => id),
-        contents.map((_, i) => i + 1),
-      );
-      // Again it finds all there, and does nothing.
-      assert.match((await run(restore, folder)).said, /^4010 messages are there already\n4010 messages restored\n$/);
-      assert.ok((await cluster.node(2).messages()).equals(there));
-      // A cluster that has other messages is no new cluster.
-      assert.is((await cluster.node(1).post('of somebody else')).status, 200);
-      assert.match((await run(restore, folder)).said, /the cluster has 4011 messages, the back-up 4010\n$/);
-      const gap = await run(
-        restore.replace('< messages', '< <(tail --lines=+2 messages').replace(/ndjson$/m, 'ndjson)'),
-        folder,
-      );
-      const why = 'line 1 is message 2, not 1: if the log was trimmed or rescued, use distributed-log restore FILE';
-      assert.equal(gap, { code: 1, said: `4011 messages are there already\n${why}\n` });
-    });
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-});
+      await withRunningCluster({}, async (cluster) => {
+        const restore = typed(commands('Restore'), cluster);
+        // The first try ends in the middle, without a word.
+        const wrapper = [
+          join(root, 'docs/restore.mjs'),
+          ...cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`),
+        ];
+        const child = spawn(process.execPath, wrapper, { stdio: ['pipe', 'ignore', 'ignore'] });
+        child.stdin.on('error', () => {}); // It ends before it has read all.
+        const half = file();
+        child.stdin.write(half.subarray(0, half.length / 2));
+        await untilTrue(
+          'some of it',
+          async () => Number((await cluster.node(2).metrics()).messages_received) > 8,
+        ).finally(() => child.kill('SIGKILL'));
+        if (child.exitCode === null && child.signalCode === null) await once(child, 'close');
+        await cluster.kill(3);
+        assert.is(contentsOf(await cluster.node(1).messages()).length < contents.length, true, 'in the middle');
+        // The second goes on, also while the first node that it is told of is dead.
+        cluster.start(3);
+        await cluster.kill(1);
+        const { code, said } = await run(restore, folder);
+        assert.is(code, 0, said);
+        assert.match(said, /^\d+ messages are there already\n4010 messages restored\n$/);
+        cluster.start(1);
+        await cluster.ready();
+        const there = await cluster.node(1).messages();
+        assert.ok(contentsOf(there).every((content, i) => content === contents[i]));
+        assert.equal(
+          messagesIn(there).map(({ id }) => id),
+          contents.map((_, i) => i + 1),
+        );
+        // Again it finds all there, and does nothing.
+        assert.match((await run(restore, folder)).said, /^4010 messages are there already\n4010 messages restored\n$/);
+        assert.ok((await cluster.node(2).messages()).equals(there));
+        // A cluster that has other messages is no new cluster.
+        assert.is((await cluster.node(1).post('of somebody else')).status, 200);
+        assert.match((await run(restore, folder)).said, /the cluster has message 4011, the back-up ends with 4010\n$/);
+        const gap = await run(`sed 2d messages.ndjson | node ${wrapper.join(' ')}`, folder);
+        const why = 'standard input, line 2: this is not message 2; a back-up has all, in their order';
+        assert.equal(gap, { code: 1, said: `4011 messages are there already\n${why}\n` });
+      });
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+  },
+);
 
 Restore.run();
