@@ -59,7 +59,7 @@ export class AppendSocket {
         const { n, count, first_id: id, lamport_timestamp: lamport } = said;
         const fits = Number.isInteger(count) && count > 0 && count <= this.#unanswered && n === answeredTo + count;
         if (!fits || !isPosition({ id, lamport }))
-          return this.close(new LogError('UNREACHABLE', 'the answer is not a confirmation of these messages'));
+          return this.close(new LogError('UNREACHABLE', 'the answer is not a confirmation of this write'));
         answeredTo = n;
         this.#unanswered -= count;
         on.answer(said);
@@ -82,7 +82,7 @@ export class AppendSocket {
     this.#unanswered++;
     this.#socket.send(text);
   }
-  close(error = new LogError('CLOSED', 'closed by this side')): void {
+  close(error = new LogError('CLOSED', 'the client was closed')): void {
     this.#over({ error, isFinal: false });
     this.#socket.close();
   }

@@ -45,24 +45,21 @@ export async function failureOfAnswer(response: Response): Promise<Failure> {
   };
 }
 
+/** Node reports that no connection was made, or that https met a plain port. Browsers do not. */
+const neverSent =
+  /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT|ERR_SSL_WRONG_VERSION/;
+
 /** A try that threw. `isAccepted`: a node's headers had already announced success. `lateAfterMs`: the try timed out. */
 export function failureOfThrow(cause: unknown, isAccepted: boolean, lateAfterMs: number | undefined): Failure {
   if (cause instanceof LogError) return { error: cause, retry: retryAfterRefusal(cause), waitMs: 0 };
   const isDone = isAccepted && !(cause instanceof InvalidAnswer);
-  const details = { outcome: isDone ? 'done' : wasSent(cause) ? 'unknown' : 'not_done', cause } as const;
+  // fetch wraps the error that says what happened.
+  const reason = Object(cause).cause ?? cause;
+  const { code, message } = Object(reason);
+  const details = { outcome: isDone ? 'done' : neverSent.test(code) ? 'not_done' : 'unknown', cause } as const;
   const error =
     lateAfterMs === undefined
-      ? new LogError('UNREACHABLE', reasonOf(cause), details)
+      ? new LogError('UNREACHABLE', message || String(code ?? reason), details)
       : new LogError('TIMEOUT', `no answer within ${lateAfterMs} ms`, details);
   return { error, retry: 'anywhere', waitMs: 0 };
-}
-
-/** Node reports that no connection was made, or that https met a plain port. Browsers do not. */
-const neverSent =
-  /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|UND_ERR_CONNECT_TIMEOUT|ERR_SSL_WRONG_VERSION/;
-const causeOf = (error: unknown): unknown => (error instanceof Error ? (error.cause ?? error) : error);
-const wasSent = (error: unknown): boolean => !neverSent.test(String(Object(causeOf(error)).code));
-function reasonOf(error: unknown): string {
-  const cause = causeOf(error);
-  return cause instanceof Error ? cause.message || String(Object(cause).code ?? cause.name) : String(cause);
 }

@@ -32,7 +32,10 @@ export class Memory {
 
   noteAnswer(headers: Headers): void {
     const logId = headers.get('log-id');
-    if (logId !== null && this.#logId !== undefined && logId !== this.#logId) throw replaced();
+    if (logId !== null && this.#logId !== undefined && logId !== this.#logId)
+      throw new LogError('LOG_REPLACED', 'the log was replaced', {
+        hint: 'Read it from its beginning, in a new session.',
+      });
     this.#logId ??= logId ?? undefined;
     this.noteTime(Number(headers.get('lamport-time') ?? 0));
   }
@@ -40,8 +43,3 @@ export class Memory {
     if (lamport > this.#lamport) this.#lamport = lamport;
   }
 }
-
-export const replaced = (): LogError =>
-  new LogError('LOG_REPLACED', 'This is another log than the one that this session knows: it began anew', {
-    hint: 'Read it from its beginning, by a new session.',
-  });

@@ -42,7 +42,6 @@ export interface Answer {
 }
 
 export interface Health {
-  readonly url: string;
   /** The status of /health, or 0 if no answer came. */
   readonly status: number;
   /** The Lamport time of the node's newest message, or 0 if it does not say. */
@@ -64,7 +63,8 @@ const shortestTryMs = 100;
 /** Readers share an answer of /health for this long. */
 const healthFreshMs = 1_000;
 const rememberMs = 60_000;
-const [pauseMsMin, pauseMsMax] = [50, 2_000];
+const pauseMsMin = 50;
+const pauseMsMax = 2_000;
 
 export class Nodes {
   readonly urls: readonly string[];
@@ -77,7 +77,7 @@ export class Nodes {
 
   constructor(urls: readonly string[], options: Options) {
     this.urls = [...new Set(urls.map(baseOf))];
-    this.#nodes = this.urls.map((url) => ({ url, roundTripMs: Number.POSITIVE_INFINITY, failedAt: [] }));
+    this.#nodes = this.urls.map((url) => ({ url, roundTripMs: Infinity, failedAt: [] }));
     if (urls.length === 0) throw new TypeError('connect needs the URL of a node');
     this.#options = options;
   }
@@ -136,7 +136,12 @@ export class Nodes {
   health(url: string): Promise<Health> {
     const known = this.#health.get(url);
     if (known && performance.now() - known.askedAt < healthFreshMs) return known.answer;
-    const answer = this.#askHealth(url);
+    const answer = this.#fetch(url, { path: '/health' }, new Memory(), AbortSignal.timeout(firstTryMs))
+      .then(async (response) => {
+        await response.text(); // Reading the body keeps the connection for the next request.
+        return { status: response.status, lamport: Number(response.headers.get('lamport-time')) };
+      })
+      .catch(() => ({ status: 0, lamport: 0 }));
     this.#health.set(url, { askedAt: performance.now(), answer });
     return answer;
   }
@@ -159,49 +164,30 @@ export class Nodes {
     signal: AbortSignal | undefined,
     firstUrl?: string,
   ): Promise<Node> {
-    this.#met ??= this.#meet().then(() => {
-      this.#haveMet = true;
-    });
+    this.#met ??= this.#meet();
     if (!this.#haveMet) await within(ms, this.#met, signal);
     const since = Date.now() - rememberMs;
     for (const node of this.#nodes) node.failedAt = node.failedAt.filter((at) => at > since);
-    const rank = (node: Node): readonly number[] => [
-      tried.has(node.url) ? 1 : 0,
-      node.url === firstUrl ? 0 : 1,
-      node.failedAt.length,
-      node.roundTripMs,
-    ];
-    return this.#nodes.reduce((best, node) => (isLess(rank(node), rank(best)) ? node : best));
+    const priority = ({ url }: Node): number => (tried.has(url) ? 2 : url === firstUrl ? 0 : 1);
+    const [best] = [...this.#nodes].sort(
+      (a, b) => priority(a) - priority(b) || a.failedAt.length - b.failedAt.length || a.roundTripMs - b.roundTripMs,
+    );
+    return best as Node;
   }
 
-  /** Until one says that it serves, or all have said something. */
+  /** Waits until one node is healthy, or all have answered. */
   async #meet(): Promise<void> {
-    if (this.#nodes.length === 1) return;
     const beganAt = performance.now();
-    await new Promise<void>((resolve) => {
-      const meet = async (node: Node): Promise<void> => {
-        const { status } = await this.health(node.url);
-        // An address that redirects or refuses is the quickest to answer, but must not become the favourite.
-        if (status === 200 || status >= 500) node.roundTripMs = performance.now() - beganAt;
-        if (status === 200) resolve();
-        else node.failedAt.push(Date.now());
-      };
-      void Promise.all(this.#nodes.map(meet)).then(() => resolve());
-    });
-  }
-
-  async #askHealth(url: string): Promise<Health> {
-    const stop = new AbortController();
-    const timer = setTimeout(() => stop.abort(), firstTryMs);
-    try {
-      const response = await this.#fetch(url, { path: '/health' }, new Memory(), stop.signal);
-      await response.text(); // Reading the body keeps the connection for the next request.
-      return { url, status: response.status, lamport: Number(response.headers.get('lamport-time')) };
-    } catch {
-      return { url, status: 0, lamport: 0 };
-    } finally {
-      clearTimeout(timer);
-    }
+    const meet = async (node: Node): Promise<void> => {
+      const { status } = await this.health(node.url);
+      // An address that redirects or refuses is the quickest to answer, but must not become the favourite.
+      if (status === 200 || status >= 500) node.roundTripMs = performance.now() - beganAt;
+      if (status === 200) return;
+      node.failedAt.push(Date.now());
+      throw node;
+    };
+    if (this.#nodes.length > 1) await Promise.any(this.#nodes.map(meet)).catch(() => {});
+    this.#haveMet = true;
   }
 
   async #try<R>(node: Node, question: Question<R>, tryMs: number): Promise<{ readonly value: R } | Failure> {
@@ -220,7 +206,7 @@ export class Nodes {
       const response = await this.#fetch(url, call, memory, stop.signal);
       if (!response.ok) return await failureOfAnswer(response);
       if (!/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
-        throw new InvalidAnswer('what a node sends: this is no node of a log, or a proxy answers for it');
+        throw new InvalidAnswer('from the API; this is no node of a log, or a proxy answers for it');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteAnswer(response.headers);
       return { value: await question.read({ url, response, stop }) };
@@ -255,8 +241,3 @@ function baseOf(text: string): string {
     throw new TypeError(`${url.host}: name and password do not belong into the URL; give the token as auth`);
   return `${url.origin}${url.pathname}`.replace(/\/+$/, '');
 }
-
-const isLess = (a: readonly number[], b: readonly number[]): boolean => {
-  const at = a.findIndex((value, i) => value !== b[i]);
-  return at >= 0 && (a[at] as number) < (b[at] as number);
-};

@@ -35,13 +35,11 @@ export class OneByOne<Piece, Item> implements AsyncIterableIterator<Item> {
   }
 
   async #come(): Promise<void> {
-    let isDone = true; // Also when it fails.
     try {
       const next = await this.#pieces.next();
-      isDone = next.done === true;
-      if (next.done !== true) [this.#some, this.#at] = [next.value, 0];
+      [this.#some, this.#at] = [next.value ?? [], 0];
+      this.#isDone ||= next.done === true;
     } finally {
-      this.#isDone ||= isDone;
       this.#coming = undefined;
     }
   }

@@ -17,7 +17,7 @@ import { OneByOne } from './oneByOne.ts';
 import { Tries } from './tries.ts';
 import type { Codec, Message, ReadOptions } from './types.ts';
 import { onAbort } from './waiting.ts';
-import { Stalled, Watchdog } from './watchdog.ts';
+import { Watchdog } from './watchdog.ts';
 
 const firstTryMs = 5_000;
 /** A node's first line comes with its header. */
@@ -52,16 +52,14 @@ export class Reader<T> {
   #gap: Error | undefined;
   readonly #ended = new AbortController();
   readonly #watchdog: Watchdog;
-  /** The node that the watchdog has chosen for the next request. */
-  #betterUrl: string | undefined;
   /** How many messages have been received but not yet handed to the loop. */
   #buffered = 0;
 
   constructor(source: Source<T>, options: ReadOptions, follows: boolean) {
-    const { after, last, limit = Number.POSITIVE_INFINITY, linearizable = false } = options;
+    const { after, last, limit = Infinity, linearizable = false } = options;
     if (last !== undefined && after !== undefined)
       throw new TypeError('a reader begins at `after` or at `last`, not both');
-    if (Number.isNaN(limit)) throw new TypeError('`limit` must be a number, not NaN');
+    if (Number.isNaN(limit)) throw new TypeError('`limit` must be a number');
     this.#source = source;
     this.#watchdog = new Watchdog(source.nodes);
     this.#options = options;
@@ -98,7 +96,7 @@ export class Reader<T> {
     }
     if (signal?.aborted) throw new Tries('read').aborted(signal.reason);
     if (closing.aborted && !this.#follows && !(this.#isComplete && this.#buffered === 0))
-      throw new LogError('CLOSED', 'the client was closed before read() had reached the end');
+      throw new LogError('CLOSED', 'the client was closed before the last message');
   }
 
   get #isComplete(): boolean {
@@ -120,7 +118,7 @@ export class Reader<T> {
         }
         // A tail has a deadline only while it is being opened, and newer messages do not concern a list.
         if (this.#follows) await this.#watchdog.wait(this.#lines, Math.max(this.#lamport, this.#lines.lamport));
-        else await this.#watchdog.wait(this.#lines, Number.POSITIVE_INFINITY, this.#timeoutMs);
+        else await this.#watchdog.wait(this.#lines, Infinity, this.#timeoutMs);
         const lines = await this.#lines.next();
         if (signal.aborted) break;
         if (lines !== undefined) {
@@ -134,7 +132,6 @@ export class Reader<T> {
       } catch (error) {
         if (signal.aborted) return undefined;
         if (error instanceof LogError || this.#lines === undefined) throw error;
-        if (error instanceof Stalled) this.#betterUrl = error.betterUrl;
         nodes.failed(this.#lines.url, error as Error);
         tries.note(this.#lines.url, new LogError('TIMEOUT', (error as Error).message, { cause: error }));
         this.#failures++;
@@ -152,7 +149,7 @@ export class Reader<T> {
    * has reached this time has everything. Otherwise the list was complete only if no message follows.
    */
   async #wasListComplete(beganAt: number): Promise<boolean> {
-    if (this.#end?.id !== Number.POSITIVE_INFINITY) return false;
+    if (this.#end?.id !== Infinity) return false;
     return this.#lamport >= this.#end.lamport || (await this.#peek(this.#place, beganAt)) === undefined;
   }
 
@@ -191,7 +188,7 @@ export class Reader<T> {
   }
 
   get #timeoutMs(): number {
-    return this.#options.timeoutMs ?? (this.#follows ? Number.POSITIVE_INFINITY : this.#source.timeoutMs);
+    return this.#options.timeoutMs ?? (this.#follows ? Infinity : this.#source.timeoutMs);
   }
 
   /** Where the next request begins, as part of a query. */
@@ -203,7 +200,7 @@ export class Reader<T> {
   async #open(wantedAt: number, tries: Tries, isTail = this.#follows): Promise<Lines> {
     const place = this.#place;
     // Nodes refuse a tail that has both `last` and `limit`.
-    const isLimited = this.#left < Number.POSITIVE_INFINITY && !(isTail && place.startsWith('&last'));
+    const isLimited = this.#left < Infinity && !(isTail && place.startsWith('&last'));
     const query = `${place}${isLimited ? `&limit=${this.#left}` : ''}`;
     let isHeldBack = false;
     const type = isTail ? 'text/event-stream' : 'application/x-ndjson';
@@ -212,14 +209,13 @@ export class Reader<T> {
       isHeldBack = isTail && !(await opened.isReadyWithin(firstLineMs, this.#ended.signal));
       // A reader that has no position yet starts over, so it takes the new end too.
       if (!this.#follows && (this.#end === undefined || this.#at === undefined))
-        this.#end = { id: lastIdOf(answer.response), lamport: opened.lamport };
+        this.#end = { id: Number(answer.response.headers.get('last-id') || Infinity), lamport: opened.lamport };
       return opened;
     });
     this.#isLinearizable = false; // The session's Lamport time now covers what the first answer had to show.
-    this.#betterUrl = undefined;
     if (!isHeldBack || this.#ended.signal.aborted) return lines;
     lines.stop();
-    const why = new Error('something on the way there holds live messages back: lists are read instead');
+    const why = new Error('a proxy holds live messages back; reading a list instead');
     this.#source.nodes.failed(lines.url, why);
     if (this.#at === undefined && this.#last === 0) {
       // A list of the last 0 messages is always empty, so the reader needs a position. An empty log is read from its start.
@@ -244,14 +240,9 @@ export class Reader<T> {
       signal: this.#ended.signal,
       tries,
       firstTryMs,
-      firstUrl: this.#betterUrl,
+      firstUrl: this.#watchdog.betterUrl,
       call: (tryMs) => ({ path: `/messages?timeout=${tryMs}${query}${consistency}`, headers: { Accept: type } }),
       read,
     });
   }
-}
-
-function lastIdOf({ headers }: Response): number {
-  const lastId = headers.get('last-id') ?? '';
-  return /^\d+$/.test(lastId) ? Number(lastId) : Number.POSITIVE_INFINITY;
 }

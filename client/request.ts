@@ -32,21 +32,21 @@ export async function request(
     const missesToken = status === 401 && token !== undefined && headers === withoutToken;
     if (!missesToken && !redirectStatuses.includes(status) && type !== 'opaqueredirect') return response;
     await response.body?.cancel();
-    if (missesToken) throw redirected(url, 'the token is not sent to another origin');
+    if (missesToken) throw redirected(`${url}, but the token is not sent to another origin`);
     const location = response.headers.get('location');
-    if (location === null || !URL.canParse(location, url)) throw redirected('another address', 'its target is hidden');
+    if (location === null || !URL.canParse(location, url)) throw redirected('another address');
     const [from, to] = [new URL(url), new URL(location, url)];
     url = to.href;
-    if (to.protocol !== 'https:' && to.protocol !== from.protocol) throw redirected(url, 'that is not https');
-    if (body !== undefined && status < 307) throw redirected(url, `a write cannot follow a ${status}`);
-    if (count === maxRedirects) throw redirected(url, 'there are too many redirects');
+    const isDowngrade = to.protocol !== 'https:' && to.protocol !== from.protocol;
+    if (isDowngrade || (body !== undefined && status < 307) || count === maxRedirects)
+      throw redirected(`${url} by a ${status}, which is not safe to follow`);
     if (to.origin !== from.origin) headers = withoutToken;
   }
 }
 
 /** Nodes never redirect, so no node has seen the request. */
-const redirected = (target: string, problem: string): LogError =>
-  new LogError('REDIRECTED', `the request was redirected to ${target.split('?')[0]}, but ${problem}`, {
+const redirected = (target: string): LogError =>
+  new LogError('REDIRECTED', `the request was redirected to ${target}`, {
     outcome: 'not_done',
-    hint: 'Connect to the address at which the log really is, often the same one with https://.',
+    hint: 'Connect to the final address, often the one with https://.',
   });

@@ -57,7 +57,7 @@ class ClientSession<T> implements Session<T> {
   async appendBatch(values: readonly T[], options: AppendOptions = {}): Promise<Position[]> {
     this.#checkOpen();
     const { codec } = this.#shared;
-    return [...(await this.#writer.append(values.map((value) => codec.encode(value)), options))]; // biome-ignore format: one line
+    return this.#writer.append(values.map((value) => codec.encode(value)), options); // biome-ignore format: one line
   }
   async appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally> {
     this.#checkOpen();
@@ -118,7 +118,7 @@ class ClientSession<T> implements Session<T> {
 
   #checkOpen(): void {
     if (this.#shared.closing.signal.aborted)
-      throw new LogError('CLOSED', 'this client was closed', { outcome: 'not_done' });
+      throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
   }
 }
 

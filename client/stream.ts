@@ -65,7 +65,7 @@ export class Stream<T> implements Busy {
     this.#options = options;
     this.#values = Symbol.asyncIterator in values ? values[Symbol.asyncIterator]() : values[Symbol.iterator]();
     this.#next = options.from ?? 1;
-    if (!Number.isInteger(this.#next)) throw new TypeError(`\`from\` must be a whole number, not ${options.from}`);
+    if (!Number.isInteger(this.#next)) throw new TypeError('`from` must be a whole number');
     this.#changed();
     this.idle = this.#run();
   }

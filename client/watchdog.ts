@@ -17,22 +17,14 @@ const graceMs = 500;
 /** Two of a tail's heartbeats, and a little more. After that the connection counts as dead. */
 const maxSilenceMs = 35_000;
 
-/** The reader should give up its connection and go on at `betterUrl`. */
-export class Stalled extends Error {
-  readonly betterUrl: string;
-
-  constructor(reason: string, betterUrl: string) {
-    super(`${reason}; reading on at ${betterUrl}`);
-    this.betterUrl = betterUrl;
-  }
-}
-
 export class Watchdog {
+  /** Where to go on after `wait` has thrown, if a better node was found. */
+  betterUrl: string | undefined;
   readonly #nodes: Nodes;
   #checks = 0;
   /** Each move in a row doubles the patience, so that readers do not keep hopping between overloaded nodes. */
   #moves = 0;
-  #reportedUrl: string | undefined;
+  #isReported = false;
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes;
@@ -44,42 +36,39 @@ export class Watchdog {
 
   /** Resolves when `lines.next()` is ready. A node whose Lamport time is above `lamport` has messages that should have come. */
   async wait(lines: Lines, lamport: number, timeoutMs = maxSilenceMs): Promise<void> {
-    const limitMs = Math.min(timeoutMs, maxSilenceMs);
-    const until = Date.now() + limitMs;
+    const until = Date.now() + Math.min(timeoutMs, maxSilenceMs);
+    this.betterUrl = undefined;
     while (!(await lines.isReadyWithin(Math.min(checkEveryMs * 2 ** this.#moves, until - Date.now())))) {
-      if (Date.now() >= until) throw new Error(`the node sent nothing for ${limitMs} ms`);
-      const stalled = await Promise.race([this.#check(lines, lamport), lines.ready]);
-      if (!(stalled instanceof Stalled) || (await lines.isReadyWithin(graceMs))) continue;
+      if (Date.now() >= until) throw new Error('the node did not answer in time');
+      const move = await Promise.race([this.#check(lines, lamport), lines.ready]);
+      if (move === undefined || move === true || (await lines.isReadyWithin(graceMs))) continue;
       this.#moves++;
-      throw stalled;
+      this.betterUrl = move.url;
+      throw new Error(`${move.reason}; reading on at ${move.url}`);
     }
   }
 
-  async #check(lines: Lines, lamport: number): Promise<Stalled | undefined> {
+  async #check(lines: Lines, lamport: number): Promise<{ readonly url: string; readonly reason: string } | undefined> {
     const nodes = this.#nodes;
     const own = await nodes.health(lines.url);
     const problem = problemOf(own);
-    const urls = problem !== undefined || ++this.#checks % askAllEvery === 0 ? nodes.urls : [own.url];
+    const urls = problem || ++this.#checks % askAllEvery === 0 ? nodes.urls : [lines.url];
     const asked = urls.map(async (url) => {
-      const other = url === own.url ? own : await nodes.health(url);
-      if (other.status === 200 && (problem !== undefined || other.lamport > lamport)) return url;
-      throw other;
+      const health = url === lines.url ? own : await nodes.health(url);
+      if (health.status !== 200 || !(problem || health.lamport > lamport)) throw health;
+      return { url, reason: problem ?? 'new messages are missing' };
     });
-    const betterUrl = await Promise.any(asked).catch(() => undefined);
-    if (betterUrl !== undefined) return new Stalled(problem ?? 'new messages do not arrive from here', betterUrl);
-    if (problem === undefined) {
-      this.#moves = 0;
-      this.#reportedUrl = undefined;
-    } else if (this.#reportedUrl !== own.url && !lines.isStopped) {
-      this.#reportedUrl = own.url;
-      nodes.failed(own.url, new Error(`${problem}; waiting here, because no other address is healthy`));
-    }
+    const move = await Promise.any(asked).catch(() => undefined);
+    if (move || lines.isStopped) return move;
+    if (!problem) this.#moves = 0;
+    else if (!this.#isReported) nodes.failed(lines.url, new Error(`${problem}, and no other address is healthy`));
+    this.#isReported = problem !== undefined;
     return undefined;
   }
 }
 
 /** Any other status, such as the 404 of a proxy that hides /health, says nothing about the node. */
 function problemOf({ status }: Health): string | undefined {
-  if (status === 0) return 'the node does not answer';
-  return status >= 500 ? 'the node is unhealthy and may be cut off from the majority' : undefined;
+  if (status === 0) return 'the node did not answer in time';
+  return status >= 500 ? 'the node may be cut off from the majority' : undefined;
 }

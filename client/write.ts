@@ -58,10 +58,11 @@ export const marked = (text: string): string => (/[^\t-\ufefe]/.test(text.slice(
 
 /** The answer must give a position for each of the `count` messages that were sent. */
 function positionsIn(answer: unknown, count: number): readonly Position[] {
-  const { messages = [answer] } = Object(answer);
-  const positions: Position[] = Array.isArray(messages)
-    ? messages.map((one) => ({ id: one?.id, lamport: one?.lamport_timestamp }))
-    : [];
+  const messages: unknown[] = Object(answer).messages ?? [answer];
+  const positions = Array.from(
+    messages,
+    (one): Position => ({ id: Object(one).id, lamport: Object(one).lamport_timestamp }),
+  );
   if (positions.length === count && positions.every(isPosition)) return positions;
   throw new InvalidAnswer('a confirmation of this write');
 }

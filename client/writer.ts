@@ -28,7 +28,7 @@ interface Item {
   readonly bytes: number;
   readonly key: string | undefined;
   readonly until: number;
-  readonly end: (result: readonly Position[] | LogError) => void;
+  readonly end: (result: Position[] | LogError) => void;
 }
 
 /** Has work, which a client waits for before it closes. */
@@ -60,7 +60,7 @@ export class Writer implements Busy {
   #underWay: ReadonlySet<Item> = new Set();
   #stop = new AbortController();
   #timer: ReturnType<typeof setTimeout> | undefined;
-  #lookAt = Number.POSITIVE_INFINITY;
+  #lookAt = Infinity;
   #idle: Promise<void> = Promise.resolve();
 
   constructor(nodes: Nodes, memory: Memory, limits: WriterLimits) {
@@ -73,15 +73,16 @@ export class Writer implements Busy {
     return this.#idle;
   }
 
-  append(texts: readonly string[], { key, signal, timeoutMs }: AppendOptions): Promise<readonly Position[]> {
+  /** Throws at once for what cannot be queued. */
+  append(texts: readonly string[], { key, signal, timeoutMs }: AppendOptions): Promise<Position[]> {
     const { held, bufferLength } = this.#limits;
     const refusal = texts.map(refusalOf).find((error) => error !== undefined);
-    if (refusal) return Promise.reject(refusal);
+    if (refusal) throw refusal;
     if (texts.length === 0) return Promise.resolve([]);
-    if (signal?.aborted) return Promise.reject(new Tries('write').aborted(signal.reason));
+    if (signal?.aborted) throw new Tries('write').aborted(signal.reason);
     const jsons = texts.map((text) => JSON.stringify(text));
     const length = jsons.reduce((sum, { length }) => sum + length + 1, 0);
-    if (held.length > 0 && held.length + length > bufferLength) return Promise.reject(bufferFull());
+    if (held.length > 0 && held.length + length > bufferLength) throw bufferFull();
     return new Promise((resolve, reject) => {
       const item: Item = {
         texts,
@@ -129,7 +130,7 @@ export class Writer implements Busy {
     this.#timer = setTimeout(() => this.#look(), at - Date.now());
   }
   #look(): void {
-    this.#lookAt = Number.POSITIVE_INFINITY;
+    this.#lookAt = Infinity;
     const now = Date.now();
     const late = [...this.#open].filter(({ until }) => until <= now);
     if (late.length > 0) this.#giveUp(late, (tries) => tries.late);
@@ -156,7 +157,7 @@ export class Writer implements Busy {
     }
     this.#underWay = new Set();
     clearTimeout(this.#timer);
-    this.#lookAt = Number.POSITIVE_INFINITY;
+    this.#lookAt = Infinity;
     this.#limits.busy.delete(this);
   }
 
