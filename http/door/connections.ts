@@ -64,7 +64,7 @@ class Connection implements Heard {
     this.#answeredBytes = bytesRead;
     if (req === this.declinedUpgrade) {
       this.declinedUpgrade = undefined;
-      if (newBytes !== usualBytesOf(req)) return true;
+      if (newBytes !== usualBytesOf(req) || this.requests !== place) return true;
     }
     return this.isLeaving && this.requests === place;
   }
@@ -154,16 +154,16 @@ export class Connections {
     }
   }
 
-  /** Notes a request that was read; false when it is not to be begun (L1). */
+  /** Notes a request that was read. Returns false if it follows the connection's last answer or an unanswered upgrade offer. */
   hear(req: IncomingMessage, res: ServerResponse): boolean {
     const connection = this.#all.get(req.socket);
     if (!connection) return true;
+    connection.requests++;
     if (connection.isOver || connection.declinedUpgrade) {
       req.resume(); // L3.
       return false;
     }
     connection.heardAt = performance.now();
-    connection.requests++;
     if (res instanceof ClientResponse) {
       res.client = connection;
       res.place = connection.requests;

@@ -98,6 +98,24 @@ Offer(
 );
 
 Offer(
+  'is told the same when the pipelined request is exactly as long as the offer',
+  inWorld(async ({ port, node, http }) => {
+    const append = node.append.bind(node);
+    const client = new RawClient(port).say(post('/', message) + offers[1]);
+    node.append = async (write) => {
+      if (`${write.contents}` === 'offer') {
+        await until(() => client.received !== '', 'the first answer');
+        client.say(offers[1] ?? '');
+        await once(http.server, 'request');
+      }
+      return append(write);
+    };
+    assert.equal(statusesIn(await client.ends()), ['200', '200']);
+    assert.is(node.appends.length, 2);
+  }),
+);
+
+Offer(
   'keeps its connection while it waits for each answer',
   inWorld(async ({ port }) => {
     const client = new RawClient(port);
