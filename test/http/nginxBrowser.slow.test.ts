@@ -94,8 +94,6 @@ for (const prefix of ['/', '/log/']) {
         await page.locator('.connection.live').waitFor();
         const [cookie] = await page.context().cookies();
         assert.equal([cookie?.path, cookie?.secure, cookie?.httpOnly], [prefix, true, true]);
-        // Until now the node has refused the page's calls, as it should.
-        const faultsBefore = faults.length;
 
         // The dashboard shows only the start of a long message, and fetches the rest when it is opened.
         await page.getByRole('textbox', { name: 'Message' }).fill(`sent at ${prefix} ${'tea '.repeat(100)}the end`);
@@ -113,7 +111,12 @@ for (const prefix of ['/', '/log/']) {
           await page.locator('main .loading').waitFor({ state: 'detached' });
         }
         await untilTrue('the incidents in the access log', () => requests().includes(`200 GET ${prefix}incidents`));
-        assert.equal(faults.slice(faultsBefore), []);
+        // The node refuses the page's calls until the sign-in, and the page discards the body of the answer to that.
+        const expected = /Authentication failed|status of 401|\/session net::ERR_ABORTED/;
+        assert.equal(
+          faults.filter((fault) => !expected.test(fault)),
+          [],
+        );
 
         await page.goto(`${url}dashboard/#cluster`);
         await page.locator('.connection.live').waitFor();
