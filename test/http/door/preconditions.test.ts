@@ -45,7 +45,7 @@ Preconditions(
   inWorld(async ({ port }) => {
     const detailFor = async (headers: Record<string, string>): Promise<string> =>
       String((await call(port, '/cluster', { method: 'PATCH', body: '{}', headers })).json.detail);
-    assert.match(await detailFor({ 'If-Match': '7' }), 'in quotes');
+    assert.match(await detailFor({ 'If-Match': '7' }), 'such as "7"');
     assert.match(await detailFor({ 'If-None-Match': '*' }), 'If-None-Match is not supported');
     assert.match(await detailFor({ 'If-Unmodified-Since': date }), 'If-Unmodified-Since is not supported');
   }),
