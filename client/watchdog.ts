@@ -7,6 +7,7 @@
  */
 import type { Lines } from './lines.ts';
 import type { Health, Nodes } from './nodes.ts';
+import { within } from './waiting.ts';
 
 /** A reader checks its node after this much silence. */
 const checkEveryMs = 2_000;
@@ -40,7 +41,7 @@ export class Watchdog {
     this.betterUrl = undefined;
     while (!(await lines.isReadyWithin(Math.min(checkEveryMs * 2 ** this.#moves, until - Date.now())))) {
       if (Date.now() >= until) throw new Error('the node did not answer in time');
-      const move = await Promise.race([this.#check(lines, lamport), lines.ready]);
+      const move = await within(until - Date.now(), Promise.race([this.#check(lines, lamport), lines.ready]));
       if (move === undefined || move === true || (await lines.isReadyWithin(graceMs))) continue;
       this.#moves++;
       this.betterUrl = move.url;
