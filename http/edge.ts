@@ -4,6 +4,7 @@ import type { LogLines } from '../actors/ports.ts';
 import type { Chaos } from './chaos.ts';
 import type { Access } from './door/access.ts';
 import type { BodyRoom } from './door/body.ts';
+import type { Validity } from './door/certificate.ts';
 import type { Turns } from './door/turns.ts';
 import type { WebSockets } from './door/upgrades.ts';
 import type { EventLoop } from './figures/eventLoop.ts';
@@ -117,6 +118,8 @@ export interface Edge {
   /** Where the dashboard was built; by default beside the compiled sources. */
   readonly dashboardFolder: string | undefined;
   openConnections(): number;
+  /** The validity of the HTTPS certificate in use; null without HTTPS. */
+  certificateValidity(): Validity | null;
   /** Peers that have lately come with another secret, or did not know this node's. */
   wrongSecretWith(): readonly number[];
 }

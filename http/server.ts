@@ -22,10 +22,11 @@ import { version } from './docs/openapi/document.ts';
 import { isEventSource } from './door/accept.ts';
 import { Access, type AccessOptions, type NamedToken } from './door/access.ts';
 import { BodyRoom } from './door/body.ts';
+import type { Certificate } from './door/certificate.ts';
 import { answerDue, ClientResponse, Connections } from './door/connections.ts';
 import { Intake, isHealth } from './door/intake.ts';
 import { PlainPosts } from './door/plainPosts.ts';
-import { type Certificate, Door, plainSocketOf } from './door/tls.ts';
+import { Door, plainSocketOf } from './door/tls.ts';
 import { Turns } from './door/turns.ts';
 import { ClientRequest, createWebSockets, serveUpgrades } from './door/upgrades.ts';
 import { defaultLimits, type Edge, type HttpLimits } from './edge.ts';
@@ -126,6 +127,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     inspector: options.inspect && new Inspector(options.inspect),
     dashboardFolder: options.dashboardFolder,
     openConnections: () => connections.size,
+    certificateValidity: () => door.validity,
     wrongSecretWith: options.wrongSecretWith ?? (() => []),
   };
   edge.webSockets.on('headers', (headers) => {
@@ -144,7 +146,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     keepAliveTimeout: limits.keepAliveMs,
     requireHostHeader: true,
   };
-  const door = new Door(serverOptions, options.certificate);
+  const door: Door = new Door(serverOptions, options.certificate);
   const { server } = door;
   server.maxConnections = limits.maxConnections + limits.maxSurplus;
   const surplus = new WeakSet<Socket>();

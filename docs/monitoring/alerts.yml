@@ -78,3 +78,13 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} refuses writes: its disk has no room for the next segment'
+
+      # Prometheus cannot scrape a node whose certificate has expired; from then on it reports NodeDown.
+      - alert: CertificateExpiring
+        expr: >-
+          dlog_certificate_remaining_seconds < 14 * 86400
+          and dlog_certificate_remaining_seconds < dlog_certificate_lifetime_seconds / 4
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'

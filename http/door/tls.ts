@@ -1,40 +1,19 @@
 /**
  * Clients by HTTPS and `wss`, on the one port that there is. All else is as on plain connections.
  *
- * S1. A certificate is looked at before it is used: one that does not fit changes nothing.
- * S2. Who speaks plain HTTP here is told so. What he sent, a token perhaps, has gone over the line in clear by then.
+ * A client that speaks plain HTTP to this port gets an error that says so. By then its request, and any token in it, has already
+ * crossed the network unencrypted.
  */
-import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerOptions } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';
-import { createSecureContext, type TLSSocket } from 'node:tls';
-
-/** Both as PEM; behind the certificate those of the authorities between, if there are any. */
-export interface Certificate {
-  readonly cert: string;
-  readonly key: string;
-}
-
-/** S1: throws, in words for people. Returns until when it is valid. */
-export function validUntil({ cert, key }: Certificate): Date {
-  const certificate = read('the certificate', () => new X509Certificate(cert));
-  const privateKey: KeyObject = read('the key', () => createPrivateKey(key));
-  if (!certificate.checkPrivateKey(privateKey)) throw new Error('the key does not belong to the certificate');
-  createSecureContext({ cert, key }); // What else OpenSSL may not like, such as a key that is too short.
-  return new Date(certificate.validTo);
-}
-
-function read<T>(what: string, reading: () => T): T {
-  try {
-    return reading();
-  } catch (error) {
-    throw new Error(`${what} cannot be read; it must be PEM, and not locked by a password`, { cause: error });
-  }
-}
+import type { TLSSocket } from 'node:tls';
+import { type Certificate, type Validity, validityOf } from './certificate.ts';
 
 export class Door {
   readonly server: Server;
+  /** The validity of the certificate in use; null without HTTPS. */
+  validity: Validity | null = null;
   readonly #secure: TlsServer | undefined;
   /** Connections that cannot say anything yet. */
   readonly #greeting = new Set<Socket>();
@@ -46,6 +25,7 @@ export class Door {
     }
     const secure = createTlsServer({ ...options, ...certificate, handshakeTimeout: options.headersTimeout });
     this.#secure = secure;
+    this.validity = validityOf(certificate);
     this.server = secure as unknown as Server; // It has all that a plain one has.
     secure.on('connection', (socket: Socket) => {
       this.#greeting.add(socket);
@@ -68,7 +48,9 @@ export class Door {
 
   /** For new connections; those that are open stay as they are. */
   use(certificate: Certificate): void {
-    this.#secure?.setSecureContext(certificate);
+    if (this.#secure === undefined) return;
+    this.#secure.setSecureContext(certificate);
+    this.validity = validityOf(certificate);
   }
 
   /** For the end of the server: nothing was asked on these. */

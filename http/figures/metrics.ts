@@ -5,6 +5,7 @@ import type { ClusterStatus, NodeStatus, Role } from '../../actors/status.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
 import { negotiate } from '../door/accept.ts';
+import type { Validity } from '../door/certificate.ts';
 import { isLocal } from '../door/guards.ts';
 import type { Edge } from '../edge.ts';
 import { processFamilies } from './processMetrics.ts';
@@ -28,6 +29,7 @@ function sendText(edge: Edge, ctx: Context, type: (typeof types)[number]): void 
     ...voterFamilies(node.cluster(), status),
     ...readingFamilies(node.metrics()),
     ...edgeFamilies(edge),
+    ...certificateFamilies(edge.certificateValidity()),
     ...processFamilies(status.nodeId, eventLoop),
   ];
   const openMetrics = type === 'application/openmetrics-text';
@@ -208,6 +210,19 @@ const edgeFamilies = ({ metrics, tails, streams, feed, openConnections }: Edge):
     help: 'Until the answer was handed over, by method and route; without live tails.',
     histograms: [...metrics.durations()].map(({ histogram, ...labels }) => ({ labels, histogram })),
   },
+];
+
+const certificateFamilies = (validity: Validity | null): Family[] => [
+  gauge(
+    'certificate_remaining_seconds',
+    'Time until the HTTPS certificate expires; negative once it has.',
+    validity && Math.floor((validity.until - Date.now()) / 1000),
+  ),
+  gauge(
+    'certificate_lifetime_seconds',
+    'How long the HTTPS certificate is valid in all; absent without HTTPS.',
+    validity && (validity.until - validity.from) / 1000,
+  ),
 ];
 
 export function resetMetrics({ node, metrics }: Edge, ctx: Context): void {

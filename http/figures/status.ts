@@ -4,9 +4,9 @@ import type { NodeStatus } from '../../actors/status.ts';
 import { jsonType, send, sendJson, textType } from '../answer/answer.ts';
 import type { Edge } from '../edge.ts';
 import { rescueView } from './clusterView.ts';
-import { troublesOf } from './troubles.ts';
+import { type HealthTrouble, troublesOf } from './troubles.ts';
 
-/** 200 when this node serves and knows a leader. */
+/** 200 when this node serves, knows a leader, and has no certificate that clients would refuse. */
 export function getHealth(edge: Edge, ctx: Context): void {
   const status = edge.node.status();
   const { nodeId, leaderId, identityTrouble, role } = status;
@@ -25,12 +25,17 @@ export function getHealth(edge: Edge, ctx: Context): void {
     ...(rescue && { rescue }),
   };
   const token = ['Lamport-Time', String(status.lastLamport)];
-  if (identityTrouble === null && status.serving && leaderId !== null)
-    return sendJson(ctx, 200, { status: 'healthy', ...common }, token);
-  const reason = identityTrouble === null ? 'no_leader' : 'no_id';
+  const reason = unhealthyReason(status, troubles);
+  if (reason === null) return sendJson(ctx, 200, { status: 'healthy', ...common }, token);
   const hint = troubles[0] && { hint: troubles[0].hint };
   const trouble = identityTrouble !== null && { trouble: identityTrouble };
   sendJson(ctx, 503, { status: 'unhealthy', reason, ...trouble, ...hint, role, ...common }, token);
+}
+
+function unhealthyReason(status: NodeStatus, troubles: readonly HealthTrouble[]): string | null {
+  if (status.identityTrouble !== null) return 'no_id';
+  if (!status.serving || status.leaderId === null) return 'no_leader';
+  return troubles.some(({ code }) => code === 'CERTIFICATE_INVALID') ? 'certificate' : null;
 }
 
 export const isLeader = ({ leaderId, nodeId }: NodeStatus): boolean => leaderId === nodeId;

@@ -5,6 +5,7 @@
  * node.
  */
 import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
+import { describeValidity, expiresSoon, isValidAt } from '../door/certificate.ts';
 import type { Edge } from '../edge.ts';
 import { absentVoters, adviceForAbsent, named } from './clusterAdvice.ts';
 import { formatOfLimits, hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
@@ -27,6 +28,8 @@ export const troubleCodes = [
   'DISK_NEARLY_FULL',
   'DISK_TOO_SMALL',
   'FEW_CONNECTIONS_LEFT',
+  'CERTIFICATE_INVALID',
+  'CERTIFICATE_EXPIRING',
 ] as const;
 export interface HealthTrouble {
   readonly code: (typeof troubleCodes)[number];
@@ -218,6 +221,16 @@ const fewConnections: Kind = (_, { openConnections, limits: { maxConnections } }
   return open < 0.9 * maxConnections ? null : { code: 'FEW_CONNECTIONS_LEFT', hint };
 };
 
+const certificate: Kind = ({ nodeId }, { certificateValidity }) => {
+  const [validity, now] = [certificateValidity(), Date.now()];
+  if (validity === null) return null;
+  const state = `The HTTPS certificate of node ${nodeId} ${describeValidity(validity, now)}`;
+  const step = 'Put a new one into the files TLS_CERT and TLS_KEY; the node reloads them within seconds.';
+  if (!isValidAt(validity, now))
+    return { code: 'CERTIFICATE_INVALID', hint: `${state}, so clients refuse to connect. ${step}` };
+  return expiresSoon(validity, now) ? { code: 'CERTIFICATE_EXPIRING', hint: `${state}. ${step}` } : null;
+};
+
 const kinds: readonly Kind[] = [
   twoProcesses,
   leftBehind,
@@ -229,6 +242,7 @@ const kinds: readonly Kind[] = [
   oldRelease,
   notFormed,
   notCalled,
+  certificate,
   fullDisks,
   voterDown,
   nearlyFullDisk,

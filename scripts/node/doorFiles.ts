@@ -1,7 +1,7 @@
 /** What stands in files about who may call, and how: certificate and tokens, for the server of the clients. */
 import type { LogLines } from '../../actors/ports.ts';
 import type { NamedToken } from '../../http/door/access.ts';
-import { type Certificate, validUntil } from '../../http/door/tls.ts';
+import { type Certificate, describeValidity, isValidAt, validityOf } from '../../http/door/certificate.ts';
 import { tokensIn } from '../../http/door/tokenFile.ts';
 import type { HttpServer } from '../../http/server.ts';
 import { isLoopback } from './config/reader.ts';
@@ -27,11 +27,15 @@ export class DoorFiles {
     }
   }
 
+  /** A certificate that clients would refuse never replaces one that they accept. */
   #takeCertificate(certificate: Certificate): string {
-    const until = validUntil(certificate);
+    const now = Date.now();
+    const validity = validityOf(certificate);
+    if (!isValidAt(validity, now) && this.certificate && isValidAt(validityOf(this.certificate), now))
+      throw new Error(`the new certificate ${describeValidity(validity, now)}`);
     this.certificate = certificate;
     this.server?.useCertificate(certificate);
-    return `valid until ${until.toISOString()}${until.getTime() < Date.now() ? ', so NOT ANY MORE' : ''}`;
+    return `it ${describeValidity(validity, now)}`;
   }
 
   #takeTokens(tokens: readonly NamedToken[]): string {

@@ -1,9 +1,10 @@
 /**
  * Settings in files that are read again when they change: certificates, tokens.
  *
- * F1. What is wrong changes nothing: what was taken last goes on, and the log says so, once for each change.
- * F2. Who saves a file, or two that belong together, may not be done: what was found is judged when it is the same at the
- *     next look.
+ * Files that are refused change nothing, and the log says so once. They are offered again at every check, because a certificate
+ * that is not valid yet becomes valid without being touched.
+ *
+ * A file, or a pair of them, may be half written. So a change counts only when the next check finds the same contents.
  */
 import { readFile } from 'node:fs/promises';
 import type { LogLines } from '../../actors/ports.ts';
@@ -35,21 +36,27 @@ export function followFiles({ what, paths, take }: Followed, log: LogLines, ever
     throw new Error(`${what}: ${messageOf(error)}`, { cause: error });
   }
   let before = known;
+  let refused = '';
   let isLooking = false;
 
   const look = async (): Promise<void> => {
     const found = await Promise.all(paths.map(async (path) => textOf(await readFile(path)))).catch(messageOf);
     const now = JSON.stringify(found);
-    const isSettled = now === before; // F2.
+    const isSettled = now === before;
     before = now;
-    if (!isSettled || now === known) return;
-    known = now;
+    if (!isSettled) return;
+    const isReported = now === refused;
+    refused = '';
+    if (now === known) return;
     try {
       if (typeof found === 'string') throw new Error(found);
       judged(found);
+      known = now;
     } catch (error) {
+      refused = now;
+      if (isReported) return;
       const message = `${what} stay as they were: ${messageOf(error)}`;
-      log.write('warn', 'settings_refused', message, { files: [...paths] }); // F1.
+      log.write('warn', 'settings_refused', message, { files: [...paths] });
     }
   };
   const timer = setInterval(() => {

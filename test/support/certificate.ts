@@ -1,6 +1,6 @@
 /** Certificates for tests: each signs itself, so a client that is given one as `ca` trusts that one alone. */
 import { generateKeyPairSync, sign } from 'node:crypto';
-import type { Certificate } from '../../http/door/tls.ts';
+import type { Certificate } from '../../http/door/certificate.ts';
 
 /** DER (X.690 §8.1): tag, length, content. */
 function der(tag: number, ...parts: readonly Buffer[]): Buffer {
@@ -19,8 +19,8 @@ const commonName = der(0x06, hex('550403'));
 const alternativeName = der(0x06, hex('551d11'));
 const dayMs = 24 * 3600 * 1000;
 
-/** For 127.0.0.1 and localhost (RFC 5280 §4.1). */
-export function aCertificate(name = 'a node', days = 30): Certificate {
+/** A certificate for 127.0.0.1 and localhost (RFC 5280 §4.1), valid from `fromDays` until `days` from now. */
+export function aCertificate(name = 'a node', days = 30, fromDays = -2): Certificate {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const named = sequence(der(0x31, sequence(commonName, text(0x0c, name))));
   const hosts = sequence(text(0x82, 'localhost'), der(0x87, Buffer.from([127, 0, 0, 1])));
@@ -29,7 +29,7 @@ export function aCertificate(name = 'a node', days = 30): Certificate {
     der(0x02, hex('01')),
     ecdsaWithSha256,
     named,
-    sequence(timeOf(Date.now() - 2 * dayMs), timeOf(Date.now() + days * dayMs)),
+    sequence(timeOf(Date.now() + fromDays * dayMs), timeOf(Date.now() + days * dayMs)),
     named,
     publicKey.export({ format: 'der', type: 'spki' }),
     der(0xa3, sequence(sequence(alternativeName, der(0x04, hosts)))),

@@ -191,7 +191,7 @@ export const schemas = {
     'Why this node is not healthy.',
     {
       status: { const: 'unhealthy' },
-      reason: { type: 'string', enum: ['no_leader', 'no_id'] },
+      reason: { type: 'string', enum: ['no_leader', 'no_id', 'certificate'] },
       role: { type: 'string', enum: roles, description: 'The part this node plays.' },
       ...healthMembers,
     },

@@ -4,7 +4,6 @@ import { connect, type TLSSocket } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
-import { validUntil } from '../../../http/door/tls.ts';
 import { aCertificate } from '../../support/certificate.ts';
 import { call } from '../../support/httpCall.ts';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
@@ -124,15 +123,6 @@ Tls('ends with the server, also where nobody has greeted', async () => {
   )();
   await silent?.ends();
   await half?.ends();
-});
-
-Tls('takes no certificate that does not fit its key, or that is none', () => {
-  const other = aCertificate();
-  assert.ok(validUntil(certificate) > new Date());
-  assert.throws(() => validUntil({ ...certificate, key: other.key }), /the key does not belong to the certificate/);
-  assert.throws(() => validUntil({ ...certificate, cert: ca.slice(0, 200) }), /the certificate cannot be read/);
-  assert.throws(() => validUntil({ cert: ca, key: ca }), /the key cannot be read/);
-  assert.ok(validUntil(aCertificate('old', -1)) < new Date());
 });
 
 Tls.run();

@@ -162,3 +162,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c, instance: a }
             exp_annotations: { summary: a cannot vote; its /health says why }
+
+  - name: a certificate for 90 days is not renewed, while one for 6 days is renewed in time
+    interval: 1m
+    input_series:
+      - { series: 'dlog_certificate_remaining_seconds{cluster="c", instance="a"}', values: '1296000 1123200' }
+      - { series: 'dlog_certificate_lifetime_seconds{cluster="c", instance="a"}', values: '7776000 7776000' }
+      - { series: 'dlog_certificate_remaining_seconds{cluster="c", instance="b"}', values: '172800 518400' }
+      - { series: 'dlog_certificate_lifetime_seconds{cluster="c", instance="b"}', values: '518400 518400' }
+    alert_rule_test:
+      - { alertname: CertificateExpiring, eval_time: 0s, exp_alerts: [] }
+      - alertname: CertificateExpiring
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, instance: a }
+            exp_annotations: { summary: the certificate of a expires in 13d 0h 0m 0s }
