@@ -59,7 +59,9 @@ export class BackupParser {
       return undefined;
     }
     const id = Number(fields.id);
-    if (!mayFollow(this.lastId, id) || typeof content !== 'string')
+    if (typeof content !== 'string')
+      throw fault('this is not a message of a backup, because its content is not a string');
+    if (!mayFollow(this.lastId, id))
       throw fault(`this is not message ${this.lastId + 1}; a back-up has all, in their order`);
     this.lastId = id;
     return { id, content: storable(this.#file, number, content) };
