@@ -4,7 +4,7 @@ import { quoted } from '../cluster/shell.ts';
 import { inSession, inWrites, type Job } from './appending.ts';
 import { called } from './called.ts';
 import { clientCommand, type Talk } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { Ending, exitCodes } from './ending.ts';
 import { isPassing, linesOf, nameOf } from './inputs.ts';
 import { firstIn } from './missing.ts';
 import { jsonTexts, plainTexts } from './texts.ts';
@@ -43,6 +43,13 @@ export const append = clientCommand({
       await awaitLeader(talk);
       const job: Job = { texts: textsOf({ files, isNdjson, from }, talk.signal), from, total, again };
       await (session === undefined ? inWrites(job, talk) : inSession(job, session, talk));
+      await talk.out.flush();
+      // After exit code 1, a script may assume that nothing was written and append the input again.
+      if (talk.signal.reason?.code === exitCodes.failed)
+        throw new Ending(
+          'partly',
+          `${talk.signal.reason.message}\nAll messages were appended; only this report failed.`,
+        );
     };
   },
 });

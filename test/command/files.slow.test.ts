@@ -211,4 +211,12 @@ FullDisk(
     assert.is(readFileSync(join(folder, 'full.ndjson'), 'utf8'), saved);
   }),
 );
+FullDisk(
+  'append exits with 4, not 1, if it has written its messages but cannot report that',
+  inWorld(async (world) => {
+    fileOf('report.txt', 'x'.repeat(2048));
+    assert.is(await withLittleRoom(world, 'echo one | "$@" append >> report.txt'), 4);
+    assert.equal(contentsIn(world), ['one']);
+  }),
+);
 FullDisk.run();
