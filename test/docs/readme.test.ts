@@ -24,6 +24,7 @@ const pages = [
   'docs/configuration.md',
   'docs/dashboard.md',
   'docs/operations.md',
+  'docs/proxy.md',
   'docs/security.md',
   'docs/testing.md',
   'docs/speed.md',
