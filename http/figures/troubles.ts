@@ -127,7 +127,9 @@ const mismatch: Kind = (status) => {
   return { code: 'CONFIG_MISMATCH', ...(nodes.length > 0 && { nodes }), hint };
 };
 
-const damaged: Kind = ({ identityTrouble, damageFound, memoryLost, leaderId }) => {
+const damaged: Kind = (status) => {
+  const { identityTrouble, damageFound, memoryLost, leaderId } = status;
+  if (isLeftBehind(status)) return null;
   if (damageFound) {
     const hint = 'The log on this disk is damaged. Restart this node: it then takes the damaged part from the others.';
     return { code: 'DAMAGED', hint };

@@ -87,6 +87,7 @@ export function adviceFor(nodes: readonly NodeAnswer[], view?: ClusterView): rea
     ...lead,
     ...adviceForDown(nodes, mayBeVoters),
     ...adviceForVoters(nodes, view),
+    ...adviceAfterRescue(nodes, view),
     // One node cannot tell a dead peer from a cut link. The advice above can, so it replaces theirs.
     ...hintsOf(nodes, ['NO_MAJORITY', 'VOTER_DOWN', 'NOT_CALLED']),
     ...steps.map((step) => `${reasonFor(step)}: ${called} ${step.command}`),
@@ -127,6 +128,18 @@ function adviceForVoters(nodes: readonly NodeAnswer[], view: ClusterView): reado
   // While a node leads, it has a majority, even if the node that gave this view does not hear all of it.
   const isSound = absentVoters(rest).length > 0 && (hasMajority(rest) || !isLed(nodes));
   return [...(cutOff.length > 0 ? [network] : []), ...(isSound ? [adviceForAbsent(rest, called)] : [])];
+}
+
+/** Releases up to 0.7.1 do not report that they were left behind by a rescue. */
+function adviceAfterRescue(nodes: readonly NodeAnswer[], view: ClusterView): readonly string[] {
+  const outside = nodes
+    .filter((node) => !knowsLeader(node) && !isLeftBehind(node))
+    .flatMap(({ health }) => health?.node_id ?? [])
+    .filter((id) => !view.nodes.some((member) => member.id === id));
+  if (!view.rescue || outside.length === 0) return [];
+  return [
+    `The rescued cluster has no connection to ${named(outside)}. It refuses every data folder from before the rescue: move such a folder aside, and start its node with an empty one.`,
+  ];
 }
 
 /** Hints speak of "this node", so each names the nodes that gave it. */

@@ -26,10 +26,11 @@ for example without the right token.
       const [seen, unseen] = found && 'view' in found ? [found] : [undefined, found];
       const cluster = seen?.view;
       const fault = unseen && !unseen.isTooOld ? [unseen.words] : [];
-      const hasMembers = seen !== undefined && seen.view.nodes.length > 0;
-      const advice = [...adviceFor(nodes, hasMembers ? cluster : undefined), ...fault];
+      // Before a cluster is formed, a node knows only itself.
+      const formed = cluster?.nodes.some(({ role }) => role !== 'copies') ? seen : undefined;
+      const advice = [...adviceFor(nodes, formed?.view), ...fault];
       const leader = nodes.find(({ health }) => health?.is_leader)?.health ?? nodes.find(knowsLeader)?.health;
-      const members = hasMembers ? `\n${membersOf(seen)}` : '';
+      const members = formed ? `\n${membersOf(formed)}` : '';
       await out.say(
         isJson
           ? `${JSON.stringify({ leader_id: leader?.leader_id ?? null, nodes, advice, cluster })}\n`

@@ -51,11 +51,19 @@ Shows the token once. Nodes know it by the line that is made with it, in the fil
         return exitCodes.failed;
       }
     }
-    process.stdout.write(given.has('json') ? `${JSON.stringify({ name: who, may, token, line })}\n` : `${token}\n`);
+    const error = await print(given.has('json') ? JSON.stringify({ name: who, may, token, line }) : token);
+    if (error) {
+      const toDo = file === undefined ? '' : ` Remove the last line of ${file}, and run the command again.`;
+      process.stderr.write(`The token could not be shown, and is lost: ${messageOf(error)}.${toDo}\n`);
+      return exitCodes.failed;
+    }
     process.stderr.write(`This token is not shown again. ${where}\n`);
     return exitCodes.done;
   },
 };
+
+const print = (line: string): Promise<Error | null | undefined> =>
+  new Promise((resolve) => process.stdout.once('error', resolve).write(`${line}\n`, resolve));
 
 /** Behind what is there, which must be right. Returns what else is to be said. */
 function add(line: string, who: string, file: string): string {

@@ -4,9 +4,11 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import type { AddressInfo } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { ClusterNode } from '../../actors/status.ts';
 import { makeToken, tokensIn } from '../../http/door/tokenFile.ts';
 import { anHttpWorld, type HttpWorld, inWorld } from '../support/httpWorld.ts';
-import { type Ran, run } from './running.ts';
+import { freePort } from '../support/ports.ts';
+import { type Ran, Running, run } from './running.ts';
 
 const Success = suite('exit codes of the commands for operators');
 
@@ -173,5 +175,29 @@ Success(
     await behindProxy(world, failLater, async (url) => assertEnds(await run([url], ['bench']), 1, 'answers 502'));
   }),
 );
+
+Success(
+  'status does not call a cluster complete that has not been formed, and explains old nodes that a rescue left behind',
+  inWorld(async ({ url, node }) => {
+    const gone = `http://127.0.0.1:${await freePort()}`;
+    const [one] = node.cluster().nodes as [ClusterNode];
+    node.statusPatch = { leaderId: null, clusterId: null };
+    node.clusterPatch = { nodes: [{ ...one, role: 'copies' }] };
+    assertEnds(await run([url, gone], ['status']), 3, /Start again what is down.*\nNOT_FORMED/);
+
+    node.statusPatch = {};
+    node.clusterPatch = { nodes: [one], rescue: { firstId: 5, nextId: 1e9, physicalSeconds: 1 } };
+    await inWorld(async (old) => {
+      old.node.statusPatch = { nodeId: 8002, leaderId: null };
+      assertEnds(await run([url, old.url], ['status']), 0, /no connection to node 8002\. .*before the rescue/);
+    })();
+  }),
+);
+
+Success('token says so when nobody got the token', async () => {
+  const running = new Running([`http://127.0.0.1:${await freePort()}`], ['token', 'anna', '--may', 'read']);
+  running.child.stdout.destroy();
+  assertEnds(await running.ended, 1, /^The token could not be shown/);
+});
 
 Success.run();

@@ -108,6 +108,8 @@ opens('shows who votes, who copies and how far, and the command that waits for a
       feed.cluster = { ...aCluster, nodes: aCluster.nodes.slice(0, 3), rescue };
       await page.getByText('8001 does not hear 8002, which votes. Start it with its own data folder.').waitFor();
       await page.getByText('on 2027-01-15: acknowledged messages from 50,001 on may be lost').waitFor();
+      feed.cluster = { ...aCluster, nodes: aCluster.nodes.map((node) => ({ ...node, isUp: node.id === 8001 })) };
+      await page.getByText(/cannot reach a majority of the voters.*distributed-log rescue FOLDER/).waitFor();
       assert.equal(faults, []);
       await close();
     });

@@ -128,6 +128,8 @@ Status(
     assert.match(await hintFor({ damageFound: true }), /^DAMAGED: .*Restart this node/);
     assert.not.match(await hintFor({ identityTrouble: 'DAMAGED' }), 'rescue');
     assert.match(await hintFor({ identityTrouble: 'DAMAGED', leaderId: null }), /majority is damaged.*rescue FOLDER/);
+    const refused = [{ id: 8003, cause: 'rescuedThere' }] as const;
+    assert.match(await hintFor({ identityTrouble: 'DAMAGED', leaderId: null, refused }), /^LEFT_BEHIND: .*$/);
     assert.match(await hintFor({ diskFull: true }), /keep --days N --gb N.*need distributed-log upgrade first/);
     node.clusterPatch = { format: { agreed: 3, known: 3 }, keep: { bytes: 0, seconds: 30 * 86_400 } };
     assert.not.match(await hintFor({ diskUsed: 0.95 }), 'upgrade');
