@@ -43,8 +43,8 @@ export class Core {
   /** How each peer greeted last. */
   readonly greetings = new Map<NodeId, Pick<Hello, 'boot' | 'incarnation' | 'about'>>();
   /**
-   * The newest format that every founder of the cluster knew (R40). Only a process that saw the cluster form can tell: in one that
-   * started later it is 1, because an older release may have run on the same folder.
+   * The newest format that every founder of the cluster knew (R40). Only a process that saw the cluster form can tell. One that
+   * started later takes the format that its folder is already bound to, because an older release may have run there before.
    */
   foundersFormat: number;
   #toldConfiguration: Configuration;
@@ -82,7 +82,7 @@ export class Core {
     this.keyAge.note({ index: log.commit, lamport: log.commitLamport }, this.clock.now());
     this.#datedAt = this.clock.now();
     this.damaged = identity.damaged;
-    this.foundersFormat = identity.roster === null ? newestFormat : 1;
+    this.foundersFormat = identity.roster === null ? newestFormat : (identity.format ?? 1);
     this.scope = scope;
     this.notedCommit = log.commit;
     this.#toldConfiguration = log.configurations.newest;

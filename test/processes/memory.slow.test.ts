@@ -1,6 +1,7 @@
 /** Clusters that keep their log in memory only. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { newestFormat } from '../../actors/protocol/configuration.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
@@ -41,6 +42,22 @@ Memory('that a majority has lost is not made up: nothing is acknowledged on an e
       if (status === 200) assert.is(json.id, 2, 'only behind what was there');
       else assert.is(status, 503);
     }
+  });
+});
+
+Memory('that all nodes have lost starts again in the format that it had', async () => {
+  await withRunningCluster({ env: { MEMORY: '1' } }, async (cluster) => {
+    const allUseNewestFormat = (): Promise<void> =>
+      untilTrue('the newest format', async () => {
+        const answers = await Promise.all(cluster.nodes.map((node) => node.call('/cluster')));
+        return answers.every(({ json }) => (json.format as { agreed: number }).agreed === newestFormat);
+      });
+    await allUseNewestFormat();
+    assert.is((await cluster.node(1).post('lost')).status, 200);
+    await Promise.all(cluster.ids.map((id) => cluster.kill(id)));
+    cluster.start();
+    await cluster.ready();
+    await allUseNewestFormat();
   });
 });
 
