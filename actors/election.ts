@@ -1,16 +1,21 @@
 /**
- * Election: safe Bully (Garcia-Molina 1982, made safe by promises of a majority: PROTOCOL §4, §5).
+ * Leader election: the Bully algorithm (Garcia-Molina 1982), made safe by requiring promises from a majority (PROTOCOL §4, §5).
  *
- *                      +--------------------------- renewal (R18) -------------------------+
- *                      v                                                                   |
- *   follower -> probing -> candidate -> adopting -> establishing -> leading <-> draining --+
+ *                              +------------ renewal (R18) ------------+
+ *                              v                                       |
+ *   follower -> probing -> candidate -> adopting -> establishing -> leading <-> draining
  *      ^            \__________\____________\____________\_____________\_________\__ a newer leader or promise
  *
- * It owns `promised` and says who leads. What it decides from is the ballot's; logs and commits are the pipeline's. A new
- * promise takes the pipeline's way to the disk, so that nothing of a lower epoch slips in behind it (R3).
+ * In Raft's terms, an epoch is a term, a promise is a vote, probing is pre-vote, and draining begins a leadership transfer.
+ * Unlike in Raft, a node with an outdated log can win: it then adopts the best log in its quorum. The new leader is
+ * establishing until its barrier (no-op entry) is committed.
  *
- * A1. PROMISE and PREPARE leave only after `promise.persisted` of exactly that epoch, if it is still the newest (R3a).
- * A2. The pipeline has no office while this node has promised an epoch that nobody leads yet.
+ * This actor owns the promised epoch and announces who leads. The decisions are in protocol/ballot.ts, and the pipeline owns
+ * the log and the commit index. A new promise reaches the disk through the pipeline, so that no entry of a lower epoch can be
+ * written after it (R3).
+ *
+ * - PROMISE and PREPARE are sent only after that epoch's promise is durable, and only if it is still the newest (R3a).
+ * - The pipeline is halted while this node has promised an epoch that has no leader yet.
  */
 import { raise, setup } from 'xstate';
 import { withPulse } from './election/pulse.ts';
@@ -92,7 +97,7 @@ const chart = setup({
       (event.received.frame.epoch > ballot.promised ||
         (event.received.frame.epoch === ballot.promised && ballot.hasPromisedTo(event.received.peer))),
     isMine: ({ context: { ballot }, event }) => 'epoch' in event && event.epoch === ballot.promised,
-    /** R23, unless another leader would be stuck as well. */
+    /** A stuck leader steps down (R23), unless too many disks are full: then any other leader would be stuck too. */
     isStuckAlone: ({ context, event }) =>
       event.type === 'office.stuck' &&
       event.epoch === context.ballot.promised &&
@@ -102,7 +107,7 @@ const chart = setup({
       event.frame.refused === ballot.promised &&
       event.frame.seenEpoch > ballot.promised,
     lostQuorum: ({ context }) => context.ballot.lostQuorum(now({ context })),
-    /** Who leaves waits for a successor only while there may be one. */
+    /** A leader that is shutting down waits for a successor only while some peer could become one. */
     hasNobodyToFollow: ({ context }) => context.ballot.leaving && !context.ballot.hasHeirs(now({ context })),
     hasSuccessor: ({ context }) => context.ballot.successor(now({ context })) !== null,
     followsNewer: ({ context: { ballot }, event }) =>
@@ -113,7 +118,7 @@ const chart = setup({
       context.ballot.mustRenew(event.frame.seenEpoch, event.frame.leaderEpoch, now({ context })),
     mustRenewByPing: ({ context, event }) =>
       event.type === 'ping.received' &&
-      // Who follows a newer leader promised no campaign that died.
+      // A peer that follows a newer leader is not stuck on a promise to a failed campaign.
       context.ballot.mustRenew(
         event.frame.promised,
         Math.max(event.frame.leading, event.frame.confirmEpoch),
@@ -127,9 +132,11 @@ const chart = setup({
       !context.office.handoverSent,
   },
   actions: {
-    // ------------------------------------------------------------------------------------------ for everybody
+    // ----------------------------------------------------------------------------------------------- any role
     armHeartbeat,
-    /** Looks at what has become due: a silent leader, then (`considerProbe`) a probe. */
+    /**
+     * Checks whether the leader has gone silent and rearms the timer. `considerProbe` then decides whether to start a pre-vote.
+     */
     lookAround: ({ context, event, self, system }) => {
       if (event.type === 'wake.due') context.ballot.noteTimer(context.wake.firedFor, now({ context }));
       loseSilentLeader({ context, self, system });
@@ -189,7 +196,7 @@ const chart = setup({
     noteInVain: ({ context }) => context.ballot.campaignedInVain(),
     retryLater: ({ context }) => context.ballot.retryAfterFailure(now({ context }), context.dice.next()),
     campaign: ({ context, self, system }, token: HandoverToken | null) => campaign({ context, self, system }, token),
-    /** R18: with a higher epoch, without probing. */
+    /** Campaigns again with a higher epoch, without a pre-vote, to win back nodes that promised a failed campaign (R18). */
     renew: ({ context, self, system }) => campaign({ context, self, system }, null),
     halt: ({ context, self, system }) => halt({ context, self, system }),
     prepare,
@@ -206,7 +213,7 @@ const chart = setup({
       endOffice({ context, self, system }, why, reason);
       if (context.ballot.leaving) tell({ self, system }, 'node', { type: 'office.left' });
     },
-    /** Not left yet: the promise to the successor is still on its way. */
+    /** Unlike `stepDown`, this does not let the node shut down yet: the promise to the successor must be durable first. */
     yieldOffice: ({ context, self, system }) => endOffice({ context, self, system }, 'handed over'),
     turnGrey: ({ context }) => context.ballot.turnGrey(now({ context })),
     drain,
@@ -243,7 +250,7 @@ const chart = setup({
       { actions: 'nackAppend' },
     ],
     'promise.persisted': { actions: ['noteDurable', 'afterPromise'] },
-    // Answers to a round that has ended; only their epochs are news.
+    // These are late replies to a round that has ended. Only their epochs still matter.
     'probeOk.received': { actions: 'noteEpochs' },
     'probeNo.received': { actions: 'noteEpochs' },
     'promise.received': { actions: 'noteEpochs' },
@@ -284,7 +291,7 @@ const chart = setup({
       after: { probing: { target: 'follower', actions: 'retryLater' } },
       on: {
         'probeOk.received': { actions: ['noteEpochs', 'countOk'] },
-        // Bully's OK never vetoes: only missing OKs do (R14).
+        // A "bully" reply from a higher node is not a veto. The pre-vote then fails only if too few nodes grant it (R14).
         'probeNo.received': [
           { guard: 'isRefusedByLeader', target: 'follower', actions: ['noteEpochs', 'backOff'] },
           { actions: 'noteEpochs' },
@@ -317,7 +324,7 @@ const chart = setup({
     adopting: {
       after: { adopting: { target: 'follower', actions: ['halt', 'retryLater'] } },
       on: {
-        // Every batch renews the time that an adoption may take.
+        // Every batch received restarts the adoption timeout.
         'adoption.renewed': { target: 'adopting', reenter: true },
         'log.adopted': { guard: 'isMine', target: 'inOffice' },
         'adoption.failed': { guard: 'isMine', target: 'follower', actions: ['halt', 'retryLater'] },

@@ -1,24 +1,25 @@
 /**
- * Pulse: the heartbeats and pings of a quiet cluster, taken past the election's statechart.
+ * A fast path that handles the heartbeats and pings of a stable cluster without running the election statechart.
  *
- * Both come twenty times a second from every peer, and almost always there is nothing to decide: noting them is all, but
- * a statechart takes ten times as long to find that out. So what changes no state is noted here, by the chart's own steps.
+ * There are twenty heartbeats per second, and as many pings from every peer. Almost all of them only need to be recorded, but
+ * the statechart takes ten times as long to find that out. So events that cannot change the state are handled here, by calling
+ * the chart's own actions.
  *
- * A1. The chart is whole without this: it would do the same, in the same order.
+ * This is only an optimization. Without it, the chart would run the same actions in the same order.
  */
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { armHeartbeat, armWake, type ElectionContext, type Events, noteLate, notePing, now, ping } from './steps.ts';
 
-/** No leader was lost or found, no campaign begins, and no office ends. */
+/** Whether this heartbeat can cause no transition: no leader is lost, no campaign is due, and leadership is not ending. */
 function isCalm(context: ElectionContext, leads: boolean): boolean {
   const { ballot, timers } = context;
   const at = now({ context });
-  if (at - timers.heartbeatAt > ballot.timing.suspectMs / 3) return false; // It was asleep (R20).
+  if (at - timers.heartbeatAt > ballot.timing.suspectMs / 3) return false; // This process was paused (R20).
   if (!leads) return ballot.leaderAlive(at);
   return !ballot.lostQuorum(at) && !ballot.leaving && ballot.successor(at) === null;
 }
 
-/** Whether the chart must hear of it; else it has been dealt with. */
+/** Returns true if the statechart must handle the event. Otherwise handles it here and returns false. */
 function isNews(
   { context, value }: AnyMachineSnapshot,
   event: Events,
@@ -29,7 +30,7 @@ function isNews(
   const { ballot }: ElectionContext = context;
   const acting = { context, event, self: scope.self, system: scope.system };
   if (event.type === 'ping.received') {
-    // In a follower a ping moves no state; elsewhere only a newer leader, or a promise that nobody leads (R18).
+    // A ping never changes a follower's state. In other states, only a newer leader or a higher promise (R18) can.
     if (!follows && (ballot.namesLeader(event.frame) || event.frame.promised > ballot.promised)) return true;
     notePing(acting);
     return false;

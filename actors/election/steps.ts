@@ -1,6 +1,6 @@
 /**
- * The steps of an election that take more than one effect: what is told to whom, in which order. When they are taken is the
- * statechart's business (election.ts), why the ballot's.
+ * The election's longer actions, which define what is sent to whom and in which order. The statechart (election.ts) decides
+ * when they run, and the rules that it follows are in protocol/ballot.ts.
  */
 
 import type { ActorRef, AnyMachineSnapshot } from 'xstate';
@@ -26,28 +26,28 @@ export type Events =
   | ElectionEvent
   | { readonly type: 'heartbeat.due' }
   | { readonly type: 'wake.due' }
-  // Raised by itself, after what came has been noted.
+  // The statechart raises these itself, after it has recorded an incoming event.
   | { readonly type: 'probe.consider' }
   | { readonly type: 'office.check' };
 
 export interface ElectionContext extends ElectionInput {
   readonly ballot: Ballot;
   readonly wake: Wake;
-  /** APPENDs of an epoch whose promise is on its way to the disk. */
+  /** APPENDs that are waiting for the promise to their epoch to become durable. */
   readonly held: FrameReceived<'append'>[];
   readonly timers: { heartbeatAt: number };
   readonly office: { drainingFor: NodeId | null; handoverSent: boolean; vacancy: Vacancy | null };
-  /** What was told last: whether clients are refused here, and whether no leader could take a write. */
+  /** The last disk state announced: whether this node refuses client writes, and whether no leader could commit a write. */
   readonly full: { gateway: boolean; pipeline: boolean };
 }
 
 export type Args = { readonly context: ElectionContext; readonly self: unknown; readonly system: unknown };
-/** What XState hands to an action. */
+/** The arguments that XState passes to an action. */
 export type Acting = Args & { readonly event: Events };
 export const now = ({ context }: Pick<Args, 'context'>): number => context.clock.now();
 export const peers = ({ ballot }: ElectionContext): readonly NodeId[] => ballot.table.peers;
 export const isPrepare = (event: Events): event is FrameReceived<'prepare'> => event.type === 'prepare.received';
-/** APPENDs held during one promise: a leader's window is not more. */
+/** The most APPENDs to hold while a promise is persisted. A leader's flow control window allows no more than this. */
 const maxHeld = 512;
 
 export const follows: Standing = { leads: false, drainingFor: null };
@@ -71,7 +71,7 @@ export function announceLeader({ context, self, system }: Args, established = fa
   if (!leader) tell({ self, system }, 'metrics', { type: 'leader.missed' });
 }
 
-/** From now on this node knows no leader; the caller announces it. */
+/** Forgets the current leader and logs why. The caller must announce the change. */
 function loseLeader({ ballot, clock, office, log }: ElectionContext, why: Loss): void {
   const { leader, leaderHeardAt } = ballot;
   const at = clock.now();
@@ -87,7 +87,7 @@ function loseLeader({ ballot, clock, office, log }: ElectionContext, why: Loss):
   });
 }
 
-/** Promises in memory at once; the pipeline halts, and then lets the writer make it durable (R3). */
+/** Promises the epoch in memory immediately. The pipeline then halts and asks the writer to persist the promise (R3). */
 export function promise(args: Args, epoch: Epoch): void {
   args.context.ballot.promise(epoch);
   halt(args, true);
@@ -108,7 +108,10 @@ export function armHeartbeat({ context, self }: Args): void {
   timers.heartbeatAt = clock.now() + ballot.timing.heartbeatMs;
   clock.setTimeout(() => election.send({ type: 'heartbeat.due' }), ballot.timing.heartbeatMs);
 }
-/** R20; and a disk that had nothing to write was not slow. */
+/**
+ * Checks whether the heartbeat fired late, which means that this process was paused (R20), and updates the timeouts. The zero
+ * sample lets the fsync estimate recover while the disk is idle.
+ */
 export function noteLate({ context }: Args): void {
   const { ballot, timers } = context;
   ballot.noteTimer(timers.heartbeatAt, now({ context }));
@@ -120,10 +123,10 @@ export function armWake({ ballot, wake, clock }: ElectionContext): void {
   const due = ballot.leaderAlive(at) ? ballot.leaderHeardAt + ballot.timing.suspectMs + 1 : ballot.probeAt(at);
   wake.by(Math.max(at + minWakeMs, due));
 }
-/** A leaderless node looks so often whether it may probe. */
+/** The shortest interval at which a node without a leader checks whether it may start a pre-vote. */
 const minWakeMs = 4;
 
-/** R2: opens an own epoch, and lets the writer make it durable. */
+/** Starts a campaign in a new epoch, which this node first promises to itself and persists (R2). */
 export function campaign(args: Args, token: HandoverToken | null): void {
   const { context, self, system } = args;
   const { ballot, log, failpoints } = context;
@@ -158,7 +161,7 @@ export function loseSilentLeader(args: Args): void {
   announceLeader(args);
 }
 
-/** Takes the office of a follower and hands over what came meanwhile. */
+/** Becomes a follower, and passes the APPENDs that were held in the meantime to the pipeline. */
 export function follow({ context, self, system }: Args, epoch: Epoch): void {
   const { ballot, held } = context;
   if (ballot.hearLeader(epoch, now({ context }))) announceLeader({ context, self, system });
@@ -167,8 +170,9 @@ export function follow({ context, self, system }: Args, epoch: Epoch): void {
 }
 
 /**
- * Whether there is room for writes. A node with a full disk takes none of its clients. A leader hands over then, and refuses
- * only where nobody could do better: what it appends meanwhile still has room (writer.ts A3).
+ * Tells the gateway and the pipeline whether there is disk space for writes. A node with a full disk refuses its own clients. A
+ * leader with a full disk transfers leadership, and refuses forwarded writes only if no other leader could do better. The
+ * writer keeps a reserve for what it appends in the meantime (writer.ts).
  */
 export function tellRoom({ context, self, system }: Args): void {
   const { ballot, full } = context;
@@ -223,7 +227,7 @@ export function notePing({ context, event, self, system }: Acting): void {
   tell({ self, system }, 'pipeline', { type: 'ping.noted', peer, ping: frame, rttMs });
 }
 
-/** R19: a connection that the other side or the network closed is known at once; silence takes TS. */
+/** If the peer or the network closed the connection, the peer is down immediately, without a suspicion timeout (R19). */
 export function noteDisconnected(
   { context, self, system }: Acting,
   { peer, byThisSide }: { peer: NodeId; byThisSide: boolean },
@@ -248,7 +252,8 @@ export function answerProbe({ context, event, self, system }: Acting, standing: 
     event.peer,
     verdict === 'ok' ? { kind: 'probeOk', ...answer } : { kind: 'probeNo', reason: verdict, ...answer },
   );
-  // Bully's OK: "I am higher, and I take it from here." Never before the boot grace has ended.
+  // This is the Bully algorithm's OK: we outrank the sender, so we campaign ourselves, but not before the boot grace period
+  // ends.
   if (verdict === 'bully') {
     ballot.takeOver(now({ context }));
     armWake(context);
@@ -276,12 +281,12 @@ export function refusePrepare({ context, event, self, system }: Acting, standing
   else send({ self, system }, event.peer, ballot.nack(event.frame.epoch, standing, now({ context })));
 }
 
-/** The promise is durable: tell its owner, or follow the leader whose APPEND brought it. */
+/** Once a promise is durable, sends PROMISE to the candidate, or follows the leader whose APPEND caused the promise. */
 export function afterPromise({ context, event, self, system }: Acting): void {
   if (event.type !== 'promise.persisted') return;
   const { ballot, held, failpoints } = context;
   if (ballot.leaving) tell({ self, system }, 'node', { type: 'office.left' });
-  if (event.epoch !== ballot.promised) return; // R3a: a higher promise came meanwhile.
+  if (event.epoch !== ballot.promised) return; // A higher promise has superseded this one (R3a).
   failpoints.reach('promise.persisted');
   const owner = ownerOf(event.epoch);
   if (held.some(({ frame }) => frame.epoch === event.epoch)) follow({ context, self, system }, event.epoch);
@@ -294,7 +299,7 @@ export function afterPromise({ context, event, self, system }: Acting): void {
     });
 }
 
-/** An APPEND of a leader that this node has not followed so far: it waits until the promise is durable (R7). */
+/** Holds an APPEND from a leader that this node does not follow yet, until the promise to that leader is durable (R7). */
 export function holdAppend({ context, event, self, system }: Acting): void {
   if (event.type !== 'append.strange') return;
   const { ballot, held } = context;

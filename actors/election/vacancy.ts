@@ -1,6 +1,6 @@
 /**
- * Vacancy: whom this node lost as its leader, why as far as it knows, and since when. For people, in the log and on the
- * dashboard; it decides nothing. Elections are rare, so it is always noted.
+ * Records which leader this node lost, why, and when. This is used only for log lines and the dashboard, never for decisions.
+ * Elections are rare, so it is recorded even when the node is not being watched.
  */
 import type { Loss } from '../observation.ts';
 import type { Ballot } from '../protocol/ballot.ts';
@@ -9,7 +9,7 @@ import type { NodeId } from '../protocol/epoch.ts';
 export interface Vacancy {
   readonly lost: NodeId;
   readonly why: Loss;
-  /** By the node's clock. A leader that fell silent is missed since it was last heard. */
+  /** Monotonic time. For a leader that went silent, this is when it was last heard from. */
   readonly since: number;
 }
 
@@ -21,7 +21,7 @@ export const sayLoss: Readonly<Record<Loss, (leader: NodeId) => string>> = {
   renewed: (leader) => `node ${leader} campaigns again`,
 };
 
-/** Why an office ended, as its holder says it. */
+/** Why a leader stepped down, from its own point of view. */
 export type End = 'no majority' | 'newer leader' | 'stuck' | 'handed over';
 export const sayEnd: Readonly<Record<End, string>> = {
   'no majority': 'no majority answers its heartbeats',
@@ -30,7 +30,7 @@ export const sayEnd: Readonly<Record<End, string>> = {
   'handed over': 'handed the lead over',
 };
 
-/** What the new leader can say of its election, as fields of a log line. */
+/** The log fields with which a new leader describes its election. */
 export const electionFields = ({ promises }: Ballot, vacancy: Vacancy | null, now: number) => ({
   promisedBy: [...promises.keys()].sort((a, b) => a - b),
   lost: vacancy?.lost ?? null,
