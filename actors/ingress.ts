@@ -1,15 +1,16 @@
 /**
- * Ingress: the desk for client writes. Holds them through an election, brings them to the leader, and answers each once.
- * Whether there is room for one is decided in admission.ts, what is under way is kept by sends.ts.
+ * Ingress: the entry point for client writes. It holds them during an election, sends them to the leader, and returns the
+ * result. Admission control is in ingress/admission.ts, and ingress/sends.ts tracks the writes in flight.
  *
- * R10a is kept here: a write is sent again only when its send is certainly not done: refused with certainty, or a later
- * leader's barrier is committed without it, or the leader's GREETED on a newer connection says that it never came.
+ * To avoid duplicates, a write is resent only when its previous send has definitely failed (R10a). That is known when (a) the
+ * leader refused it with certainty, (b) a later leader's barrier was committed without it, or (c) the leader's GREETED on a
+ * newer connection shows that it never arrived.
  *
- * A1. Each request is settled exactly once, at its deadline at the latest.
- * A2. Writes of one lane keep their order (lane.ts): what was taken back goes before what came later.
- * A3. Behind a few writes that a near leader has just been sent, the next ones wait until those are done, and go together.
- *     So they do for clients that have just been answered (rollCall.ts).
- * A4. A run is divided into its writes where the log's format has no runs, and when the leader has divided it (R10e).
+ * - Each request is settled exactly once, no later than its deadline.
+ * - Writes in one lane keep their order (ingress/lane.ts): a write that must be resent goes ahead of later ones.
+ * - While a few small writes are in flight to a nearby leader, the next ones wait for them and are then sent together. Writes
+ *   also linger briefly for clients that have just been answered (ingress/rollCall.ts).
+ * - A run is split into single writes if the log format does not support runs, or if the leader has split it (R10e).
  */
 
 import type { ConnectionKey, IngressEvent } from './events.ts';
@@ -40,14 +41,14 @@ export interface IngressInput {
   readonly commit: Index;
   readonly commitLamport: Lamport;
   readonly lastId: number;
-  /** Of the log, as far as it is committed. */
+  /** The committed log format. */
   readonly format: number;
 }
 
-/** Of one frame, or one write when that alone is more. */
+/** A FORWARD frame is sent as soon as its writes reach this size. */
 const forwardBytes = 256 * 1024;
 const retryMs = 15;
-/** A3. */
+/** The longest that new writes wait for earlier ones to return from a nearby leader. */
 const gatherMs = 3;
 
 export class Ingress {
@@ -56,13 +57,13 @@ export class Ingress {
   readonly #deadlines: Wake;
   readonly #wake: Wake;
   readonly #admission: Admission;
-  /** Without an unresolved send, by arrival. */
+  /** Writes that are waiting to be sent, in order of arrival. */
   readonly #held = new Numbered<Pending>();
   #arrivals = 0;
   #sentAt = 0;
   readonly #rollCall = new RollCall();
   readonly #lanes = new WeakMap<object, Lane>();
-  /** With one. */
+  /** Writes that have been sent and whose outcome is still open. */
   readonly #sends: Sends;
   readonly #connections = new Map<NodeId, ConnectionKey>();
   #leader: NodeId | null = null;
@@ -149,7 +150,7 @@ export class Ingress {
     this.#wake.cancel();
   }
 
-  // --------------------------------------------------------------------------------------------------- taking
+  // ------------------------------------------------------------------------------------------------ accepting
 
   #takeRun(request: RunRequest, settleParts: PendingRun['settleParts']): void {
     const keys = { session: request.session, first: request.first, count: request.contents.length };
@@ -191,7 +192,7 @@ export class Ingress {
     this.#sendSoon();
   }
 
-  /** A4. */
+  /** Replaces a run with its single writes (R10e). */
   #divide(whole: Pending, run: PendingRun): void {
     const parts = partsOf(whole, run);
     if (whole.send) this.#sends.addParts(parts, whole.send);
@@ -210,7 +211,7 @@ export class Ingress {
     return lane;
   }
 
-  /** Why a write with so many bytes of content is refused now; without a size and a token, why any would be. */
+  /** Returns why a write with this size and Lamport token would be refused now. Without arguments, why any write would be. */
   refusal(bytes = 0, waitsFor: Lamport = 0): Trouble | null {
     if (this.#stopping) return stopping;
     return absurdToken(waitsFor, this.#commitLamport) ?? this.#admission.refusal(bytes, this.waiting);
@@ -218,7 +219,7 @@ export class Ingress {
 
   // -------------------------------------------------------------------------------------------------- sending
 
-  /** After everything that has already arrived: what came together goes together. */
+  /** Sends on a timer, so that requests that arrived together are all queued first and go out in one frame. */
   #sendSoon(): void {
     if (this.#held.size === 0) return;
     const calledAt = this.#rollCall.sendAt(this.#held.size, this.#input.clock.now());
@@ -233,7 +234,7 @@ export class Ingress {
     if (connection === undefined) return;
     const way: Way = { epoch: this.#epoch, to: leader, connection };
     const now = clock.now();
-    // A roll call may have begun since the alarm was set.
+    // A linger may have started since the timer was set.
     const calledAt = this.#rollCall.sendAt(this.#held.size, now);
     if (calledAt > now) return this.#wake.by(calledAt);
     this.#rollCall.sent(this.#held.size, now);
@@ -270,7 +271,7 @@ export class Ingress {
     if (pending.waitsFor > this.#commitLamport) return true;
     if (pending.waitsFor > 0) {
       pending.waitsFor = 0;
-      pending.seen = this.#lastId; // Taken now: what its client has seen elsewhere is here as well.
+      pending.seen = this.#lastId; // The write counts as received now that this node has caught up with its client.
     }
     if (pending.notBefore <= now) return false;
     this.#wake.by(pending.notBefore);
@@ -307,7 +308,7 @@ export class Ingress {
 
   // ------------------------------------------------------------------------------------------------ resolving
 
-  /** Who speaks of a part of a run has divided it. */
+  /** Finds the write that was sent as `n`. If `n` is part of a run, the leader has split that run, so we split it too. */
   #sentAs(n: number): Pending | undefined {
     const pending = this.#sends.of(n);
     const whole = pending ? undefined : this.#sends.runAround(n);
@@ -354,7 +355,7 @@ export class Ingress {
     this.#sendSoon();
   }
 
-  /** The write is certainly in no log: it may be sent again, with a fresh n. */
+  /** Queues a write to be resent with a new n. Its last send must have definitely failed, or its key must make a resend safe. */
   #hold(pending: Pending, notBefore = 0): void {
     this.#forget(pending);
     pending.notBefore = notBefore;
@@ -382,7 +383,10 @@ export class Ingress {
     this.#sendSoon();
   }
 
-  /** R36: entries that were never seen here may hold them. With a key they can be sent again all the same. */
+  /**
+   * The log was replaced, and entries that this node never saw may hold the writes in flight (R36). Writes with an idempotency
+   * key can safely be resent anyway.
+   */
   #missed(): void {
     for (const pending of this.#sends.all) {
       if (pending.request.key || pending.run) {
@@ -393,7 +397,7 @@ export class Ingress {
     this.#sendSoon();
   }
 
-  /** Writes of this node and boot in a committed batch: done, whoever answers or not. */
+  /** Completes this boot's own writes that appear in a committed batch, without waiting for the leader's reply. */
   #findOwn(batch: Batch): void {
     const { self, boot } = this.#input;
     const results: ForwardResult[] = [];

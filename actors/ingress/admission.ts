@@ -1,8 +1,8 @@
 /**
- * Admission: whether there is room for one more write. It tells the gateway how much waits, and is told by it whether
- * writes pass.
+ * Admission control: decides whether there is room for another write. It reports the size of the backlog to the gateway, and
+ * applies the gateway's state as backpressure.
  *
- * A1. What waits is bounded in bytes and number, whatever the gate says; beyond that a write is refused, certainly not done.
+ * The backlog is bounded in bytes and in count, whatever the gateway says. Writes beyond that are refused as not done.
  */
 import type { Gate } from '../events.ts';
 import type { Trouble } from '../facade.ts';
@@ -14,9 +14,9 @@ const highBytes = 8 * 1024 * 1024;
 const lowBytes = 4 * 1024 * 1024;
 const fullBytes = 32 * 1024 * 1024;
 const fullWrites = 100_000;
-/** While throttled, writes above this are refused. */
+/** While the node is throttled, writes larger than this are refused. */
 const bulkBytes = 64 * 1024;
-/** What every waiting write costs beside its content. */
+/** The memory that each waiting write takes in addition to its content. */
 const overheadBytes = 512;
 
 export class Admission {
@@ -29,11 +29,11 @@ export class Admission {
     this.#changed = changed;
   }
 
-  /** Why a write with so many bytes of content is refused beside so many that wait. */
+  /** Returns why a write of this size is refused while `waiting` other writes are pending, or null if it is admitted. */
   refusal(bytes: number, waiting: number): Trouble | null {
     if (this.gate === 'diskFull')
       return notDone('DISK_FULL', 'the disk of this node is full, or too many others are: /health says which');
-    // The gate may be open although much waits: a full disk has its own, and forgets what it heard before.
+    // The gate can be open despite a large backlog, because the gateway forgets the flow level when the disk fills up.
     const isFull = this.gate === 'shedding' || this.#flow === 'full' || waiting >= fullWrites;
     const bulkOnly = this.gate === 'throttled' || this.#flow === 'high';
     if (isFull || (bulkOnly && bytes + overheadBytes > bulkBytes))
@@ -55,7 +55,7 @@ export class Admission {
     this.#flow = flow;
     this.#changed(flow);
   }
-  /** Once it is high or full it stays so until it is low. */
+  /** The level has hysteresis: after `high` or `full`, it does not drop until the backlog is down to `lowBytes`. */
   get #flowNow(): Flow {
     if (this.#bytes >= fullBytes) return 'full';
     if (this.#bytes <= lowBytes) return 'low';

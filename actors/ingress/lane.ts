@@ -1,9 +1,9 @@
 /**
- * Lane: writes of one client whose order counts.
+ * A lane provides per-producer ordering: it keeps the writes of one client in order.
  *
- * A1. One may be sent only when all earlier ones that are not resolved went the same way: to the same leader, in the same
- *     epoch, over the same connection. A leader appends what comes that way in its order, or nothing of it (R24).
- * A2. Behind the first that fails nothing is sent.
+ * - A write may be sent only if all earlier unresolved writes took the same route: the same leader, epoch and connection. A
+ *   leader appends the writes from one route in order, or not at all (R24).
+ * - After a write fails, no later write is sent.
  */
 import type { ConnectionKey } from '../events.ts';
 import type { Trouble } from '../facade.ts';
@@ -36,7 +36,7 @@ export class Lane {
   failed(trouble: Trouble): void {
     this.#trouble ??= trouble;
   }
-  /** What a write behind the failed one is told. */
+  /** The error for all writes after the one that failed. */
   get trouble(): Trouble | null {
     const first = this.#trouble;
     return first && { ...first, outcome: 'not_done', detail: `an earlier write of its stream failed: ${first.detail}` };

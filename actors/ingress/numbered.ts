@@ -1,14 +1,14 @@
 /**
- * Things by their number, where numbers mostly rise and the oldest mostly go first: two arrays.
+ * A map with numeric keys, stored as two sorted arrays. It is fast when keys mostly increase and the oldest are deleted first.
  *
- * Not a `Map`. One through which much passes makes new tables again and again, and V8 links each to the next: so all that they held
- * outlives the collections of young objects.
+ * We avoid `Map` here. With high turnover it keeps allocating new tables, and V8 links each old table to the next, so
+ * everything they held survives young-generation garbage collection.
  */
 export class Numbered<Thing extends object> {
   #numbers: number[] = [];
-  /** Undefined where one has gone. */
+  /** A deleted entry leaves `undefined`. */
   #things: (Thing | undefined)[] = [];
-  /** All before it have. */
+  /** All entries before this position are deleted. */
   #from = 0;
   #isSorted = true;
   #size = 0;
@@ -19,7 +19,7 @@ export class Numbered<Thing extends object> {
   get all(): readonly Thing[] {
     return [...this.inOrder()];
   }
-  /** Meanwhile things may go, and none may come. */
+  /** Iterates in key order. Entries may be deleted during the iteration, but not added. */
   *inOrder(): Iterable<Thing> {
     if (!this.#isSorted) this.#tidy();
     for (let at = this.#from; at < this.#things.length; at++) {
@@ -28,7 +28,7 @@ export class Numbered<Thing extends object> {
     }
   }
 
-  /** Of a number that is not here. */
+  /** The key must not be in the map already. */
   set(number: number, thing: Thing): void {
     if (this.#things.length > 4 * this.#size + 64) this.#tidy();
     const { length } = this.#numbers;
@@ -41,7 +41,7 @@ export class Numbered<Thing extends object> {
     const at = this.#placeOf(number);
     return at >= 0 && this.#numbers[at] === number ? this.#things[at] : undefined;
   }
-  /** The nearest one up to this number; maybe none where a nearer one has gone. */
+  /** Returns the entry with the greatest key up to `number`. May return undefined if a closer entry has been deleted. */
   upTo(number: number): Thing | undefined {
     const at = this.#placeOf(number);
     return at < 0 ? undefined : this.#things[at];
@@ -54,7 +54,7 @@ export class Numbered<Thing extends object> {
     while (this.#from < this.#things.length && !this.#things[this.#from]) this.#from++;
   }
 
-  /** Or that of the number before it. */
+  /** Binary search for the position of this key or, if it is absent, of the next lower key. */
   #placeOf(number: number): number {
     if (!this.#isSorted) this.#tidy();
     let low = this.#from;

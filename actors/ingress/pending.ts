@@ -1,4 +1,4 @@
-/** Pending: a client's write that has no answer yet, and the one send of it that is unresolved, if there is one. */
+/** A client write that has not been answered yet, together with its unresolved send, if it has one. */
 import type { Appended, AppendRequest, RunOutcomes, Trouble } from '../facade.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
 import type { FirstTry } from '../protocol/frames.ts';
@@ -8,9 +8,9 @@ import type { Lane, Way } from './lane.ts';
 export interface Send extends Way {
   readonly n: number;
   readonly bytes: number;
-  /** R10a (c): where the leader's log ended when it greeted anew; once that is committed here, absence is proof. */
+  /** The leader's last index when it reconnected. If we commit up to it without finding the write, the send failed (R10a). */
   provenAt: Index | null;
-  /** R36: that it is not in this node's log proves nothing. */
+  /** This node's log was replaced, so the write's absence from it proves nothing (R36). */
   isMissed: boolean;
 }
 
@@ -23,28 +23,28 @@ export interface Pending {
   readonly request: AppendRequest;
   readonly run: PendingRun | null;
   readonly lane: Lane | null;
-  /** Its place among all that came. */
+  /** The write's sequence number in order of arrival. */
   readonly arrival: number;
   readonly settle: (outcome: Appended | Trouble) => void;
   readonly deadlineAt: number;
-  /** Of its content. */
+  /** The size of its content. */
   readonly bytes: number;
   seen: number;
   readonly physicalSeconds: number;
   readonly firstTry: FirstTry;
-  /** Of a session token that this node has not reached yet. */
+  /** The Lamport token that this node must reach before sending the write, or 0. */
   waitsFor: Lamport;
   send: Send | null;
   sentAt: number;
-  /** R36: an earlier send may be in the log after all. */
+  /** An earlier send may be in the log after all, so any failure must be reported as unknown (R36). */
   isDoubtful: boolean;
   notBefore: number;
 }
 
-/** Of arrivals, and of sends: those behind a run's own are kept for its parts. */
+/** How many arrival or send numbers a write uses. A run also reserves one per message, in case it is split. */
 export const numbersFor = ({ run }: Pick<Pending, 'run'>): number => 1 + (run?.keys.count ?? 0);
 
-/** The writes that a run stands for (R10e), without sends. Its client hears when the last one is settled. */
+/** Splits a run into its single writes (R10e), without sends. The client is answered when the last one is settled. */
 export function partsOf(whole: Pending, { keys, settleParts }: PendingRun): readonly Pending[] {
   const { contents: all, timeoutMs } = whole.request;
   const outcomes: (Appended | Trouble)[] = Array(keys.count);

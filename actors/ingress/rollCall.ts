@@ -1,14 +1,17 @@
 /**
- * Roll call: clients that write again as soon as they are answered go into one batch. Left alone they fall into groups, each of which
- * waits for the others' commits. So behind an answer the next writes wait a moment, until as many are here as there were.
+ * Linger (adaptive batching): collects clients that write again as soon as they are answered into one batch.
  *
- *   answered --> who is expected --all are here, or the moment is over--> sent --answered--> was it in vain?
+ * Without it, such clients split into groups, and each group waits for the others' commits. So after answering, we hold the
+ * next writes briefly, until as many have arrived as there were before.
  *
- * A1. A call is in vain when they do not come; when that takes longer than two commits: such clients had better work while others' writes
- *     are under way; or when more have come by the next answer: those write at their own pace, and waiting only delays them.
- *     Where more than one in five is in vain, calls rest, twice as long each time.
- * A2. Of a crowd only a part is waited for: the node has the others to read while that is on its way.
- * A3. It decides when writes are sent, never which.
+ *   answered --> linger --all clients are back, or timeout--> sent --answered--> did it pay off?
+ *
+ * - A linger is wasted if the clients do not return. It is also wasted if they take longer than two commits, because such
+ *   clients are better off working while other writes are in flight. And it is wasted if more clients have appeared by the next
+ *   answer, because those write at their own pace and waiting only delays them.
+ * - If more than one linger in five is wasted, lingering is suspended, for twice as long each time.
+ * - With very many clients we wait for only some, so that the node can read the other requests while that batch is in flight.
+ * - Lingering changes when writes are sent, never which writes are sent.
  */
 import { gatheredBytes } from '../protocol/window.ts';
 
@@ -16,45 +19,45 @@ import { gatheredBytes } from '../protocol/window.ts';
 export interface Answered {
   readonly count: number;
   readonly bytes: number;
-  /** Since they were sent. */
+  /** The time since they were sent. */
   readonly tookMs: number;
 }
 
 interface Call {
   readonly expected: number;
   readonly isForAll: boolean;
-  /** If nobody has come by then, it is forgotten. */
+  /** The linger is cancelled if no write has arrived by this time. */
   readonly openUntil: number;
   firstAt: number | null;
-  /** From the first that comes: how long it lasts at most, and how long it pays. */
+  /** Both count from the first write's arrival: the longest wait, and the longest wait that still pays off. */
   readonly waitMs: number;
   readonly paysMs: number;
 }
 
-/** Where a commit takes longer, several batches are under way at a time, and none waits for another. */
+/** If a commit takes longer than this, we do not linger: several batches are in flight at once and none waits for another. */
 const farMs = 10;
-/** So many come back in a millisecond, at the least. */
+/** The lowest rate at which we expect clients to write again, in writes per millisecond. */
 const writesInMs = 16;
-/** A2. */
+/** With more clients than this, waiting for all of them leaves the node idle. */
 const crowd = 128;
 const partOfCrowd = 2 / 3;
-/** A1: a call that pays earns 1. */
+/** A wasted linger costs this much credit, and one that pays off earns 1. */
 const vainCosts = 4;
 const creditAtFirst = 2 * vainCosts;
 const creditMost = 8 * vainCosts;
-/** In answers. */
+/** The shortest and longest suspension, counted in answers. */
 const restLeast = 16;
 const restMost = 1024;
 
 export class RollCall {
   #call: Call | null = null;
-  /** So many were sent as all there are; the next answer shows whether they were. */
+  /** How many writes we sent in the belief that they were all the clients. The next answer shows whether that was right. */
   #sentAsAll: number | null = null;
   #credit = creditAtFirst;
   #rest = restLeast;
   #nextRest = restLeast;
 
-  /** Beside them so many are `underWay`, and so many `held`. */
+  /** Starts a linger if one is likely to pay off. `underWay` and `held` count the other writes, in flight and unsent. */
   answered({ count, bytes, tookMs }: Answered, underWay: number, held: number, now: number): void {
     if (this.#callAt(now)) return;
     const present = count + underWay + held;
@@ -72,7 +75,7 @@ export class RollCall {
     this.#call = { expected, isForAll, openUntil: now + 2 * waitMs, firstAt: null, waitMs, paysMs: 2 * tookMs };
   }
 
-  /** When so many that are held are to be sent. */
+  /** Returns the time at which to send, given the number of writes that are being held. */
   sendAt(held: number, now: number): number {
     const call = this.#callAt(now);
     if (!call) return now;
@@ -95,7 +98,7 @@ export class RollCall {
     return this.#call;
   }
 
-  /** A1. */
+  /** Updates the credit, and suspends lingering when it runs out. */
   #judge(hasPaid: boolean): void {
     this.#credit = Math.min(creditMost, this.#credit + (hasPaid ? 1 : -vainCosts));
     if (this.#credit === creditMost) this.#nextRest = restLeast;

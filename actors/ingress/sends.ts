@@ -1,9 +1,9 @@
 /**
- * Sends: the writes that are under way to a leader, and when it is certain that a send was in vain: that it is in no log,
- * and never will be. Only then may the write be sent again (R10a).
+ * Tracks the writes in flight to a leader, and determines when a send has definitely failed: it is in no log and never will be.
+ * Only then may the write be resent (R10a).
  *
- * A1. A write has one unresolved send at the most; no n comes twice.
- * A2. What is under way to another node is bounded by a window that follows the link (protocol/window.ts).
+ * - A write has at most one unresolved send, and each send has a unique number `n`.
+ * - The bytes in flight to another node are limited by a flow control window that adapts to the link (protocol/window.ts).
  */
 import type { ConnectionKey } from '../events.ts';
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
@@ -16,7 +16,7 @@ import { numbersFor, type Pending, type Send } from './pending.ts';
 export class Sends {
   readonly #self: NodeId;
   readonly #byN = new Numbered<Pending>();
-  /** Of those, the ones that the commit will prove absent. */
+  /** The sends that will be proven to have failed once the commit index reaches their `provenAt`. */
   readonly #provable = new Set<Pending>();
   #n = 0;
   #forwardedBytes = 0;
@@ -35,13 +35,13 @@ export class Sends {
   of(n: number): Pending | undefined {
     return this.#byN.get(n);
   }
-  /** The run that this send is a part of, while that is not divided here. */
+  /** Returns the unsplit run that has reserved the send number `n` for one of its parts. */
   runAround(n: number): Pending | undefined {
     const pending = this.#byN.upTo(n);
     return pending?.send && n > pending.send.n && n < pending.send.n + numbersFor(pending) ? pending : undefined;
   }
 
-  /** The first of so many. */
+  /** Reserves `count` send numbers and returns the first. */
   nextN(count = 1): number {
     const n = this.#n + 1;
     this.#n += count;
@@ -51,7 +51,7 @@ export class Sends {
     const { epoch, to, connection } = way;
     this.#add(pending, { epoch, to, connection, n, bytes, provenAt: null, isMissed: false });
   }
-  /** What is known of the send of a run holds for each of its parts (R10e). */
+  /** Each part of a split run inherits the state of the run's send (R10e). */
   addParts(parts: readonly Pending[], send: Send): void {
     for (const [i, part] of parts.entries()) this.#add(part, { ...send, n: send.n + 1 + i, bytes: part.bytes });
   }
@@ -62,7 +62,7 @@ export class Sends {
     if (send.provenAt !== null) this.#provable.add(pending);
     if (send.to !== this.#self) this.#forwardedBytes += send.bytes;
   }
-  /** Whatever became of it. */
+  /** Stops tracking a send, whatever its outcome. */
   remove(pending: Pending): void {
     const { send } = pending;
     if (!send) return;
@@ -73,7 +73,7 @@ export class Sends {
     pending.send = null;
   }
 
-  // ------------------------------------------------------------------------------------------------- the window (A2)
+  // ---------------------------------------------------------------------------------------------------- flow control
 
   leaderChanged(): void {
     this.#window = new Window();
@@ -81,7 +81,7 @@ export class Sends {
   noteRoundTrip(rttMs: number): void {
     this.#window.noteRoundTrip(rttMs);
   }
-  /** A few are under way to another node, and will be back at once. */
+  /** Whether only a few bytes are in flight to a nearby leader, so that their replies will arrive almost immediately. */
   get areSoonBack(): boolean {
     return this.#forwardedBytes > 0 && this.#forwardedBytes < gatheredBytes && this.#window.isNear;
   }
@@ -91,14 +91,17 @@ export class Sends {
     return !isFull;
   }
 
-  // ---------------------------------------------------------------------------------------------------- sent in vain
+  // ---------------------------------------------------------------------------------------------------- failed sends
 
-  /** R10a (b): a leader of this epoch built upon a log that does not hold them. */
+  /** Returns the sends from before `epoch`, whose barrier is committed. That leader's log does not hold them, so they failed. */
   before(epoch: Epoch): readonly Pending[] {
     return this.all.filter(({ send }) => !send?.isMissed && (send?.epoch ?? 0) < epoch);
   }
 
-  /** R10a (c): the leader greets on a newer connection, and its log does not hold them. Of others only the commit will tell. */
+  /**
+   * Returns the sends on older connections that the leader's GREETED proves to have failed (R10a). The others may be in its
+   * log, and are resolved when the commit index reaches `last`.
+   */
   unknownTo(peer: NodeId, key: ConnectionKey, { epoch, appended, last }: Greeted, commit: Index): readonly Pending[] {
     if (epoch === 0) return [];
     const inVain: Pending[] = [];
@@ -113,13 +116,13 @@ export class Sends {
     }
     return inVain;
   }
-  /** R36: only the leader can say what became of it. */
+  /** After this node's log was replaced, only the leader can say what happened to the send (R36). */
   noteMissed(pending: Pending): void {
     if (pending.send) pending.send.isMissed = true;
     this.#provable.delete(pending);
   }
 
-  /** R10a (c): the commit has reached where that log ended, and they were not found on the way. */
+  /** Returns the sends that failed because the leader's log is committed up to `provenAt` and they were not in it (R10a). */
   absentAt(commit: Index): readonly Pending[] {
     return [...this.#provable].filter(({ send }) => commit >= (send?.provenAt ?? Number.POSITIVE_INFINITY));
   }

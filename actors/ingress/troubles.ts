@@ -1,4 +1,4 @@
-/** What a client is told of a write that was not done, or of which nobody knows. */
+/** The errors that a client gets when its write failed or has an unknown outcome. */
 import type { Trouble, TroubleCode } from '../facade.ts';
 import type { Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Refusal } from '../protocol/frames.ts';
@@ -21,7 +21,7 @@ export const stopping: Trouble = notDone('STOPPING', 'this node is stopping');
 export const stopped = ({ send }: Pending): Trouble =>
   trouble('STOPPING', send ? 'unknown' : 'not_done', 'this node has stopped');
 
-/** By the leader, which may not be certain that an earlier send of the write is in no log. */
+/** The error for a write that the leader refused. Unless the leader is `certain`, an earlier attempt may be in the log. */
 export function refused(reason: Exclude<Refusal, 'notLeader'>, certain: boolean): Trouble {
   const outcome = certain ? 'not_done' : 'unknown';
   switch (reason) {
@@ -43,7 +43,7 @@ export function refused(reason: Exclude<Refusal, 'notLeader'>, certain: boolean)
   }
 }
 
-/** At its deadline. */
+/** The error for a write that has reached its deadline. */
 export function tooLate({ send, waitsFor }: Pending, leader: NodeId | null, commitLamport: Lamport): Trouble {
   if (send)
     return trouble('OUTCOME_UNKNOWN', 'unknown', `node ${send.to} was asked to append it and did not answer in time`);
