@@ -1,16 +1,20 @@
 /**
- * Link: the life of the connection to one peer. The higher id dials, and the lower one only where it has waited in vain, or had to
- * the last time: a node that does not vote may be unknown to the others, and is forgotten when they start again. There is one
- * connection a pair.
+ * Link: manages the lifecycle of the connection to one peer. Each pair of nodes has one connection.
  *
- *   down --dial accepted--> greeting --HELLO and GREETED--> up --closed--> waiting --> dialling --> greeting
+ *   down --dial accepted--> greeting --HELLO and GREETED--> up --closed--> waiting --backoff--> down --> dialling --> greeting
  *
- * A connection's bytes go on to the wire (`handlersFor`). Frames are its business; who may be a voter is the formation's.
+ * The node with the higher id dials. The lower id dials only if it has waited too long, had to dial last time, or has reason to
+ * think that the peer does not know it. That matters for learners: the other nodes may not know them, and forget them on
+ * restart.
  *
- * A1. A connection that comes later takes the place of the earlier one; everything on the earlier one is dropped. But if
- *     it comes from another process than the earlier one (its rival), it has to wait until that is gone: a node that was
- *     started again has no living predecessor, a copy of it has (doubles.ts). Once found out, a copy is never taken.
- * A2. Whoever had heard `peer.connected` hears `peer.disconnected` before the next one's.
+ * Incoming bytes go straight to the wire actor (`handlersFor`), which decodes the frames. The formation actor decides whether
+ * to accept the peer's handshake.
+ *
+ * - A new connection replaces the old one, and anything that still arrives on the old one is dropped.
+ * - If the new connection comes from a different process (a rival), it must wait until the old one is gone. This tells a
+ *   restarted node, whose predecessor is dead, from a duplicate, whose original is alive (doubles.ts). A known duplicate is
+ *   always refused.
+ * - After `peer.connected`, an actor always receives `peer.disconnected` before the next `peer.connected` for that peer.
  */
 import { base, giveUp, refusingCopy, refusingCrossing, replaced } from './link/steps.ts';
 
@@ -62,7 +66,7 @@ export const link = base.createMachine({
           target: 'waiting',
           actions: [
             { type: 'logGone', params: ({ event }) => event.reason.reason },
-            // A refused dial says as much as a closed connection: nobody is there (R19).
+            // A refused dial is as good as a closed connection as evidence that the peer is down (R19).
             { type: 'announceGone', params: ({ event }) => event.reason.byThisSide },
           ],
         },

@@ -1,13 +1,13 @@
 /**
- * Outbox: frames for one peer that nobody waits for (pipeline/haste.ts) stay a moment, and leave together.
+ * Outbox: briefly holds non-urgent frames for one peer (see pipeline/haste.ts), and sends them together.
  *
- * A1. Frames keep their order: one that must go takes along all that stay.
- * A2. None stays longer than its `holdMs`, and no more than `heldBytesMax` do.
+ * - Frames keep their order: an urgent frame flushes all held frames ahead of it.
+ * - No frame is held longer than its `holdMs`, and no more than `heldBytesMax` bytes are held.
  */
 import type { Clock, Connection } from '../ports.ts';
 import { Wake } from '../wake.ts';
 
-/** Well within the narrowest window (protocol/window.ts). */
+/** This is well below the smallest flow control window (protocol/window.ts). */
 const heldBytesMax = 48 * 1024;
 
 export class Outbox {
@@ -17,7 +17,7 @@ export class Outbox {
   #held: Buffer[] = [];
   #bytes = 0;
 
-  /** `due`: it is time to `flush`. */
+  /** `due` is called when it is time to call `flush`. */
   constructor(connection: Pick<Connection, 'send'>, clock: Clock, due: () => void) {
     this.#clock = clock;
     this.#connection = connection;

@@ -1,18 +1,18 @@
 /**
- * Signs of a peer, as lines in the log: that it answers no pings any more, that it does again, and that its answers take much
- * longer than usual. For people: the election counts for itself (ballot.ts).
+ * Logs a peer's health: when it stops answering pings, when it answers again, and when it is much slower than usual. These
+ * lines are for operators only. The election has its own failure detector (protocol/ballot.ts).
  */
 import { Slowness } from '../observer/slowness.ts';
 import type { Clock, LogLines } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 
-/** As many as a leader may leave unanswered before it is suspected. */
+/** The number of unanswered pings after which a leader would be suspected. */
 const silentPings = 5;
-/** A single one says more of a busy process than of a link. */
+/** This many pings in a row must be slow. A single slow ping points to a busy process rather than to the link. */
 const slowPings = 3;
 const slowFromMs = 25;
 const timesUsual = 5;
-/** The next lines about the same are for those who want to know everything. */
+/** Within this time, further lines about a slow peer are logged at debug level. */
 const againMs = 60_000;
 
 export class Signs {
@@ -31,14 +31,14 @@ export class Signs {
     this.#log = log;
   }
 
-  /** The link tells of connections itself. */
+  /** Resets the state without logging, because the link logs new connections itself. */
   connected(): void {
     this.#isSilent = false;
     this.#slowInRow = 0;
     this.#answeredAt = this.#clock.now();
   }
 
-  /** Another ping has left, and so many have no answer yet. */
+  /** Called after each outgoing ping with the number of pings that are still unanswered. */
   pinged(unanswered: number): void {
     if (this.#isSilent || unanswered < silentPings) return;
     this.#isSilent = true;

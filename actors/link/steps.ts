@@ -1,4 +1,4 @@
-/** What a link knows, asks and does, by name; when it does what is the statechart's business (link.ts). */
+/** The link's context, guards and actions. The statechart that uses them is in link.ts. */
 import { assign, setup } from 'xstate';
 import type { ConnectionKey, LinkEvent } from '../events.ts';
 import type { Connection, ConnectionHandlers, Dice, Links, LogLines } from '../ports.ts';
@@ -11,14 +11,14 @@ import { type Scope, tell, tellLink, tellWire } from '../system.ts';
 export interface LinkInput {
   readonly self: NodeId;
   readonly peer: NodeId;
-  /** The peer may not know this node: the lower id calls, too, without waiting. */
+  /** Whether to dial immediately even if this node has the lower id, because the peer may not know this node. */
   readonly callsFirst: boolean;
   readonly links: Links;
-  /** For a dial after so many that led nowhere; empty where only PEERS may say it. */
+  /** Returns the address to dial after this many failures. It is empty if only PEERS can supply one. */
   readonly addressOf: (peer: NodeId, failures: number) => string;
   readonly dice: Dice;
   readonly log: LogLines;
-  /** Next number for a connection of this boot. */
+  /** Returns the next connection key of this boot. */
   readonly nextKey: () => ConnectionKey;
   readonly greetingMs: number;
 }
@@ -29,7 +29,10 @@ export interface Call {
   readonly connection: Connection;
 }
 
-/** Of another process, while the present one may live. Both do if the present one answers later, also when this call has ended. */
+/**
+ * A connection from another process, made while the current one may still be alive. If the current process answers a later
+ * ping, the rival is a duplicate, even if its connection has closed by then.
+ */
 interface Rival extends Call {
   readonly hasEnded: boolean;
 }
@@ -38,19 +41,19 @@ export interface LinkContext extends LinkInput {
   readonly key: ConnectionKey;
   readonly connection: Connection | null;
   readonly rival: Rival | null;
-  /** Processes that were found to be copies, with what was said about them; the newest. */
+  /** The most recently detected duplicates, by process id. */
   readonly copies: ReadonlyMap<string, Double>;
   readonly hello: Hello | null;
-  /** Dials in a row that led nowhere. */
+  /** The number of consecutive failed connections. */
   readonly failures: number;
 }
 
-/** How long the lower id waits to be called before it calls. */
+/** The least time that the lower id waits to be dialled before it dials itself. */
 const patienceMs = 3000;
 const backoffMsMin = 20;
 const backoffMsMax = 1000;
 
-/** The handlers that a transport gets for one connection: everything becomes an event that names it. */
+/** Returns the transport handlers for one connection. Each callback becomes an event that carries the connection's key. */
 export function handlersFor(scope: Scope, peer: NodeId, key: ConnectionKey): ConnectionHandlers {
   return {
     frame: (bytes) => tellWire(scope, peer, { type: 'bytes.arrived', key, bytes }),
@@ -66,7 +69,7 @@ const doubleOf = ({ peer, connection, rival }: LinkContext): Double => ({
   second: placeOf(rival?.connection),
 });
 
-/** It has led nowhere several times: once more is no news. */
+/** After several failures in a row, further ones are logged only at debug level. */
 const isUsual = ({ failures }: LinkContext): boolean => failures > 3;
 
 const isCurrent = ({ context, event }: { context: LinkContext; event: LinkEvent }): boolean =>
@@ -77,13 +80,13 @@ export const base = setup({
   delays: {
     greeting: ({ context }) => context.greetingMs,
     patience: ({ context }) => patienceMs * (1 + context.dice.next()),
-    // Full jitter: two nodes that lost each other must not dial in step.
+    // The jitter keeps two nodes that lost their connection from redialling in lockstep.
     backoff: ({ context }) =>
       (0.5 + context.dice.next()) * Math.min(backoffMsMax, backoffMsMin * 2 ** Math.min(10, context.failures)),
   },
   guards: {
     dials: ({ context }) => context.self > context.peer || context.callsFirst,
-    /** Both dial: the call of the higher id counts. */
+    /** If both sides dial at once, the connection from the higher id wins. */
     isCrossing: ({ context }) => context.self > context.peer,
     isCurrent,
     isOfRival: ({ context, event }) => {
@@ -104,14 +107,14 @@ export const base = setup({
       links.dial(peer, { ...handlersFor({ self, system }, peer, key), opened }, addressOf(peer, failures));
     },
     declineCall: (_, connection: Connection | undefined) => connection?.close('the higher id dials'),
-    /** Who had to call this time calls again. */
+    /** The side that had to dial this time also dials next time. */
     takeConnection: assign((_, { key, connection }: Call) => ({
       key,
       connection,
       hello: null,
       callsFirst: connection.dialled,
     })),
-    /** One at a time: a process that calls again has given up its last call. */
+    /** Only one rival is held, because a process that redials has abandoned its previous connection. */
     holdRival: assign((_, { key, connection }: Call) => ({ rival: { key, connection, hasEnded: false } })),
     askWhoLives: ({ context, self, system }, { key }: Call) =>
       tellWire({ self, system }, context.peer, { type: 'rival.came', key }),
@@ -140,7 +143,7 @@ export const base = setup({
       tellWire(scope, context.peer, { type: 'wire.attach', key: context.key, connection: context.connection });
       tell(scope, 'formation', { type: 'hello.wanted', peer: context.peer, connection: context.key });
     },
-    // The wire closes it, so that what was sent before still goes out: a refused peer must get the proposal (R25).
+    // The wire closes the connection, so that earlier frames still go out. A refused peer must receive the proposal (R25).
     drop: ({ context, self, system }, reason: string) =>
       tellWire({ self, system }, context.peer, { type: 'wire.detach', close: reason }),
     detachWire: ({ context, self, system }) => tellWire({ self, system }, context.peer, { type: 'wire.detach' }),
@@ -176,7 +179,7 @@ export const base = setup({
         peer: context.peer,
         reason,
       }),
-    /** No trouble: it is made anew at once. */
+    /** This is not a failure: the connection is reopened right away. */
     logRenewed: ({ context }, reason: string) =>
       context.log.write('info', 'peer_renewed', `peer ${context.peer}: ${reason}`, { peer: context.peer, reason }),
     logRefused: ({ context }, reason: string) =>
@@ -210,7 +213,7 @@ export const refusingCrossing = {
   },
 } as const;
 
-/** This side ends the connection, says why, and tells everybody. */
+/** The actions that close the connection from this side, log the reason, and notify the other actors. */
 export const giveUp = <E extends LinkEvent>(reason: (args: { event: E }) => string) =>
   [
     { type: 'drop', params: reason },
