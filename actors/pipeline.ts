@@ -1,13 +1,17 @@
 /**
- * Pipeline: the way of the messages through the node: batches, acknowledgements, the commit (R5-R11, R24, PROTOCOL §6).
- * The hot path: a service, so that an event costs next to nothing. What it does depends on the office that the election
- * gave it by way of the replicator.
+ * Pipeline: log replication. It handles batches, acknowledgements and the commit index (R5-R11, R24, PROTOCOL §6).
  *
- *   halted      promised to somebody, or nobody leads       following   a leader's batches come in
- *   adopting    elected, fetching the best log              leading     batches go out
+ * This is the hot path, so it is a service actor, not a statechart. It dispatches each event to its current role, which the
+ * election assigns through the replicator:
  *
- * A1. Only the office of the newest epoch works: an APPEND of any other epoch goes to the election, which owns `promised`.
- * A2. A halted pipeline writes nothing (R3); what the writer still has to write was taken before the promise.
+ *   halted      there is no leader, or a promise to a candidate is outstanding
+ *   following   receives batches from the leader (pipeline/follower.ts)
+ *   adopting    has won the election and is fetching the best log (pipeline/adopter.ts)
+ *   leading     builds batches and sends them to the followers (pipeline/leader.ts)
+ *
+ * - Only the role for the newest epoch is active. An APPEND from any other epoch is passed to the election, which owns the
+ *   promised epoch.
+ * - A halted pipeline writes no entries (R3). Anything still in the writer's queue was accepted before the promise.
  */
 
 import type { FrameReceived, PipelineEvent, Recovered } from './events.ts';
@@ -26,21 +30,21 @@ import { type Scope, type ServiceLogic, service, tell } from './system.ts';
 
 export interface PipelineInput extends CoreInput {
   readonly recovered: Recovered;
-  /** How much of the log's end stays in memory for followers that are a little behind. */
+  /** How much of the log's tail is kept in memory, for followers that are slightly behind. */
   readonly tailBytes: number;
 }
 
 const halted: Office = { kind: 'halted', persisted: () => undefined };
-/** Answers that stay away for so many suspicions on an open connection are asked for again. */
+/** If a connected follower has not answered for this many suspicion timeouts, the leader resends from its match index. */
 const unansweredSuspicions = 8;
 
 export class Pipeline {
   readonly core: Core;
   office: Office | Follower | Adopter | Leader = halted;
   readonly #donor: Donor;
-  /** Voters with a greeted connection. */
+  /** The peers whose handshake has been accepted. */
   readonly #connected = new Set<NodeId>();
-  /** Where the log ended at the last heartbeats, for "near" (R17). */
+  /** The last index at recent heartbeats. It shows which followers are caught up ("near") and could take over (R17). */
   #ends: { readonly at: number; readonly last: number }[] = [];
   readonly #near = new Set<NodeId>();
 
@@ -192,7 +196,7 @@ export class Pipeline {
     this.office = next;
   }
 
-  /** R24: drops what the peer's older connection brought, then answers its HELLO. */
+  /** Drops unappended writes from the peer's previous connection, then answers its HELLO, so that the answer is final (R24). */
   #greet(peer: NodeId, hello: Hello): void {
     const { core, office } = this;
     this.#connected.add(peer);
@@ -239,7 +243,7 @@ export class Pipeline {
     });
   }
 
-  /** Adds to the election's ping what only this actor knows, and sends it to all. */
+  /** Requests a read index from the leader, which may be this node. */
   #wantReadIndex(nonce: number, leader: NodeId): void {
     const { core } = this;
     const { office } = this;
@@ -267,14 +271,14 @@ export class Pipeline {
     if (office instanceof Leader) this.#watch(office, timing, quorumConnected);
   }
 
-  /** Every heartbeat of a leader: who is near (R17), and whether anything moves (R23). */
+  /** Runs on each heartbeat of a leader. Checks which followers are caught up (R17) and whether replication is stuck (R23). */
   #watch(leader: Leader, timing: Timing, quorumConnected: boolean): void {
     const now = this.core.clock.now();
     leader.followers.tick(unansweredSuspicions * timing.suspectMs);
     if (leader.changes.isDue(now)) leader.flush();
     const ends = this.#ends;
     ends.push({ at: now, last: this.core.log.last.index });
-    // What was written less than a round trip ago a peer cannot have acknowledged, however good it is.
+    // Even a perfect follower cannot have acknowledged entries that are younger than one round trip.
     const [longest = 0] = [...leader.followers.progress.values()]
       .map(({ quickestMs }) => quickestMs)
       .sort((a, b) => b - a);
@@ -302,7 +306,9 @@ export class Pipeline {
     tell(this.core.scope, 'election', { type: 'peer.near', peer, near });
   }
 
-  /** The election has dealt with it; here count the leader's news, and confirmations of reads. */
+  /**
+   * Handles the replication fields of a ping, such as the commit index and read confirmations. The election has seen it first.
+   */
   #pinged({ peer, ping, rttMs }: Extract<PipelineEvent, { type: 'ping.noted' }>): void {
     const { office } = this;
     if (office instanceof Leader && rttMs >= 0) office.followers.progress.get(peer)?.noteRoundTrip(rttMs);

@@ -1,9 +1,10 @@
 /**
- * Adoption (R5): a candidate that was promised the lead makes its log equal to the most complete one of its promisers,
- * before it appends anything.
+ * Log adoption (R5): before it appends anything, the winner of an election makes its log equal to the most complete log among
+ * the nodes that promised it. The node that has that log is the donor. Raft needs no such step, because its voters refuse a
+ * candidate with an outdated log.
  *
- * A1. It replaces its own entries only behind a point where both logs agree; it is done when its *durable* log ends at
- *     exactly the position that was promised to it.
+ * - The adopter replaces its own entries only after a point at which both logs agree.
+ * - Adoption is complete when the *durable* log ends exactly at the position that the donor reported in its promise.
  */
 import type { FrameReceived } from '../events.ts';
 import { type Epoch, type NodeId, type Position, samePosition } from '../protocol/epoch.ts';
@@ -30,7 +31,7 @@ export class Adopter implements Office {
     this.#core.send(this.donor, { kind: 'fetch', epoch: this.epoch, after });
   }
 
-  /** The donor does not hold what was asked after; it names where it could. */
+  /** The donor does not have the position that we asked to continue from. Its hint says where the logs might agree. */
   wentBack({ peer, frame }: FrameReceived<'fetchBack'>): void {
     if (peer !== this.donor || frame.epoch !== this.epoch) return;
     const { log } = this.#core;
@@ -46,10 +47,10 @@ export class Adopter implements Office {
     const core = this.#core;
     const { log } = core;
     const { batch, after } = frame;
-    // A batch that came twice, or behind a place that this log no longer has: the next FETCH decides.
+    // Ignore a batch that does not directly follow `after`, or that goes beyond the target.
     if (batch.baseIndex !== after.index + 1 || batch.endIndex > this.#target.index) return;
     if (!log.holds(after)) {
-      // R34: what this log could go on from is gone there.
+      // If the donor has trimmed the entries that we could continue from, this batch replaces our whole log (R34).
       if (!frame.begins || !core.beginAnew(this.epoch, after, batch)) return;
     } else if (!log.has(batch)) core.write(this.epoch, after, batch);
     core.failpoints.reach('adoption.batch');

@@ -1,7 +1,8 @@
 /**
- * What the leader says to the node where a write came: to its own ingress by an event, to another one's by a frame (R10).
+ * Sends the leader's replies to the node that received a write (R10): as an event to the local ingress, or as a frame to a
+ * peer.
  *
- * A1. A node counts its sends anew in each boot: what an earlier one asked for is not answered to a later one.
+ * A node's send numbers restart with each boot, so a reply to an earlier boot must never reach a later one.
  */
 import type { NodeId } from '../protocol/epoch.ts';
 import type { ForwardResult, Refusal } from '../protocol/frames.ts';
@@ -17,7 +18,7 @@ export class Answers {
     this.#core = core;
   }
 
-  /** A1. */
+  /** Whether the origin is still in the boot that sent the write. */
   isListening(origin: NodeId, boot: number): boolean {
     return origin === this.#core.self || this.#core.greetings.get(origin)?.boot === boot;
   }
@@ -28,7 +29,10 @@ export class Answers {
     else this.#core.send(origin, answer);
   }
 
-  /** By a write that is committed. If that is not there, another key had the same digest: nobody knows of this one. */
+  /**
+   * Answers a duplicate with the result of the committed original. If the original was not found, the key's digest collided
+   * with that of another key, and the outcome is unknown.
+   */
   repeated(submission: Submission, earlier: KeyedWrite | undefined): void {
     const { origin, write } = submission;
     if (!this.isListening(origin, write.tag.boot)) return;

@@ -1,12 +1,12 @@
 /**
- * Changes of the cluster, as its leader makes them (R28).
+ * The leader's side of configuration changes. It carries out admin requests, and changes the voters by joint consensus (R28):
  *
- *   asked --> both sets vote --committed by both--> the new set votes --committed--> answered
+ *   requested --> joint configuration --committed by both sets--> new configuration --committed--> answered
  *
- * A1. Nothing is appended before the barrier, and the newest configuration, are committed.
- * A2. What an earlier leader has begun is ended, also if nobody asks. Only a voter of the new set does that (R30).
- * A3. A new cluster takes the newest format before its first message.
- * A4. One order at a time: what else is asked meanwhile is judged when that is done.
+ * - No change is appended until the barrier and the previous configuration are committed.
+ * - A change that an earlier leader started is completed even without a request, but only by a voter of the new set (R30).
+ * - A new cluster agrees on the newest log format that all its founders support before it takes its first message (R40).
+ * - Requests are handled one at a time. Each is validated only when its turn comes.
  */
 import { type Candidate, formatOfTrims, judgeBeginning, judgeOrder, type Order, settled } from '../protocol/changes.ts';
 import { Configuration } from '../protocol/configuration.ts';
@@ -17,7 +17,7 @@ import type { Core } from './core.ts';
 import { Limits } from './limits.ts';
 import { type OwnEntry, Trimmer, type Wish } from './trimmer.ts';
 
-/** People ask; more than these wait for nothing. */
+/** Admin requests come from operators, so a longer queue would be pointless. */
 const asksMax = 64;
 
 interface Ask {
@@ -40,25 +40,25 @@ export class Changes {
     this.#connected = connected;
   }
 
-  /** Who has heard nothing for a while asks again, by the same number. */
+  /** Queues a request. A retry has the same nonce, and is ignored while the original is still queued. */
   ask(ask: Ask): void {
     if (this.#asks.some(({ peer, nonce }) => peer === ask.peer && nonce === ask.nonce)) return;
     if (this.#asks.length < asksMax) this.#asks = [...this.#asks, ask];
     else this.#answer(ask, { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'too many changes are asked for' });
   }
 
-  /** Something is due that nobody asked for. */
+  /** Whether a retention check is due. */
   isDue(now: number): boolean {
     return this.limits.isDue(now);
   }
 
-  /** A3: until then messages wait, for a round trip or two. */
+  /** Whether a new cluster is still agreeing on its format. Messages wait for that, which takes a round trip or two. */
   get isBeginning(): boolean {
     const { log } = this.#core;
     return log.nextId === 1 && log.configurations.newestIndex > log.commit;
   }
 
-  /** A1: once the barrier is committed. */
+  /** Returns the next entry that a change needs, if any. Call this only after the barrier is committed. */
   next(): OwnEntry | null {
     const { log, self, disk, foundersFormat } = this.#core;
     const { newest, newestIndex } = log.configurations;
@@ -90,7 +90,7 @@ export class Changes {
   #entry(content: (index: Index) => Configuration | null): OwnEntry | null {
     return this.#dated({ type: 'config', content });
   }
-  /** R37: each configuration says how long the cluster has been led. */
+  /** Stamps a configuration entry with the total time for which the cluster has had a leader. Retention by age uses it (R37). */
   #dated(entry: OwnEntry | null): OwnEntry | null {
     const { log, time } = this.#core;
     if (entry?.type !== 'config' || log.configurations.newest.format < formatOfTrims) return entry;
@@ -104,7 +104,7 @@ export class Changes {
     };
   }
 
-  /** The office ends: somebody else knows what became of them. */
+  /** Called when leadership ends. The senders retry their requests with the next leader. */
   end(): void {
     for (const ask of this.#asks) this.#answer(ask, { kind: 'notLeader' });
     this.#asks = [];

@@ -1,33 +1,34 @@
 /**
- * The pace at which nodes that do not vote get what has left the leader's memory.
+ * Learner pacing: limits how fast a learner catches up on entries that the leader must read from disk.
  *
- *   a piece --all of it acknowledged--> a rest, four times as long --> the next piece
+ *   a chunk --fully acknowledged--> a pause four times as long --> the next chunk
  *
- * A1. While clients write, each copies for a fifth of the time. So they lose no more than a fifth to it, whatever the machine.
- * A2. It does not rest when nobody writes, nor when clients have written half a piece meanwhile: it must come nearer.
+ * - While clients are writing, each learner copies for a fifth of the time. That costs clients at most a fifth of their
+ *   throughput, on any hardware.
+ * - There is no pause if clients are idle. A pause also ends once they have written half a chunk, so the learner always gains.
  *
- * Voters do not rest: until they have caught up, fewer may fail.
+ * Voters are never paced, because the cluster tolerates fewer failures until they have caught up.
  */
 import type { NodeId } from '../protocol/epoch.ts';
 import type { Progress } from '../protocol/progress.ts';
 
 const restFactor = 4;
-/** A piece that took longer waited for something else than this machine's time: a thin link, or a node that stood still. */
+/** Caps the pause. A slower chunk was not using this machine's time, but waiting for a slow link or a stalled node. */
 const restMsMax = 500;
-/** Without a write for so long nobody writes. */
+/** Clients count as idle after this long without a write. */
 const calmMs = 100;
 
 interface Turn {
   readonly beganAt: number;
   readonly written: number;
-  /** Known once the piece is acknowledged. */
+  /** Null until the chunk is acknowledged. */
   restsUntil: number | null;
 }
 
 export class Copying {
   readonly #pieceBytes: number;
   readonly #turns = new Map<NodeId, Turn>();
-  /** What clients have written, in bytes. */
+  /** The total bytes that clients have written. */
   #written = 0;
   #writtenAt = Number.NEGATIVE_INFINITY;
 
@@ -43,7 +44,7 @@ export class Copying {
     this.#turns.delete(peer);
   }
 
-  /** Whether the next piece may be read for it, which has then begun. */
+  /** Returns whether the next chunk may be read for this learner and, if so, records that it has started. */
   begins(peer: NodeId, { idle, quickestMs }: Pick<Progress, 'idle' | 'quickestMs'>, now: number): boolean {
     const turn = this.#turns.get(peer);
     if (turn && now - this.#writtenAt < calmMs && !this.#isOver(turn, idle, quickestMs, now)) return false;
@@ -53,7 +54,7 @@ export class Copying {
 
   #isOver(turn: Turn, idle: boolean, quickestMs: number, now: number): boolean {
     if (!idle) return false;
-    // What is only on its way takes nobody's time.
+    // Subtract the round trip, because time in transit costs the leader nothing.
     const tookMs = Math.max(0, now - turn.beganAt - quickestMs);
     turn.restsUntil ??= now + Math.min(restMsMax, restFactor * tookMs);
     return now >= turn.restsUntil || this.#written - turn.written > this.#pieceBytes / 2;

@@ -1,8 +1,9 @@
 /**
- * What all offices of the pipeline share: the logical log, the key table, the way to the writer, and the commit.
+ * The state that all roles of the pipeline share: the in-memory log, the key table, the path to the writer, and the commit
+ * index.
  *
- * A1. Batches reach the writer in the order in which they entered the log; ticket t is durable before t + 1.
- * A2. The commit never goes back; everybody hears of each committed batch once, in order (R11).
+ * - Batches reach the writer in log order. Each gets a ticket number, and tickets become durable in order.
+ * - The commit index never decreases. Other actors are notified of each committed batch once, in order (R11).
  */
 
 import type { Clock, Failpoints } from '../ports.ts';
@@ -19,7 +20,7 @@ import type { KeyTable } from '../protocol/keyTable.ts';
 import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
 import { type Scope, tell } from '../system.ts';
 
-/** Of the entries that are kept. */
+/** How much trimmed log is spared for a follower that is catching up, as a share of the retained entries. */
 const sparedShare = 1 / 4;
 
 export interface CoreInput {
@@ -40,7 +41,7 @@ export class Core {
   readonly keyRoom: KeyRoom;
   readonly keyAge: KeyAge;
   readonly scope: Scope;
-  /** How each peer greeted last. */
+  /** What each peer said in its latest HELLO. */
   readonly greetings = new Map<NodeId, Pick<Hello, 'boot' | 'incarnation' | 'about'>>();
   /**
    * The newest format that every founder of the cluster knew (R40). Only a process that saw the cluster form can tell. One that
@@ -49,24 +50,24 @@ export class Core {
   foundersFormat: number;
   #toldConfiguration: Configuration;
   damaged: boolean;
-  /** Of this node; null where it is not known. */
+  /** This node's disk space, or null if unknown. */
   space: DiskSpace | null = null;
-  /** No majority has room for another write. */
+  /** Too few voters have disk space to commit a write. */
   diskFull = false;
-  /** Tickets given out, and the newest durable one. */
+  /** The newest ticket issued, and the newest that is durable. */
   lastTicket = 0;
   durableTicket = 0;
-  /** The newest commit that the writer was told. */
+  /** The highest commit index that the writer has been sent. */
   notedCommit: Index;
   #fsyncMsMax = 0;
   #droppedBefore: Index = 1;
   #heardStart: Index = 1;
-  /** When the newest committed configuration was heard of. */
+  /** When this node learned that the newest committed configuration was committed. */
   #datedAt: number;
   #reported: Position | null = null;
-  /** When the writer last had nothing to write, for R23. */
+  /** When the writer last started work or made progress. Used to detect a stuck disk (R23). */
   writingSince = 0;
-  /** Where the log ends on disk once a ticket is durable. */
+  /** For each outstanding ticket, the log's last durable index once that ticket is written. */
   readonly #ends: { readonly ticket: number; readonly end: Index }[] = [];
 
   constructor(input: CoreInput, log: LogicalLog, keys: KeyTable, identity: Identity, scope: Scope) {
@@ -96,7 +97,7 @@ export class Core {
     this.greetings.set(peer, { boot, incarnation, about });
     this.foundersFormat = Math.min(this.foundersFormat, formatOf(hello));
   }
-  /** Whether this node, or that peer as it greeted last, is the voter: the disk decides (R31). */
+  /** Whether the node with this id is the given voter. The disk must match as well as the id (R31). */
   isVoter(id: NodeId, voter: Voter): boolean {
     if (voter.id !== id) return false;
     return voter.disk === (id === this.self ? this.disk : this.greetings.get(id)?.incarnation);
@@ -104,14 +105,14 @@ export class Core {
   votes(peer: NodeId): boolean {
     return this.configuration.hasVoter(peer, this.greetings.get(peer)?.incarnation);
   }
-  /** Whoever is connected; not all of them vote. */
+  /** Every peer that has connected since boot, including learners. */
   get peers(): Iterable<NodeId> {
     return this.greetings.keys();
   }
-  /** Who could vote: this node, and those that are connected. */
+  /** The nodes that could become voters: this node and its connected peers. */
   candidates(connected: Iterable<NodeId>, near: ReadonlySet<NodeId>): readonly Candidate[] {
     const { self, disk, about } = this;
-    const address = about.address.startsWith(':') ? '' : about.address; // Only its peers know it then.
+    const address = about.address.startsWith(':') ? '' : about.address; // Only its peers know this node's host.
     const candidates: Candidate[] = [{ id: self, disk, address, format: newestFormat, isNear: true }];
     for (const id of connected) {
       const hello = this.greetings.get(id);
@@ -126,7 +127,7 @@ export class Core {
     }
     return candidates;
   }
-  /** The newest configuration of the log counts at once (R26). */
+  /** Announces a new configuration. It takes effect as soon as it is in the log, without waiting for its commit (R26). */
   tellConfiguration(): void {
     const { configuration } = this;
     if (configuration === this.#toldConfiguration) return;
@@ -135,12 +136,12 @@ export class Core {
       tell(this.scope, name, { type: 'configuration.changed', configuration });
   }
 
-  /** R37: seconds that the cluster has been led, as far as this node knows: less where it was off. */
+  /** For how many seconds the cluster has had a leader (R37). It may be too low if this node was down. */
   get time(): number {
     const { commit, configurations } = this.log;
     return configurations.committedAt(commit).time + Math.floor((this.clock.now() - this.#datedAt) / 1000);
   }
-  /** Of the log's very first entry; 0 while none is committed. */
+  /** The epoch of the log's very first entry, or 0 if no entry is committed. */
   get firstEpoch(): Epoch {
     return this.log.firstEpoch || this.keys.firstEpoch;
   }
@@ -153,23 +154,26 @@ export class Core {
     send(this.scope, peer, frame);
   }
 
-  /** Puts a batch behind `previous`, which the log holds, in place of whatever stood there; its ticket is `lastTicket`. */
+  /** Writes a batch after `previous`, which must be in the log, and replaces any later entries. Its ticket is `lastTicket`. */
   write(epoch: Epoch, previous: Position, batch: Batch): void {
     this.append(previous, batch);
     this.persist(epoch, previous, batch, 'received');
   }
-  /** R34: in place of the whole log. While something is being written it is refused: that must not be taken for committed. */
+  /**
+   * Replaces the whole log with this batch (R34). Returns false while a write is in progress, because that write could be
+   * mistaken for committed.
+   */
   beginAnew(epoch: Epoch, previous: Position, batch: Batch): boolean {
     if (!this.storeIdle || batch.baseIndex !== previous.index + 1) return false;
     this.log.beginAnew(previous, batch);
     this.keys.beginAnew(batch.baseIndex);
-    this.#appended(batch, batch.baseLamport - 1); // What precedes it is not here to be compared.
+    this.#appended(batch, batch.baseLamport - 1); // There is no predecessor to compare with.
     this.persist(epoch, previous, batch, 'begins');
     tell(this.scope, 'ingress', { type: 'log.begun' });
     return true;
   }
 
-  /** The first half of a write: in memory. */
+  /** The first half of a write: appends the batch in memory. */
   append(previous: Position, batch: Batch): void {
     if (this.log.last.index > previous.index) this.log.cutAfter(previous.index);
     const previousLamport = this.log.lastLamport;
@@ -183,7 +187,7 @@ export class Core {
     this.#ends.push({ ticket: this.lastTicket, end: batch.endIndex });
     tell(this.scope, 'metrics', { type: 'batch.stored', batch, previousLamport });
   }
-  /** The second half, of the batch that was appended last. */
+  /** The second half of a write: passes the batch that was just appended to the writer. */
   persist(epoch: Epoch, previous: Position, batch: Batch, how: 'own' | 'received' | 'begins' = 'own'): void {
     const { commit } = this.log;
     this.notedCommit = commit;
@@ -199,7 +203,7 @@ export class Core {
     });
   }
 
-  /** The log store has written everything up to this ticket, in so many milliseconds. */
+  /** The writer has made everything up to this ticket durable, which took `ms`. */
   persisted(ticket: number, ms: number): void {
     this.durableTicket = ticket;
     this.writingSince = this.clock.now();
@@ -210,7 +214,10 @@ export class Core {
     this.failpoints.reach('batch.persisted');
   }
 
-  /** Every heartbeat: what others need to know now and then, not with each batch. A leader sends entries from `sendingFrom` on. */
+  /**
+   * Runs on each heartbeat, and sends the updates that other actors do not need for every batch. `sendingFrom` is the lowest
+   * index that a leader still has to send to a follower.
+   */
   report(sendingFrom: Index): void {
     const { commit, last } = this.log;
     if (commit > this.notedCommit) tell(this.scope, 'writer', { type: 'commit.noted', commit });
@@ -222,14 +229,14 @@ export class Core {
     this.#dropOld(sendingFrom);
   }
 
-  /** The agreed one (R32), as far as it is committed here. */
+  /** The agreed start of the log (R32), according to the configuration that is committed here. */
   get start(): Configuration['start'] {
     const { commit, configurations } = this.log;
     return configurations.committedAt(commit).start;
   }
   /**
-   * R35: from a leader. It is committed, so true whoever leads next. A disk that is full needs to know it before its log has the
-   * room to say it.
+   * Records the log's start as reported by a leader (R35). That start is committed, so it holds under any later leader. A node
+   * with a full disk must learn it this way, because it has no space for the entry that announces it.
    */
   hearStart(index: Index): void {
     if (index <= this.#heardStart) return;
@@ -237,8 +244,9 @@ export class Core {
     tell(this.scope, 'writer', { type: 'start.heard', index });
   }
   /**
-   * R35: what stands before the agreed start, once that is committed. What somebody is being sent stays, up to a quarter of what is
-   * kept, or who copies while much is written would have to begin anew again and again. A full disk keeps none of that.
+   * Deletes the entries before the committed start (R35). Entries that a follower is still being sent are spared, up to a
+   * quarter of the retained log. Otherwise, a follower that catches up under heavy load would have to start over repeatedly. A
+   * full disk spares nothing.
    */
   #dropOld(sendingFrom: Index): void {
     const { commit, last } = this.log;
@@ -277,7 +285,7 @@ export class Core {
   }
 }
 
-/** What an office of the pipeline may be asked; each answers what concerns it. */
+/** What all roles of the pipeline have in common. */
 export interface Office {
   readonly kind: 'halted' | 'following' | 'adopting' | 'leading';
   persisted(): void;

@@ -1,8 +1,7 @@
 /**
- * The donor's side of an adoption (R5): serves its log to the candidate that it promised, as long as that promise is the
- * newest.
+ * The donor's side of log adoption (R5): it sends this node's log to the candidate that it promised.
  *
- * A1. It serves only the epoch that it promised last: its log stands still until that epoch's leader writes to it.
+ * It serves only the most recently promised epoch. The log cannot change until that epoch's leader writes to it.
  */
 import type { FrameReceived } from '../events.ts';
 import type { Batch } from '../protocol/batch.ts';
@@ -13,7 +12,7 @@ import type { Core } from './core.ts';
 
 export class Donor {
   readonly #core: Core;
-  /** The epoch that this node promised and nobody leads yet; 0 = none. */
+  /** The promised epoch, as long as it has no leader yet. Otherwise 0. */
   serves: Epoch = 0;
 
   constructor(core: Core) {
@@ -49,7 +48,7 @@ export class Donor {
     const { log } = this.#core;
     for (const [i, batch] of batches.entries()) {
       const after = log.positionAt(batch.baseIndex - 1);
-      // R34: whoever does not go on from there takes it in place of its whole log.
+      // This is our oldest batch. A receiver that cannot continue from it replaces its whole log with it (R34).
       const begins = after.index > 0 && after.index === log.beginning.index;
       const more = i < batches.length - 1;
       this.#core.send(peer, { kind: 'data', epoch, after, batch, more, ...(begins && { begins }) });

@@ -1,9 +1,9 @@
 /**
- * The follower's office: R7 and R8.
+ * The follower role: appends the leader's batches if they match the log (R7), and acknowledges and commits them (R8).
  *
- * A1. An ACK leaves only when the batch of its APPEND is durable; ACKs leave in the order of their APPENDs. One that the next
- *     would say again, and more, is left out.
- * A2. A damaged node's ACK says so, and never counts (R-D3).
+ * - An ACK is sent only after its batch is durable. ACKs are sent in the order of their APPENDs, and one that the next ACK
+ *   supersedes is skipped.
+ * - A damaged node marks its ACKs as a learner's, so they do not count towards a quorum (R-D3).
  */
 import type { FrameReceived } from '../events.ts';
 import type { Incarnation } from '../protocol/configuration.ts';
@@ -23,19 +23,19 @@ export class Follower implements Office {
   readonly epoch: Epoch;
   readonly leader: NodeId;
   readonly #core: Core;
-  /** R31: another disk under its id is another node. */
+  /** The leader's disk. A node with the same id but another disk is a different node (R31). */
   readonly #disk: Incarnation | undefined;
   readonly #waiting: WaitingAck[] = [];
-  /** Highest match that this node has ACKed in this epoch. */
+  /** The highest match index that this node has acknowledged in this epoch. */
   #acknowledged: Index = 0;
   #leaderCommit: Index = 0;
-  /** The newest read round heard of this leader; what this node confirms (PROTOCOL §6). */
+  /** The newest read round seen from this leader. This node confirms it in its pings (PROTOCOL §6). */
   heardRound = 0;
-  /** R-D3: the leader's end when this node joined; agreement up to there heals it. */
+  /** The leader's last index when we first got its ping. A damaged node is repaired once its log matches that far (R-D3). */
   #healsAt: Index | null = null;
   #healing = false;
   #behind = false;
-  /** R34: it has to wait until nothing is on its way to the disk. */
+  /** An APPEND that replaces the whole log, and is waiting for the writer to become idle (R34). */
   #beginning: FrameReceived<'append'> | null = null;
 
   constructor(core: Core, epoch: Epoch, leader: NodeId) {
@@ -54,7 +54,7 @@ export class Follower implements Office {
     const core = this.#core;
     const { log } = core;
     if (!log.holds(frame.previous) && !this.#beginAnew(frame)) {
-      // A refusal would bring the same again at once.
+      // Hold the frame. If we rejected it, the leader would only resend it immediately.
       if (frame.begins && !core.storeIdle) {
         this.#beginning = received;
         return;
@@ -72,7 +72,7 @@ export class Follower implements Office {
     this.persisted();
   }
 
-  /** R34: it lacks what is gone. */
+  /** Replaces the whole log, if the leader has trimmed the entries that this node is missing (R34). */
   #beginAnew({ begins, previous, batch }: Append): boolean {
     return begins === true && batch !== null && this.#core.beginAnew(this.epoch, previous, batch);
   }
@@ -80,7 +80,7 @@ export class Follower implements Office {
   #keepOrWrite(frame: Append, peer: NodeId): boolean {
     const { log } = this.#core;
     const batch = frame.batch as NonNullable<Append['batch']>;
-    // Same index and epoch is the same entry with the same prefix (L2): kept, whatever stands behind it.
+    // Log matching (L2): the same index and epoch imply the same entry and prefix. Keep it, and do not truncate what follows.
     if (log.has(batch)) return true;
     if (batch.baseIndex !== frame.previous.index + 1) {
       tellLink(this.#core.scope, peer, { type: 'peer.misbehaved', reason: 'it sent a batch that does not join' });
@@ -90,7 +90,7 @@ export class Follower implements Office {
     return true;
   }
 
-  /** Something became durable: the ACKs that waited for it leave, and the commit follows them (R8). */
+  /** Sends the ACKs whose batches are now durable, then advances the commit index (R8). */
   persisted(): void {
     const core = this.#core;
     const beginning = this.#beginning;
@@ -108,14 +108,14 @@ export class Follower implements Office {
     this.#advance();
   }
 
-  /** This node may vote again (R-D3): what it acknowledged as a learner counts from now on, also when nothing new comes. */
+  /** This node may vote again (R-D3). It repeats its last ACK as a voter, so that it counts even if no new batch arrives. */
   healed(): void {
     if (this.#acknowledged === 0) return;
     const ack = { epoch: this.epoch, match: this.#acknowledged, readRound: 0, learner: false } as const;
     this.#core.send(this.leader, { kind: 'ack', ...ack });
   }
 
-  /** A ping of this leader: the same news as an empty APPEND, without the check of the log. */
+  /** A ping from the leader carries the same information as an empty APPEND, but without the log consistency check. */
   pinged(ping: Ping): void {
     this.heardRound = Math.max(this.heardRound, ping.readRound);
     this.#leaderCommit = Math.max(this.#leaderCommit, ping.commit);
@@ -131,7 +131,7 @@ export class Follower implements Office {
     this.#heal(commit);
   }
 
-  /** The leader's barrier is committed (without this node, whose ACKs do not count), and the logs agree that far. */
+  /** Clears the damage once the logs match up to `#healsAt` and the leader has committed its barrier without this node's ACKs. */
   #heal(commit: Index): void {
     const { damaged, log, scope } = this.#core;
     if (!damaged || this.#healing || this.#healsAt === null || this.#acknowledged < this.#healsAt) return;
@@ -140,7 +140,7 @@ export class Follower implements Office {
     tell(scope, 'writer', { type: 'damage.clear' });
   }
 
-  /** For the picture: catching up, or level with the leader's commit. */
+  /** Tells the replicator whether this node is catching up or has reached the leader's commit index. */
   #note(behind: boolean): void {
     if (behind === this.#behind) return;
     this.#behind = behind;

@@ -1,14 +1,14 @@
 /**
- * How far the followers are behind a leader, in entries and in time: for people and for metrics, never for a decision.
+ * Measures how far each follower is behind the leader, in entries and in time. This is for monitoring, never for decisions.
  *
- * A1. What a follower had stays known when its connection ends: one that is away falls behind more and more.
- * A2. Times are those of the leader's own appends, noted at most every `markEveryMs`, the newest `marksMax` of them: a lag
- *     is that much too small at most, and is told as no longer than the marks reach back.
+ * - A follower's match index is kept when it disconnects, so its lag keeps growing while it is away.
+ * - The leader samples the time of its appends at most every `markEveryMs`, and keeps the newest `marksMax` samples. A lag can
+ *   therefore be too low by one interval, and is capped at the age of the oldest sample.
  */
 import type { Index, NodeId } from '../protocol/epoch.ts';
 
 const markEveryMs = 100;
-/** Ten minutes of writes without a pause. */
+/** Enough for ten minutes of continuous writes. */
 const marksMax = 6000;
 
 export interface Lag {
@@ -17,7 +17,7 @@ export interface Lag {
 }
 
 export class FollowerLag {
-  /** At `at` the log reached up to `index`. */
+  /** Each sample says that the log reached `index` at time `at`. */
   readonly #marks: { readonly at: number; readonly index: Index }[] = [];
   readonly #matches = new Map<NodeId, Index>();
 
@@ -32,7 +32,7 @@ export class FollowerLag {
     this.#matches.set(peer, Math.max(match, this.#matches.get(peer) ?? 0));
   }
 
-  /** Null: this leader has not heard of its log yet. */
+  /** Returns null if the peer has not acknowledged anything to this leader yet. */
   of(peer: NodeId, last: Index, now: number): Lag | null {
     const match = this.#matches.get(peer);
     if (match === undefined) return null;
@@ -41,7 +41,7 @@ export class FollowerLag {
     return { entries: last - match, ms: missed === undefined ? 0 : now - missed.at };
   }
 
-  /** By halving: marks rise. */
+  /** Binary search for the first sample after `match`. */
   #firstAbove(match: Index): number {
     let [low, high] = [0, this.#marks.length];
     while (low < high) {

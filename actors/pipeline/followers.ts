@@ -1,14 +1,14 @@
 /**
- * The followers of a leader: what is known of their logs, and what each is sent (R8, R9).
+ * The leader's view of its followers: it tracks the progress of each, and sends them batches and the commit index (R8, R9).
  *
- *   the log grows --feed--> as much as each has room for --ACK--> match --REJECT--> from further back
+ *   the log grows --feed--> APPENDs, up to each window --ACK--> match advances --REJECT--> resend from further back
  *
- * A1. All are sent the same bytes, out of memory; what has left memory comes from this node's own disk.
- * A2. While writes follow on each other, a commit is told by the next batch: a frame of its own would wake every follower.
- *     After a pause it goes at once. So do the next ones after a wait in vain, twice as many each time: whoever writes may
- *     wait for this very news.
- * A3. Each is told what is committed once it has that itself (R8a): with its own fsync it then knows more than the leader does,
- *     and whoever writes or reads at it need not wait for the way to the leader and back.
+ * - All followers are sent the same encoded bytes from memory. Older entries are read back from the leader's disk.
+ * - Under load, the commit index is piggybacked on the next batch, because a separate notice would wake every follower. After a
+ *   pause it is sent immediately. If we waited and no batch came, the writer may have been waiting for that very notice, so the
+ *   next few are also sent immediately, twice as many each time.
+ * - Each follower is sent the index that will be committed once that follower has it on disk (R8a). After its own fsync it then
+ *   knows of the commit before the leader does, which saves its clients a round trip.
  */
 import type { Batch } from '../protocol/batch.ts';
 import type { Voter } from '../protocol/configuration.ts';
@@ -23,10 +23,10 @@ import { FollowerLag } from './followerLag.ts';
 import { Haste } from './haste.ts';
 import type { ReadRounds } from './readRounds.ts';
 
-/** A2: how soon the next batch must come, and how long a commit waits for it. */
+/** How soon after a commit a batch must follow to count as load, and how long a commit notice waits for the next batch. */
 const newsWaitMs = 1;
 const newsInStreamMs = 3;
-/** A2: so many commits at most go at once after one that waited. */
+/** The most commit notices that are sent immediately after a wasted wait. */
 const atOnceMax = 64;
 
 export class Followers {
@@ -37,15 +37,15 @@ export class Followers {
   readonly #progress = new Map<NodeId, Progress>();
   readonly #copying = new Copying(windowBytes);
   readonly haste: Haste;
-  /** The newest commit that they were told. */
+  /** The highest commit index that was sent to the followers. */
   #toldCommit: Index = 0;
-  /** What the leader has on its own disk. */
+  /** The last index on the leader's own disk. */
   #durable: Index = 0;
-  /** The greatest commit that any of them may have shown (R6a). */
+  /** The highest index that any follower may have exposed as committed. A read index must cover it (R6a). */
   toldAhead: Index = 0;
-  /** Whether writes follow on each other. */
+  /** Whether the last batch closely followed a commit. */
   #isBusy = false;
-  /** Waits in vain, in a row, and how many commits go at once for that. */
+  /** The number of consecutive wasted waits, and how many commit notices are still to be sent immediately as a result. */
   #inVain = 0;
   #atOnce = 0;
   #committedAt = Number.NEGATIVE_INFINITY;
@@ -59,23 +59,23 @@ export class Followers {
     this.#news = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'commit.untold' }));
   }
 
-  /** Of those with a greeted connection. */
+  /** The progress of each connected follower. */
   get progress(): ReadonlyMap<NodeId, Progress> {
     return this.#progress;
   }
 
-  /** The first entry that one of them still has to be sent; infinity for none. */
+  /** The lowest index that some follower still has to be sent, or Infinity if there are no followers. */
   get sendingFrom(): Index {
     return Math.min(...[...this.#progress.values()].map(({ next }) => next));
   }
 
-  /** How far the log is known to be on this voter's disk (R9). */
+  /** The highest index that is known to be on this voter's disk (R9). */
   matchOf(voter: Voter): Index {
     if (this.#core.isVoter(this.#core.self, voter)) return this.#durable;
     return this.#core.isVoter(voter.id, voter) ? (this.#progress.get(voter.id)?.match ?? 0) : 0;
   }
 
-  /** What is known of its log begins anew (R9). */
+  /** A new connection resets what we know about the follower's log (R9). */
   connected(peer: NodeId): void {
     const { log, clock } = this.#core;
     this.#progress.set(peer, new Progress(log.last.index + 1, clock.now()));
@@ -84,14 +84,14 @@ export class Followers {
     this.#progress.delete(peer);
     this.#copying.disconnected(peer);
   }
-  /** The office ends. */
+  /** Called when leadership ends. */
   end(): void {
     this.#news.cancel();
   }
 
   // -------------------------------------------------------------------------------------------------- sending
 
-  /** The log has grown by this, with so many writes that came at these nodes. */
+  /** Sends a newly appended batch to all followers. It holds `writes` writes, which were received by the nodes in `origins`. */
   feedAll({ bytes, baseIndex }: Batch, origins: readonly NodeId[], writes: number): void {
     const { log, clock } = this.#core;
     const now = clock.now();
@@ -108,7 +108,7 @@ export class Followers {
     const progress = this.#progress.get(peer);
     const { log } = this.#core;
     if (!progress) return;
-    // R34: it lacks what is gone here.
+    // The follower needs entries that have been trimmed, so it is sent the whole retained log (R34).
     if (progress.next <= log.beginning.index) progress.restart(this.#startBefore + 1, this.#core.clock.now());
     while (!progress.reading && progress.room > 0 && progress.next <= log.last.index) {
       const batches = log.batchesAfter(progress.next - 1, progress.room);
@@ -117,18 +117,18 @@ export class Followers {
     }
   }
 
-  /** The place before the first entry that everybody needs and this node still has. */
+  /** The index just before the first entry that is both retained and still stored on this node. */
   get #startBefore(): Index {
     const { beginning, configurations, commit } = this.#core.log;
     return Math.max(beginning.index, configurations.committedAt(commit).start.index - 1);
   }
 
-  /** An empty APPEND at the end of what was sent: the first probe, or a read round. */
+  /** Sends an empty APPEND after the last entry sent, either to find the follower's match index or to start a read round. */
   probe(peer: NodeId): void {
     const progress = this.#progress.get(peer);
     const { log } = this.#core;
     if (!progress?.canHear) return;
-    // While probing, what precedes `next` is a guess that need not be the end of a batch.
+    // While probing, `next` is only a guess and may not be on a batch boundary.
     if (progress.probing && progress.next <= log.last.index) return this.feed(peer);
     this.#append(peer, progress, progress.next - 1, null);
   }
@@ -159,9 +159,12 @@ export class Followers {
   }
 
   /**
-   * R8a. Who has not acknowledged anything yet may be damaged: it gets the plain commit, as learners do. So does everybody before
-   * the barrier is committed: on its way to what it is told a follower commits all that it has, and entries of older epochs may
-   * still be overwritten while no majority has the barrier (figure 8 of Raft).
+   * Returns the commit index to send to a follower, counting that follower's own disk in advance (R8a).
+   *
+   * Learners get the plain commit index, and so do followers that have not acknowledged anything yet, since they may be
+   * damaged. Until the barrier is committed, every follower does. A follower commits whatever it has up to the index that it
+   * was sent, and entries of older epochs can still be overwritten until a majority has the barrier (figure 8 of the Raft
+   * paper).
    */
   #commitFor(peer: NodeId, { probing, learner }: Progress): Index {
     const { log, configuration } = this.#core;
@@ -175,21 +178,24 @@ export class Followers {
     return ahead;
   }
 
-  /** The leader has so much on its own disk. */
+  /** Records that the leader's own log is durable up to this index. */
   durable(index: Index): void {
     this.#durable = index;
   }
-  /** It has this on disk: once it is told that it is committed, it finds it in its own log. */
+  /** Whether the follower has this index on disk and will learn of its commit. Then it finds its writes in its own log. */
   needsNoAnswer(peer: NodeId, index: Index): boolean {
     const progress = this.#progress.get(peer);
     return progress !== undefined && progress.match >= index && (progress.told >= index || progress.canHear);
   }
-  /** A3: to all, for their readers; only to those where somebody wrote while the next batch is about to tell the others (A2). */
+  /**
+   * After the leader's fsync, sends the early commit index (R8a) to all followers, for the sake of their readers. If the next
+   * batch is about to carry it, only the followers with waiting writers get a separate notice.
+   */
   tellDurable(writers: ReadonlySet<NodeId>): void {
     const isSoon = this.haste.isStreaming || (this.#isBusy && this.#atOnce === 0 && this.haste.isNear);
     this.tellAhead(isSoon ? writers : this.#progress.keys());
   }
-  /** A3: to those who wait for it, once. */
+  /** Sends the early commit index (R8a) to each of these followers that does not have it yet. */
   tellAhead(peers: Iterable<NodeId>): void {
     for (const peer of peers) {
       const progress = this.#progress.get(peer);
@@ -225,17 +231,17 @@ export class Followers {
     const progress = this.#progress.get(peer);
     if (!progress?.reading || progress.readingAfter !== after) return;
     progress.reading = false;
-    // A late ACK may have moved `next` meanwhile: then it is of no use any more.
+    // A late ACK may have moved `next` during the read, which makes these batches useless.
     if (progress.next - 1 === after) this.#sendBatches(peer, progress, batches);
     this.feed(peer);
   }
 
-  // --------------------------------------------------------------------------------------- news of the commit
+  // ------------------------------------------------------------------------------------------- commit notices
 
   noteCommit(): void {
     this.#committedAt = this.#core.clock.now();
   }
-  /** Now or soon (A2). */
+  /** Sends the commit index now or, under load, gives the next batch a moment to carry it. */
   tellCommit(): void {
     const waits = this.haste.isStreaming || (this.#isBusy && this.#atOnce === 0);
     if (this.#atOnce > 0) this.#atOnce--;
@@ -245,7 +251,7 @@ export class Followers {
   get #newsDueAt(): number {
     return this.#committedAt + (this.haste.isStreaming ? newsInStreamMs : newsWaitMs) + this.haste.slackMs;
   }
-  /** No batch has taken the news along, or the commit is younger than the timer. */
+  /** Called by the timer. Sends the commit index unless a batch has carried it, or a newer commit has extended the wait. */
   commitUntold(): void {
     if (this.#toldCommit >= this.#core.log.commit) return;
     const dueAt = this.#newsDueAt;
@@ -254,7 +260,7 @@ export class Followers {
     this.#atOnce = Math.min(atOnceMax, 2 ** ++this.#inVain);
     this.#tellCommit();
   }
-  /** Whoever has been sent everything hears of the commit, and need not answer (R8). */
+  /** Sends the commit index to the followers that have been sent the whole log. They do not acknowledge it (R8). */
   #tellCommit(): void {
     const { last, commit } = this.#core.log;
     if (this.#toldCommit >= commit) return;
@@ -264,9 +270,9 @@ export class Followers {
         this.#append(peer, progress, last.index, null, true);
   }
 
-  // ------------------------------------------------------------------------------------------------- answers
+  // ------------------------------------------------------------------------------------------------- replies
 
-  /** False when it came over a connection that has ended. */
+  /** Returns false if the ACK came over a connection that has since closed. */
   acknowledged(peer: NodeId, { match, learner }: Ack): boolean {
     const progress = this.#progress.get(peer);
     if (!progress) return false;
@@ -283,7 +289,9 @@ export class Followers {
     if (this.#progress.get(peer)?.rejected(common.index, clock.now())) this.feed(peer);
   }
 
-  /** What it was sent is still coming in there, on a thin link; false when it was sent nothing. */
+  /**
+   * The follower is still receiving our data over a slow link, which counts as progress. Returns false if nothing is in flight.
+   */
   receiving(peer: NodeId): boolean {
     const progress = this.#progress.get(peer);
     if (!progress || progress.idle) return false;
@@ -291,7 +299,7 @@ export class Followers {
     return true;
   }
 
-  /** Every heartbeat: a follower whose answers stay away on an open connection is probed anew, and one that has rested goes on. */
+  /** Runs on each heartbeat. Probes a follower again if its ACKs are overdue, and resumes a learner whose pause is over. */
   tick(answerMs: number): void {
     const now = this.#core.clock.now();
     for (const [peer, progress] of this.#progress) {

@@ -1,21 +1,23 @@
 /**
- * Haste: which followers must have a batch at once. A commit needs a majority, not all. While batches follow closely on each
- * other, the rest get several at a time (link/outbox.ts): one send, one wake-up and one write to disk.
+ * Replication pacing: decides which followers must get a batch immediately. A commit needs only a majority. So under sustained
+ * load, the other followers get several batches at a time (link/outbox.ts), for one send, one wake-up and one fsync.
  *
- * A1. For each node that has writes in the batch, a majority with that node and the leader in it gets it at once (R8a). The
- *     quickest fill it up: who has acknowledged the most, and did so first. So one that stalls is overtaken after one wait.
- * A2. It decides when frames leave, never which: to the protocol this is a network that is a little slower.
- * A3. Many clients take longer to be answered and to write again, and that is no pause: all waits grow with the writes in a batch.
+ * - For each node with writes in the batch, a majority that includes that node and the leader gets the batch immediately (R8a).
+ *   The fastest followers complete the majority: those that acknowledged the most, and did so first. A follower that stalls is
+ *   therefore replaced after one delay.
+ * - Pacing changes when frames are sent, never which. To the protocol it looks like a slightly slower network.
+ * - Many clients take longer to be answered and to write again, which must not be mistaken for a pause. So all delays grow with
+ *   the number of writes per batch.
  */
 import type { NodeId } from '../protocol/epoch.ts';
 import type { Progress } from '../protocol/progress.ts';
 import type { Core } from './core.ts';
 
 const holdMs = 5;
-/** A3. */
+/** Delays grow by 1 ms for every `writesInMs` writes per batch, up to 10 ms. */
 const writesInMs = 8;
 const writesMost = 10 * writesInMs;
-/** So many batches must have followed on each other; a pause takes as many back. */
+/** Pacing starts after this many batches in close succession. A pause subtracts the same number from the streak. */
 const streakLeast = 16;
 const streakMost = 4 * streakLeast;
 
@@ -25,7 +27,7 @@ export class Haste {
   readonly #core: Pick<Core, 'self' | 'configuration' | 'isVoter'>;
   readonly #followers: ReadonlyMap<NodeId, Known>;
   #streak = 0;
-  /** In a batch: a mean that follows the last eight or so. */
+  /** The number of writes per batch, as a moving average over about eight batches. */
   #writes = 0;
   #appendedAt = Number.NEGATIVE_INFINITY;
 
@@ -37,41 +39,41 @@ export class Haste {
   get isStreaming(): boolean {
     return this.#streak >= streakLeast;
   }
-  /** A3. */
+  /** The extra time that is added to each delay because batches hold many writes. */
   get slackMs(): number {
     return Math.floor(this.#writes / writesInMs);
   }
-  /** A commit follows the leader's own write to disk at once: to wait for it costs less than another frame does. */
+  /** Whether a majority is so close that a commit directly follows the leader's fsync. Then waiting is cheaper than a frame. */
   get isNear(): boolean {
     return this.#isMajority(({ isNear }) => isNear);
   }
 
-  /** `isClose`: the one before it is not committed yet, or has just been. */
+  /** `isClose` says that the previous batch is still uncommitted or has only just been committed. */
   appended(now: number, isClose: boolean, writes: number): void {
     const step = isClose && now - this.#appendedAt < 2 * (holdMs + this.slackMs) ? 1 : -1;
     this.#streak = Math.max(0, Math.min(streakMost, this.#streak + step));
     this.#appendedAt = now;
     this.#writes = Math.min(writesMost, this.#writes + (writes - this.#writes) / 8);
   }
-  /** No batch has followed a commit: whoever writes may wait for what is held back. */
+  /** No batch followed a commit, so clients may be waiting for something that we are holding back. */
   paused(): void {
     this.#streak = Math.max(0, this.#streak - streakLeast);
     this.#writes /= 2;
   }
 
-  /** How long a batch with writes of these nodes may wait for this follower. */
+  /** How long a batch with writes from `origins` may be held before it is sent to this follower. */
   holdMsFor(peer: NodeId, origins: readonly NodeId[]): number {
     return this.#mayWait(peer, origins) ? holdMs + this.slackMs : 0;
   }
 
-  /** A1: whether the writes of these nodes are answered as soon without this follower. */
+  /** Whether the writes from `origins` can be answered just as fast without this follower. */
   #mayWait(peer: NodeId, origins: readonly NodeId[]): boolean {
     const own = this.#followers.get(peer);
     if (!own || !this.isStreaming || origins.length === 0 || origins.includes(peer)) return false;
     return origins.every((origin) => this.#isMajority((other, id) => id === origin || isQuicker(other, own)));
   }
 
-  /** With the leader. */
+  /** Whether the leader and the followers that satisfy `counts` form a majority. */
   #isMajority(counts: (follower: Known, id: NodeId) => boolean): boolean {
     const core = this.#core;
     return core.configuration.decides((voter) => {

@@ -1,10 +1,10 @@
 /**
- * Idempotency keys at the leader: the table of the committed log, and over it the keys that are on their way, from the
- * moment when a write is taken for a batch until its commit (PROTOCOL §8).
+ * Deduplication at the leader (PROTOCOL §8). The key table covers the committed log. This class adds the idempotency keys in
+ * flight, from the moment a write is selected for a batch until it is committed.
  *
- * A1. Of the writes with one key at most one is appended; the others join it, and are answered when it is committed.
- * A2. No key is taken for which the table would forget one too soon (R10c).
- * A3. A run is taken only where each of its keys is new and may be taken; else its messages are judged one by one (R10e).
+ * - At most one write per key is appended. Duplicates join that write, and are answered when it is committed.
+ * - A new key is refused if storing it would make the table forget another key too early (R10c).
+ * - A run is accepted whole only if all its keys are new and fit. Otherwise it is split and checked write by write (R10e).
  */
 import type { Batch } from '../protocol/batch.ts';
 import type { Index, NodeId } from '../protocol/epoch.ts';
@@ -15,7 +15,7 @@ import type { Submission } from './submissions.ts';
 
 export type KeyJudgement =
   | { readonly kind: 'new' | 'joined' | 'reused' | 'expired' | 'full' | 'divide' }
-  /** Its write is committed; that batch begins there. */
+  /** The key's write is already committed, in the batch that starts at this index. */
   | { readonly kind: 'known'; readonly batch: Index };
 
 export interface Joined {
@@ -24,7 +24,7 @@ export interface Joined {
 }
 
 type Keyed = Pick<EncodedWrite, 'key' | 'run' | 'count'>;
-/** Keys that a write holds while it is on its way. */
+/** The keys that a write has reserved while it is in flight. */
 interface Claim extends Span {
   readonly write: Keyed;
   joined: readonly Submission[];
@@ -40,15 +40,15 @@ const nobody: readonly Submission[] = [];
 
 export class KeyDesk {
   readonly #core: Pick<Core, 'keys' | 'keyRoom' | 'clock'>;
-  /** By their stem, oldest first. */
+  /** The claims by key stem, oldest first. */
   readonly #claims = new Map<string, Claim[]>();
-  /** Appended and not committed, in order; and how many marks they will leave. */
+  /** The uncommitted batches with keys, in order, and the number of key digests that they will add to the table. */
   readonly #batches: KeyedBatch[] = [];
   #marks = 0;
-  /** For the next batch: a mark each, as far as is known. */
+  /** The claims for the next batch. Each is estimated to add one digest. */
   #taken: Claim[] = [];
 
-  /** `uncommitted`: what the log holds above the commit when the office begins. */
+  /** `uncommitted` holds the batches after the commit index at the time when this node becomes leader. */
   constructor(core: Pick<Core, 'keys' | 'keyRoom' | 'clock'>, uncommitted: readonly Batch[]) {
     this.#core = core;
     for (const batch of uncommitted.filter(({ hasKeys }) => hasKeys)) {
@@ -60,7 +60,7 @@ export class KeyDesk {
     }
   }
 
-  /** What is to be done with a write; a new one holds its keys from now on. */
+  /** Decides what to do with a write. If the write is new, this reserves its keys. */
   judge(submission: Submission): KeyJudgement {
     const { write } = submission;
     if (!write.key && !write.run) return { kind: 'new' };
@@ -104,7 +104,7 @@ export class KeyDesk {
     else this.#claims.delete(claim.stem);
   }
 
-  /** It holds all that was judged new since the last one. */
+  /** The batch must hold all writes that were found to be new since the previous batch. */
   appended(batch: Batch): void {
     if (this.#taken.length === 0) return;
     const marks = this.#core.keys.marksOf(batch).count;
@@ -113,7 +113,7 @@ export class KeyDesk {
     this.#taken = [];
   }
 
-  /** Those that joined a write which is now committed. */
+  /** Releases the claims up to the commit index, and returns the duplicates that were waiting for those writes. */
   committedTo(commit: Index): readonly Joined[] {
     const committed: Joined[] = [];
     let count = 0;
@@ -130,7 +130,7 @@ export class KeyDesk {
     return committed;
   }
 
-  /** A write that held keys goes before it was appended: those that had joined it stand for themselves again. */
+  /** Releases the keys of a write that was dropped before being appended. Returns its duplicates, which must be checked again. */
   free({ write }: Submission): readonly Submission[] {
     const freed = this.#taken.filter((claim) => claim.write === write);
     this.#taken = this.#taken.filter((claim) => claim.write !== write);
@@ -138,13 +138,13 @@ export class KeyDesk {
     return freed.flatMap(({ joined }) => joined);
   }
 
-  /** What joined over a connection goes with it: it must not be appended later (R24). */
+  /** Drops the duplicates that came over a closed connection, because they must not be appended later (R24). */
   dropFrom(origin: NodeId): void {
     for (const claim of [...this.#claims.values()].flat())
       claim.joined = claim.joined.filter((submission) => submission.origin !== origin);
   }
 
-  /** Everybody who has joined another's write. */
+  /** All duplicates that are waiting for their original to commit. */
   get waiting(): readonly Submission[] {
     return [...this.#claims.values()].flat().flatMap(({ joined }) => joined);
   }
@@ -155,6 +155,6 @@ function spansIn({ key, run }: Keyed): readonly Span[] {
   return keys === undefined ? [] : spansOf(keys);
 }
 
-/** The same key names the same messages. Those of a run have no digests: they are compared once it is committed. */
+/** Whether a key is being reused for other messages. A run has no body hashes, so it is compared only after it is committed. */
 const differs = (earlier: Keyed, { key, count }: Keyed): boolean =>
   earlier.key !== undefined && !(earlier.count === count && key?.bodyHash.equals(earlier.key.bodyHash));

@@ -1,7 +1,8 @@
 /**
- * What a key had brought when it came first: the table only knows in which batch that stands, the log has the rest.
+ * Looks up the original write for a duplicate idempotency key. The key table knows only which batch holds the write, so the
+ * rest is read from the log.
  *
- * A1. Each batch is read and decoded once for all that ask at the same time, as the frames of a session do that goes on.
+ * A batch is read and decoded once for all concurrent lookups. That matters when a session resumes and resends many writes.
  */
 import type { Batch } from '../protocol/batch.ts';
 import type { Epoch, Index } from '../protocol/epoch.ts';
@@ -13,14 +14,14 @@ import type { Submission } from './submissions.ts';
 
 type Finder = ReturnType<typeof finderIn>;
 
-/** Sessions that go on at the same time, each in a batch of its own. */
+/** The cache size: enough for this many sessions that resume at once, each from a different batch. */
 const rememberedBatches = 16;
 
 export class KeyRecall {
   readonly #core: Core;
   readonly #epoch: Epoch;
   readonly #found: (submission: Submission, earlier: KeyedWrite | undefined) => void;
-  /** By where their batch begins; the one that was needed last is the last one. */
+  /** An LRU cache of decoded batches by first index, with the most recently used last. */
   readonly #batches = new Map<Index, Finder>();
   readonly #waiting = new Map<Index, Submission[]>();
 
@@ -30,12 +31,14 @@ export class KeyRecall {
     this.#found = answer;
   }
 
-  /** Who waits for a batch that is being read. */
+  /** The writes that are waiting for a batch to be read. */
   get waiting(): readonly Submission[] {
     return [...this.#waiting.values()].flat();
   }
 
-  /** Answers at once, or when the batch that begins there has been read, or the entry that tells of it. */
+  /**
+   * Answers from the batch that starts at `first` or, if that was trimmed, from its key checkpoint. This may need a disk read.
+   */
   ask(submission: Submission, first: Index): void {
     const batch = this.#core.keys.placeOf(first);
     const waiting = this.#waiting.get(batch);
@@ -64,7 +67,7 @@ export class KeyRecall {
   readBack(batch: Index, [found]: readonly Batch[]): void {
     const waiting = this.#waiting.get(batch) ?? [];
     this.#waiting.delete(batch);
-    if (!found) return; // The disk has failed, and with it the node.
+    if (!found) return; // The disk has failed, so the node is stopping.
     const find = finderOf(found);
     this.#keep(batch, find);
     for (const submission of waiting) this.#answer(submission, find);

@@ -1,13 +1,16 @@
 /**
- * The leader's office: R6, R8, R9, R10, R24 and the read index.
+ * The leader role: it appends the barrier (no-op entry, R6), batches and replicates writes, advances the commit index (R8, R9),
+ * answers the writers (R10), and serves read index requests.
  *
- * Whatever waits is put into one batch as soon as the writer is idle: a single message goes at once, and under load
- * batches grow by themselves. The batch is encoded once; the same bytes go to the writer and to every peer.
+ * Waiting writes are put into one batch as soon as the writer is idle (group commit). A single message therefore goes out
+ * immediately, and batches grow naturally under load. A batch is encoded once, and the same bytes go to the writer and to every
+ * peer.
  *
- * A1. A write is appended only in this epoch, by the leader whom its sender meant (R24).
- * A2. The leader counts itself only after its own fsync, and commits only what it appended itself (R9).
- * A3. While draining nothing is appended; what comes waits, bounded.
- * A4. The parts of a run take its place among what waits (R10e). They are much work, so peers and timers have their turn first.
+ * - A write is appended only in the epoch that its sender addressed (R24).
+ * - The leader counts itself only after its own fsync, and commits by counting replicas only for entries of its own epoch (R9).
+ * - During a leadership transfer nothing is appended, and new writes wait in a bounded queue.
+ * - When a run is split, its parts take its place in the queue (R10e). They are a lot of work, so the leader first yields to
+ *   peers and timers.
  */
 import type { FrameReceived, LogReadBack } from '../events.ts';
 import { type Batch, encodeBatch } from '../protocol/batch.ts';
@@ -28,29 +31,29 @@ import { type ConfirmedRead, ReadRounds } from './readRounds.ts';
 import { countOf, originsOf, type Submission, Submissions } from './submissions.ts';
 import type { OwnEntry } from './trimmer.ts';
 
-/** A batch is appended, committed and answered in one go each: that must not keep the node from its peers. */
+/** The limits of one batch. Appending, committing and answering it each block the event loop, which must not starve the peers. */
 const room = { maxBytes: 1024 * 1024, maxMessages: 10_000, maxWrites: 1_000 };
-/** Appended and not yet committed, at most: a leader that lost its majority stops here. */
+/** The limit on uncommitted data. A leader that has lost its majority stops appending here. */
 const maxUncommittedBytes = 16 * 1024 * 1024;
-/** Beyond so many what comes is gathered into bigger ones: a far follower may be sent only so many frames a round trip. */
+/** Beyond this, writes accumulate into larger batches, because a distant follower can take only so many frames per round trip. */
 const maxUncommittedBatches = 256;
-/** Waiting to be appended, at most; more is refused as certainly not done. */
+/** The limit on writes waiting to be appended. Further writes are refused as not done. */
 const maxWaitingBytes = 32 * 1024 * 1024;
 
 interface Forming {
   readonly writes: readonly Submission[];
   readonly count: number;
-  /** An entry of the protocol's own; it has no writes. */
+  /** Set for an internal entry, which has no client writes. */
   readonly entry: 'barrier' | OwnEntry | null;
 }
-/** An appended batch that is not yet committed: whom to answer, and what. */
+/** An appended batch that is not committed yet, with the replies to send when it is. */
 interface Led {
   readonly end: Index;
   readonly ticket: number;
   readonly bytes: number;
   readonly messages: number;
   readonly at: number;
-  /** Where its writes came. */
+  /** The nodes that received its writes from clients. */
   readonly origins: readonly NodeId[];
   readonly answers: readonly { readonly origin: NodeId; readonly boot: number; readonly result: ForwardResult }[];
 }
@@ -63,7 +66,7 @@ export class Leader implements Office {
   readonly followers: Followers;
   readonly #submissions = new Submissions();
   readonly #answers: Answers;
-  /** A4. */
+  /** Resumes batching on the next turn of the event loop after a run was split. */
   readonly #nextTurn: Wake;
   readonly #led: Led[] = [];
   #uncommittedBytes = 0;
@@ -75,12 +78,14 @@ export class Leader implements Office {
   #drained = false;
   readonly #keys: KeyDesk;
   readonly #recall: KeyRecall;
-  /** R33: keys are told in what is not committed yet. Until then the table may lack them. */
+  /**
+   * The uncommitted log holds a key checkpoint. The key table may lack those keys until it is committed, so writes wait (R33).
+   */
   readonly #hearsOfKeys: boolean;
   readonly changes: Changes;
-  /** Highest n appended in this epoch, by origin and its boot (R24). */
+  /** The highest send number appended in this epoch, for each origin and its boot (R24). */
   readonly #appended = new Map<NodeId, { readonly boot: number; readonly n: number }>();
-  /** For R23: when commit, or a match that a majority needs, moved last. */
+  /** When replication last made progress. Used to detect a stuck leader (R23). */
   movedAt: number;
 
   constructor(core: Core, epoch: Epoch, connected: ReadonlySet<NodeId>, near: ReadonlySet<NodeId>) {
@@ -104,7 +109,7 @@ export class Leader implements Office {
     return this.#led.length > 0;
   }
 
-  // ------------------------------------------------------------------------------------------- taking writes
+  // ---------------------------------------------------------------------------------------- accepting writes
 
   forwarded(origin: NodeId, epoch: Epoch, writes: readonly ForwardedWrite[]): void {
     if (epoch !== this.epoch) return this.#answers.refuse(origin, writes, 'notLeader');
@@ -114,12 +119,12 @@ export class Leader implements Office {
     this.flush();
   }
 
-  /** No majority has room any more: what waits here is in no log, and never will be. */
+  /** Refuses all queued writes because too few voters have disk space. They are in no log and never will be. */
   refuseWaiting(): void {
     this.#answers.refuseAll(this.#submissions.takeAll(), 'diskFull');
   }
 
-  /** Puts what waits into the next batch, when nothing is in its way. */
+  /** Starts the next batch from the queued writes, unless something blocks it. */
   flush(): void {
     const core = this.#core;
     const isHeld = (): boolean => this.#forming !== null || this.#drainingFor !== null || !core.storeIdle;
@@ -136,14 +141,14 @@ export class Leader implements Office {
     }
   }
 
-  /** Behind writes of its own clients; followers gather theirs themselves (ingress.ts). */
+  /** Whether small writes should wait for the previous batch of local writes to commit. Followers do the same in ingress.ts. */
   get #isGathering(): boolean {
     const { haste } = this.followers;
     const isBehindOwn = this.#led.at(-1)?.origins.includes(this.#core.self) === true;
     return isBehindOwn && this.#submissions.bytes < gatheredBytes && haste.isStreaming && haste.isNear;
   }
 
-  /** Those that are to be appended, up to the first run that must be divided. */
+  /** Returns the writes that should be appended, stopping at the first run that must be split. */
   #newOf(taken: readonly Submission[]): readonly Submission[] {
     const writes: Submission[] = [];
     for (const submission of taken) {
@@ -158,7 +163,7 @@ export class Leader implements Office {
     return writes;
   }
 
-  /** Answers, joins or refuses a write whose key is known. */
+  /** Checks a write's idempotency key. A duplicate is answered, attached to its original, or refused. */
   #judge(submission: Submission): KeyJudgement['kind'] {
     const { origin } = submission;
     const judgement = this.#keys.judge(submission);
@@ -183,7 +188,7 @@ export class Leader implements Office {
     tell(scope, 'clock', { type: 'batch.stamp', epoch: this.epoch, count: forming.count, floor: log.lastLamport });
   }
 
-  /** The clock has given the times: the batch is made, once, and goes its ways. */
+  /** The clock has assigned the Lamport times. Encodes the batch, and sends it to the followers and the writer. */
   stamped(firstLamport: Lamport): void {
     const forming = this.#forming;
     if (!forming) return;
@@ -213,7 +218,7 @@ export class Leader implements Office {
     if (entry === 'barrier') this.#barrierIndex = batch.endIndex;
     const origins = originsOf(forming.writes);
     this.#note(batch, forming, origins);
-    // The way to a follower's disk is longer than the one to this node's.
+    // Send to the followers first, because the path to their disks is longer than the path to ours.
     this.followers.feedAll(batch, origins, forming.writes.length);
     core.persist(this.epoch, previous, batch);
     core.failpoints.reach('batch.sent');
@@ -228,12 +233,12 @@ export class Leader implements Office {
       answers.push({ origin, boot, result: { n, firstId, firstLamport, earlier: null } });
       firstId += write.count;
       firstLamport += write.count;
-      // One that had joined another's write may come after a younger one of its origin.
+      // A duplicate that took its original's place can be appended after a newer write from the same origin.
       this.#appended.set(origin, { boot, n: Math.max(n, this.appendedFrom(origin, boot)) });
     }
     this.#keys.appended(batch);
     this.#uncommittedBytes += batch.bytes.length;
-    // What was idle is not stuck: the time until something must have moved begins now (R23).
+    // An idle leader is not stuck, so the progress timeout starts now (R23).
     if (this.#led.length === 0) this.movedAt = this.#core.clock.now();
     this.#led.push({
       end: batch.endIndex,
@@ -248,20 +253,20 @@ export class Leader implements Office {
 
   // --------------------------------------------------------------------------------------------- replicating
 
-  /** A connection to a voter was greeted. */
+  /** A peer has completed its handshake. */
   connected(peer: NodeId): void {
     this.followers.connected(peer);
     if (this.#barrierIndex > 0) this.followers.probe(peer);
     this.flush();
   }
-  /** What this peer forwarded and is in no batch yet is dropped, also from the batch that waits for its times (R24). */
+  /** Drops the peer's forwarded writes that are not appended yet, including those in the batch that is being stamped (R24). */
   disconnected(peer: NodeId): void {
     this.followers.disconnected(peer);
     this.reads.disconnected(peer);
     this.#submissions.dropFrom(peer);
     this.#keys.dropFrom(peer);
     if (!this.#forming || this.#forming.entry !== null) return;
-    // Who had joined a write that goes takes its place: it stays before what its own client sent later.
+    // A duplicate of a dropped write takes that write's place, so it stays ahead of later writes from its own client.
     const writes = this.#forming.writes.flatMap((one) =>
       one.origin === peer ? this.#newOf(this.#keys.free(one)) : one,
     );
@@ -282,17 +287,17 @@ export class Leader implements Office {
   rejected({ peer, frame }: FrameReceived<'reject'>): void {
     if (frame.epoch === this.epoch) this.followers.rejected(peer, frame);
   }
-  /** Nothing is lost there, and nothing stands still (R23). */
+  /** The peer is still receiving our data, so replication is slow but not stuck (R23). */
   receiving(peer: NodeId): void {
     if (this.followers.receiving(peer)) this.movedAt = this.#core.clock.now();
   }
-  /** By its own timers. */
+  /** Called when one of the leader's own timers fires. */
   woken(why: 'writes.due' | 'commit.untold'): void {
     if (why === 'writes.due') this.flush();
     else if (!this.#forming) this.followers.commitUntold();
   }
 
-  /** The leader's own fsync (R9). */
+  /** The leader's own fsync has completed, so it now counts towards the quorum for those entries (R9). */
   persisted(): void {
     const { durableTicket, self } = this.#core;
     const writers = new Set<NodeId>();
@@ -305,7 +310,7 @@ export class Leader implements Office {
     this.followers.durable(this.#durable);
     this.#advance();
     this.flush();
-    // A batch that is about to leave tells them, too.
+    // A batch that is about to be sent will carry the commit index anyway.
     if (!this.#forming) this.followers.tellDurable(writers);
   }
 
@@ -324,7 +329,7 @@ export class Leader implements Office {
       }
       this.flush();
       if (!this.#forming) {
-        // Who wrote at a follower finds its write there at once.
+        // Followers with waiting writers are notified immediately.
         this.followers.tellAhead(writers);
         this.followers.tellCommit();
       }
@@ -333,8 +338,8 @@ export class Leader implements Office {
   }
 
   /**
-   * Answers everybody whose write is now committed (R10), but followers that find it in their own log already (R8a). Returns those
-   * that had sent one.
+   * Answers the writes that are now committed (R10), except for followers that will find them in their own log (R8a). Returns
+   * the followers that had forwarded any of these writes.
    */
   #settle(commit: Index): ReadonlySet<NodeId> {
     const now = this.#core.clock.now();
@@ -363,10 +368,13 @@ export class Leader implements Office {
 
   // ------------------------------------------------------------------------------------------------- reading
 
-  /** R6: only with the barrier committed. R6a: where this node and the asker are a majority, nobody else is asked. */
+  /**
+   * Handles a read index request, which requires a committed barrier (R6). If the leader and the requesting follower form a
+   * majority, no confirmation round is needed (R6a).
+   */
   readIndex(peer: NodeId, { nonce, epoch }: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
     if (!this.established) return this.#noRead(peer, nonce);
-    if (this.followers.haste.isStreaming) this.followers.tellAhead([peer]); // Else the news may be held back.
+    if (this.followers.haste.isStreaming) this.followers.tellAhead([peer]); // Pacing would delay the read.
     const index = Math.max(this.#core.log.commit, this.followers.toldAhead);
     if (epoch === this.epoch && this.#isMajorityWith(peer)) return this.#serve([{ peer, nonce, index }]);
     this.reads.ask(peer, nonce, index);
@@ -384,7 +392,7 @@ export class Leader implements Office {
     this.#serve(this.reads.settle());
   }
 
-  /** By an ACK or a PING of this very epoch. */
+  /** A peer has confirmed a read round, with an ACK or PING in this epoch. */
   confirmed(peer: NodeId, round: number): void {
     if (this.followers.progress.get(peer)?.learner === false) this.#serve(this.reads.confirm(peer, round));
   }
@@ -403,7 +411,7 @@ export class Leader implements Office {
     else this.#core.send(peer, { kind: 'readIndexNo', nonce });
   }
 
-  // ------------------------------------------------------------------------------------------- handing over
+  // ------------------------------------------------------------------------------------ leadership transfer
 
   drainFor(peer: NodeId): void {
     this.#drainingFor = peer;
@@ -424,7 +432,7 @@ export class Leader implements Office {
     tell(scope, 'election', { type: 'office.drained', epoch: this.epoch, peer });
   }
 
-  /** The office ends: what waits is certainly not done, what was appended stays unknown (R10). */
+  /** Called when leadership ends. Queued writes are refused as not done, and the outcome of appended ones stays unknown (R10). */
   end(): void {
     this.followers.end();
     this.changes.end();

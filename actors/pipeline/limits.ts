@@ -1,9 +1,10 @@
 /**
- * Retention: decides which messages the log drops next (R37). The leader checks every ten seconds, and sooner when the log grows fast.
+ * Retention: decides which messages the log drops next (R37). The leader checks every ten seconds, and sooner when the log
+ * grows fast.
  *
- * No wall clock decides a message's age. Each configuration entry records for how many seconds the cluster has had a leader, and
- * everything before an entry that is old enough may go. A restart forgets the time since the last such checkpoint, so the leader
- * keeps writing them for as long as the log holds messages, even if no new ones arrive.
+ * No wall clock decides a message's age. Each configuration entry records for how many seconds the cluster has had a leader,
+ * and everything before an entry that is old enough may be removed. A restart forgets the time since the last such checkpoint,
+ * so the leader keeps writing them for as long as the log holds messages, even if no new ones arrive.
  */
 import { Configuration } from '../protocol/configuration.ts';
 import type { Index } from '../protocol/epoch.ts';
@@ -13,7 +14,7 @@ import type { OwnEntry } from './trimmer.ts';
 
 const lookEveryMs = 10_000;
 const lookAgainMs = 250;
-/** Of the entries that are kept within a number of bytes: when so many more have come, it is looked again. */
+/** With a size limit, the leader checks early once the log has grown by 1/16 of the retained entries. */
 const looksInBytes = 16;
 /** The number of checkpoints within the retention period. It sets how exact the age limit is. */
 const checkpointsPerPeriod = 64;
@@ -24,7 +25,7 @@ export class Limits {
   readonly #core: Core;
   readonly #ledSince: number;
   #lookedAt: number;
-  /** The commit at which the log has grown by much. */
+  /** The commit index at which the log has grown enough for an early check. */
   #grownAt: Index = Number.POSITIVE_INFINITY;
   #wish: { readonly index: Index } | null = null;
 
@@ -39,7 +40,7 @@ export class Limits {
     return now >= this.#lookedAt + (hasGrown ? lookAgainMs : lookEveryMs);
   }
 
-  /** The newest configuration is committed. */
+  /** Returns a time checkpoint to append, an index to trim to, or null. The newest configuration must be committed. */
   next(): OwnEntry | { readonly index: Index } | null {
     const { log, clock, time, scope } = this.#core;
     const { newest } = log.configurations;
@@ -69,20 +70,20 @@ export class Limits {
     return (hasNewEntries || hasAgeingMessages) && time - newest.time >= everySeconds;
   }
 
-  /** Of the newest entries that take so many bytes as are kept, the first. */
+  /** Receives the writer's measurement: `first` is the oldest entry that still fits within the size limit. */
   measured(first: Index): void {
     const { commit } = this.#core.log;
     this.#grownAt = commit + (commit - first) / looksInBytes;
     this.want(first);
   }
 
-  /** The first entry that must be kept, by one of the limits. */
+  /** Requests a trim. `index` is the first entry that one of the limits retains. */
   want(index: Index): void {
     const { commit, configurations } = this.#core.log;
     if (index <= configurations.newest.start.index || index > commit) return;
     if (this.#wish === null || this.#wish.index < index) this.#wish = { index };
   }
-  /** It was done, or there is no message that would go. */
+  /** The trim is done, or it would not have removed any message. */
   fulfilled(): void {
     this.#wish = null;
   }

@@ -1,11 +1,10 @@
 /**
- * Read rounds: how a leader makes sure, for a linearizable read, that it still leads (PROTOCOL §6, read index).
+ * Read index: before it answers a linearizable read, the leader confirms with a majority that it still leads (PROTOCOL §6).
  *
- * A1. A read is confirmed only by a round that began after the read arrived, or a later one, and by a majority that names this
- *     epoch.
- * A2. The counter is the leader's own; no client chooses it.
- * A3. Reads that come together share a round. The next one begins when the last is confirmed, or a little after it began:
- *     where the others are far, rounds overlap, and no read waits for another's.
+ * - A read is confirmed only by a round that started after the read arrived, and only by a majority that names this epoch.
+ * - The leader alone numbers the rounds. Clients have no influence on the counter.
+ * - Concurrent reads share a round. The next round starts when the previous one is confirmed, or shortly after it started. With
+ *   distant followers, rounds therefore overlap, and a read does not wait for an earlier round to finish.
  */
 import type { Index, NodeId } from '../protocol/epoch.ts';
 import type { Core } from './core.ts';
@@ -19,29 +18,29 @@ interface WaitingRead extends ConfirmedRead {
   readonly round: number;
 }
 
-/** A3: longer than a round takes between neighbours, so that there one follows the other. */
+/** The least time between overlapping rounds. A round on a local network is faster than this, so there they do not overlap. */
 const apartMs = 5;
 
 export class ReadRounds {
-  /** The round that is sent with everything that leaves. */
+  /** The current round, which is included in every APPEND and PING. */
   round = 0;
   #begunAt = Number.NEGATIVE_INFINITY;
   readonly #core: Pick<Core, 'self' | 'configuration' | 'isVoter'>;
-  /** The newest round that each of the others has named. */
+  /** The newest round that each peer has confirmed. */
   readonly #confirmed = new Map<NodeId, number>();
-  /** In the order of their rounds. */
+  /** The waiting reads, in round order. */
   #waiting: WaitingRead[] = [];
 
   constructor(core: Pick<Core, 'self' | 'configuration' | 'isVoter'>) {
     this.#core = core;
   }
 
-  /** `index` is the commit at arrival. */
+  /** `index` is the read index, taken when the read arrived. */
   ask(peer: NodeId, nonce: number, index: Index): void {
     this.#waiting.push({ peer, nonce, index, round: this.round + 1 });
   }
 
-  /** Begins the next round if reads wait for it and it is time (A3). Gives whether it has begun and must be sent. */
+  /** Starts the next round if reads are waiting for it and it is due. If this returns true, the caller must send the round. */
   begin(now: number): boolean {
     const oldest = this.#waiting[0]?.round ?? 0;
     const newest = this.#waiting.at(-1)?.round ?? 0;
@@ -51,7 +50,7 @@ export class ReadRounds {
     return true;
   }
 
-  /** A voter that is not damaged named this epoch and `round`. Gives the reads that may now be answered. */
+  /** Records that an undamaged peer has confirmed `round` in this epoch. Returns the reads that may now be answered. */
   confirm(peer: NodeId, round: number): readonly ConfirmedRead[] {
     if (this.#waiting.length === 0) return [];
     this.#confirmed.set(peer, Math.max(round, this.#confirmed.get(peer) ?? 0));
@@ -68,12 +67,12 @@ export class ReadRounds {
     return this.#waiting.splice(0, left < 0 ? this.#waiting.length : left);
   }
 
-  /** It may come back on another disk. */
+  /** Forgets the peer's confirmation, because it may come back with another disk. */
   disconnected(peer: NodeId): void {
     this.#confirmed.delete(peer);
   }
 
-  /** The office ends: nobody is confirmed. */
+  /** Called when leadership ends. Returns the waiting reads, which must be refused. */
   abandon(): readonly ConfirmedRead[] {
     return this.#waiting.splice(0);
   }

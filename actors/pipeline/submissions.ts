@@ -1,8 +1,8 @@
 /**
- * Submissions: the writes that wait at the leader to be put into a batch, and who gets the answer.
+ * The leader's queue of writes that are waiting to be put into a batch.
  *
- * A1. Of a write that is still here it can be said with certainty that it is in no log (R24).
- * A2. What came over a connection goes when that connection does, before the next one's HELLO is answered.
+ * - A write that is still in this queue is definitely not in any log (R24).
+ * - When a connection closes, its writes are dropped before the HELLO of the next connection is answered.
  */
 
 import type { NodeId } from '../protocol/epoch.ts';
@@ -10,13 +10,13 @@ import type { FirstTry } from '../protocol/frames.ts';
 import type { EncodedWrite } from '../protocol/write.ts';
 
 export interface Submission {
-  /** Who asked: this node itself, or a peer over a connection. */
+  /** The node that submitted the write and gets the reply: this node or a peer. */
   readonly origin: NodeId;
   readonly write: EncodedWrite;
   readonly firstTry: FirstTry;
 }
 
-/** Of a batch. */
+/** The size limits of one batch. */
 export interface Room {
   readonly maxBytes: number;
   readonly maxMessages: number;
@@ -40,7 +40,7 @@ export class Submissions {
     this.#bytes += submission.write.bytes.length;
   }
 
-  /** The next ones in order, while they fit; always one when there is any. */
+  /** Removes and returns as many writes as fit, in order. The first write is taken even if it is too large. */
   take({ maxBytes, maxMessages, maxWrites }: Room): readonly Submission[] {
     const taken: Submission[] = [];
     let bytes = 0;
@@ -58,14 +58,16 @@ export class Submissions {
     return taken;
   }
 
-  /** They are the next ones. */
+  /** Puts writes back at the front of the queue. */
   putBack(submissions: readonly Submission[]): void {
     this.#waiting = submissions.concat(this.#waiting.slice(this.#from));
     this.#from = 0;
     for (const { write } of submissions) this.#bytes += write.bytes.length;
   }
 
-  /** What was taken, also when there is always something that waits. Half at a time: each is moved once on average. */
+  /**
+   * Frees the taken writes even if the queue never empties. Waiting until they are half of the array makes this amortized O(1).
+   */
   #letGo(): void {
     if (this.#from * 2 < this.#waiting.length) return;
     this.#waiting = this.#waiting.slice(this.#from);

@@ -1,12 +1,15 @@
 /**
- * How the leader moves the log's start (R32, R33).
+ * Trims the log: the leader moves the log's start forward (R32), after it has copied the idempotency keys of the removed
+ * messages into key checkpoints, so that deduplication still works (R33). The steps are:
  *
- *   wanted --the batch is found--> what goes is read --its keys are told again--> nothing else is under way --what is
- *   remembered of all keys--> the start moves
+ *   1. Find the batch that will be the new start.
+ *   2. Read the batches before it, and append their keys as `keys` entries.
+ *   3. Wait until the whole log is committed, and append a last `keys` entry with the state of the key table.
+ *   4. Append the configuration that moves the start.
  *
- * A1. Clients write meanwhile: one entry of this is under way at a time. Only before the last one they wait, for one round to a
- *     majority: what it says then holds at every node that commits it.
- * A2. Whoever leads next begins again. What was told is true all the same.
+ * - Clients keep writing during a trim, which has only one entry in flight at a time. They wait only in step 3, for one round
+ *   trip to a majority, so that the state in that entry is correct on every node that commits it.
+ * - After a leader change, the new leader starts over. The checkpoints that were already written remain valid.
  */
 import type { Batch } from '../protocol/batch.ts';
 import { Configuration } from '../protocol/configuration.ts';
@@ -17,17 +20,17 @@ import { Telling } from '../protocol/telling.ts';
 import { tell } from '../system.ts';
 import type { Core } from './core.ts';
 
-/** An entry of the protocol's own; what is in it is known when its place is. */
+/** An internal entry. Its content is computed once its index is known. */
 export type OwnEntry =
   | { readonly type: 'config'; readonly content: (index: Index) => Configuration | null }
   | { readonly type: 'keys'; readonly content: (index: Index) => ToldKeys };
 
-/** What shall be the first that is kept: a message, or an entry with which a batch begins. */
+/** The requested start of the log: a message id, or the first index of a batch. */
 export type Wish = { readonly id: number } | { readonly index: Index };
 const isSame = (a: Wish, b: Wish): boolean =>
   'id' in a ? 'id' in b && a.id === b.id : 'index' in b && a.index === b.index;
 
-/** Of messages: those of runs are hashed only now, and may be very short. */
+/** The most keyed messages to process in one turn. Messages in runs are hashed only now, and a read can hold very many. */
 const keyedInOneGo = 10_000;
 
 interface Way {
@@ -35,10 +38,10 @@ interface Way {
   readonly telling: Telling;
   /** Null until the batch is found. */
   start: Configuration['start'] | null;
-  /** Of what goes, everything up to here has been read. */
+  /** The entries to be removed have been read up to this index. */
   readTo: Index;
   isReading: boolean;
-  /** The newest entry that tells keys, and the first; 0 for none. */
+  /** The indexes of the newest and the first key checkpoint of this trim, or 0 if there is none yet. */
   toldAt: Index;
   toldFrom: Index;
   isTold: boolean;
@@ -54,14 +57,14 @@ export class Trimmer {
     this.#epoch = epoch;
   }
 
-  /** A1: clients wait until all is committed. */
+  /** Whether client writes must wait, because the last key checkpoint needs a fully committed log. */
   get isClosing(): boolean {
     return this.#way !== null && this.#isAllRead(this.#way) && !this.#way.isTold;
   }
 
   /**
-   * The next entry on the way there; null while something else must happen first, 'vain' where no message would go. The newest
-   * configuration is committed.
+   * Returns the next entry of the trim, null if something else must happen first, or 'vain' if no message would be removed. The
+   * newest configuration must be committed.
    */
   next(wish: Wish, revision: (index: Index) => Index): OwnEntry | null | 'vain' {
     const { log, keys, keyAge, clock, diskFull } = this.#core;
@@ -93,7 +96,7 @@ export class Trimmer {
     };
   }
 
-  /** Whoever wanted it wants it no more. */
+  /** Cancels the trim, because it is no longer requested. */
   abandon(): void {
     this.#way = null;
   }
@@ -138,7 +141,7 @@ export class Trimmer {
     else tell(scope, 'writer', { type: 'log.read', after, maxBytes, reply: (read) => this.#reply(after, read) });
     return null;
   }
-  /** Always as an event of its own: so whatever came meanwhile has its turn. */
+  /** Always replies with a separate event, even from memory, so that other queued events are handled first. */
   #reply(after: Index, batches: readonly Batch[]): void {
     const { scope, self: peer } = this.#core;
     tell(scope, 'pipeline', { type: 'log.read-back', peer, purpose: 'trim', epoch: this.#epoch, after, batches });
@@ -150,7 +153,7 @@ export class Trimmer {
     if (!way?.isReading) return;
     way.isReading = false;
     if (!first) {
-      this.#way = null; // It is gone meanwhile.
+      this.#way = null; // The entries have been removed in the meantime.
       return;
     }
     if (!way.start) {
