@@ -1,16 +1,16 @@
 /**
- * Observer: makes what people see of this node, and brings it together with what the peers made of themselves.
+ * Observer: builds this node's view for the dashboard, and combines it with the views that the peers send.
  *
  *   watchers on this node --views.wanted--> observer --WATCH, once a second--> peers
  *                         <----- views -----         <---VIEW, every 100 ms---
  *
- * A1. While nobody looks, nothing is counted, sampled or traced, no timer runs and no frame is sent. A peer's WATCH is good
- *     for `watchMs`.
- * A2. Looking must not delay the log: a view is skipped when its connection has anything worth mentioning to send, and to
- *     a far or busy peer there is never more than one on the way.
- * A3. What peers send is shown at most, and only when it has the shape of a view of themselves.
- * A4. Whoever begins to look gets the whole story; after that a view has what was told since the story was whole, and
- *     every `wholeStoryMs` it is whole again, for those who missed a view.
+ * - Without watchers, nothing is counted, sampled or traced, no timer runs, and no frame is sent. A peer's WATCH expires after
+ *   `watchMs`.
+ * - Watching must not slow down replication. A view is skipped if the connection has a backlog, and a distant or busy peer gets
+ *   only about one view per round trip.
+ * - A peer's view is only ever displayed, and only if it is well-formed and describes that peer.
+ * - A new watcher gets the full event history. Later views hold the events since then, and the full history is repeated every
+ *   `wholeStoryMs` for watchers that missed a view.
  */
 
 import type { ObserverEvent, Viewer } from './events.ts';
@@ -43,14 +43,14 @@ export interface ObserverInput extends LookSettings {
   readonly past: Past | null;
 }
 
-/** Between two views; a page calls a node silent after three seconds. */
+/** The longest pause between two views. The dashboard reports a node as silent after three seconds. */
 const longestPauseMs = 1000;
-/** How often peers are asked; well within `watchMs`. */
+/** How often WATCH is renewed. It must be well below `watchMs`. */
 const askEveryMs = 1000;
-/** With more than this waiting to be sent, a connection has better things to do. */
+/** No view is sent on a connection that has more than this many bytes queued. */
 const maxBufferedBytes = 16 * 1024;
 const wholeStoryMs = 5000;
-/** Averages and percentiles take a millisecond to work out, and change slowly. */
+/** Averages and percentiles take a millisecond to compute and change slowly, so they are cached. */
 const metricsEveryMs = 500;
 
 const noMetrics: MetricsView = {
@@ -69,7 +69,7 @@ interface Asker {
   readonly nextAt: number;
 }
 
-/** What all of them want together; null when there is nobody. */
+/** Merges what several watchers want. Returns null if there are none. */
 export function unionOf(all: readonly Wanted[]): Wanted | null {
   if (all.length === 0) return null;
   return {
@@ -79,7 +79,7 @@ export function unionOf(all: readonly Wanted[]): Wanted | null {
   };
 }
 
-/** A peer would take anything else for a malformed frame. */
+/** Clamps the sampling rate, because a peer would reject any other value as a malformed frame. */
 const withinBounds = (wanted: Wanted): Wanted => ({
   ...wanted,
   oneOf: Math.min(maxOneOf, Math.max(1, Math.floor(wanted.oneOf) || 1)),
@@ -100,11 +100,11 @@ export class Observer {
     this.#sample.add(batches);
     if (trace.isOn) trace.committed(batches, this.#look.standing);
   };
-  /** The sessions that tell of commits: they are not there before the log is recovered. */
+  /** The read actor whose commits we are subscribed to, if any. It does not exist until the log is recovered. */
   #sessions: unknown;
   #seq = 0;
   #askAt = 0;
-  /** A4. */
+  /** When the full event history is due next, and how many events there were when it was last sent. */
   #wholeAt = 0;
   #wholeUntil = 0;
   #metricsAt = Number.NEGATIVE_INFINITY;
@@ -118,7 +118,7 @@ export class Observer {
     this.#recall = new Recall({ ...input.ports, past: input.past }, scope, this.#look);
   }
 
-  /** Views that were nonsense, unasked for, or too many. */
+  /** The number of peer views that were dropped as malformed, unsolicited or excessive. */
   get refused(): number {
     return this.#peerViews.refused;
   }
@@ -172,7 +172,7 @@ export class Observer {
     this.#wake.by(now + viewEveryMs);
   }
 
-  /** Records what is wanted, and nothing else. */
+  /** Switches each kind of recording on or off, according to what the watchers want. */
   #record(now: number): void {
     const { trace, counts } = this.#input.record;
     const wanted = unionOf([...this.#viewers.values(), ...[...this.#askers.values()].map((asker) => asker.wanted)]);
@@ -193,7 +193,7 @@ export class Observer {
     });
   }
 
-  /** Every 100 ms, as long as somebody looks. */
+  /** Builds and distributes a view. Runs every 100 ms while there are watchers. */
   #turn(now: number): void {
     for (const [peer, { until }] of this.#askers) if (until <= now) this.#askers.delete(peer);
     if (this.#look.is('stopped')) {
@@ -236,9 +236,9 @@ export class Observer {
         ...(wanted.actors && actors && { actors }),
       };
       send(this.#scope, peer, { kind: 'view', bytes: isWhole ? own.bytes : Buffer.from(JSON.stringify(view)) });
-      // On a thin line the round trip shows how much is on the way.
+      // On a slow link, the round-trip time shows how much data is in flight.
       const roundTripMs = wire.roundTrips.measured ? wire.roundTrips.srttMs : 0;
-      // A node that stood still remembers a long one for a while: its peers must not take it for silent.
+      // The estimate stays high for a while after a stall. Cap the pause, or the peer would show this node as silent.
       if (roundTripMs > viewEveryMs)
         this.#askers.set(peer, { ...asker, nextAt: now + Math.min(roundTripMs, longestPauseMs) });
     }
@@ -263,7 +263,7 @@ export class Observer {
     };
   }
 
-  /** A4. */
+  /** Returns the full event history when that is due, and otherwise the events since it was last sent. */
   #story(now: number): NodeView['story'] {
     const { story } = this.#input.record;
     if (now < this.#wholeAt) return story.since(this.#wholeUntil);

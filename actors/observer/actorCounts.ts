@@ -1,8 +1,8 @@
 /**
- * Actor counts: what each actor was told and how it changed, noted where events are delivered.
+ * Counts the events that each actor receives and the state changes that they cause. It hooks into event delivery.
  *
- * A1. Only while somebody wants it is anything counted; it begins at zero each time.
- * A2. Of events their names are kept and nothing of what is in them.
+ * - It counts only while a watcher wants it, and starts from zero each time.
+ * - It keeps only the names of events, never their payloads.
  */
 import { changeBetween, eventWords } from '../chart.ts';
 import type { ActorView } from '../observation.ts';
@@ -15,7 +15,7 @@ const rateWindowMs = 1000;
 
 class Count {
   events = 0;
-  /** When the window of the rate began. */
+  /** The value of `events` at the start of the current rate window. */
   counted = 0;
   perSecond = 0;
   readonly last = new Repeated<{ readonly event: string; readonly from: string | null }>(maxLast);
@@ -27,7 +27,7 @@ export class ActorCounts implements Tap {
   readonly #wallClock: WallClock;
   readonly #counts = new Map<string, Count>();
   #windowAt = 0;
-  /** Most events that waited at once: in this window, in the one before. */
+  /** The longest queue seen in the current window and in the previous one. */
   #waiting = [0, 0];
   delivered: Tap['delivered'] = null;
 
@@ -57,7 +57,7 @@ export class ActorCounts implements Tap {
     if (waiting > (this.#waiting[0] ?? 0)) this.#waiting[0] = waiting;
   }
 
-  /** Rates are of the last whole second or so. */
+  /** Updates the rates about once per second. */
   turn(now: number): void {
     const ms = now - this.#windowAt;
     if (ms < rateWindowMs) return;
@@ -69,7 +69,7 @@ export class ActorCounts implements Tap {
     }
   }
 
-  /** Most events that waited at once in the one queue of all actors (../system.ts), during the last second or so. */
+  /** The peak length of the node's event queue (../system.ts) during the last second or so. */
   get waiting(): number {
     return Math.max(...this.#waiting);
   }

@@ -1,4 +1,4 @@
-/** Change lines: one line in the log for each change of the cluster that is committed: its voters, its format, its beginning. */
+/** Logs each committed change to the cluster's voters, log format or log start. */
 import type { LogLines } from '../ports.ts';
 import type { Configuration } from '../protocol/configuration.ts';
 
@@ -13,7 +13,7 @@ export class ChangeLines {
 
   committed(configuration: Configuration): void {
     const before = this.#known;
-    // Half a change is told when it is whole.
+    // A joint configuration is not logged. The change is logged when it is complete.
     if (!configuration.isSettled) return;
     this.#known = configuration;
     const { ids, format, start } = configuration;

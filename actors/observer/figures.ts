@@ -1,4 +1,4 @@
-/** The actors that run in a node: the states of each, and a few figures that are worth a look. */
+/** Describes each running actor for the dashboard: its active states and a few key values. */
 import { activeStates } from '../chart.ts';
 import type { Look } from '../look.ts';
 import type { ActorView } from '../observation.ts';
@@ -48,7 +48,7 @@ const byActor: Readonly<Record<string, (look: Look, peer: number, counts: ActorC
 
 export const actorViews = (look: Look, counts: ActorCounts): readonly ActorView[] =>
   look.running.map(({ id, parent, snapshot }) => {
-    const [kind = '', peer] = id.split(':'); // `election`, `link:2` …
+    const [kind = '', peer] = id.split(':'); // For example, `election` or `link:2`.
     const states = activeStates(snapshot);
     const figures = byActor[kind]?.(look, Number(peer), counts) ?? none;
     return { id, parent, ...(states && { states }), figures, ...counts.of(id) };

@@ -1,7 +1,7 @@
 /**
- * Message sample: some of the messages that this node committed since the last view, and how many there were.
+ * Counts the messages that this node has committed since the last view, and keeps a sample of them.
  *
- * A1. At most `maxShownMessages`; those that break the causal order are always among them.
+ * The sample holds at most `maxShownMessages`. Messages that violate causal order take precedence over all others.
  */
 import { type MessageView, maxShownBytes, maxShownMessages, type NodeView } from '../observation.ts';
 import type { Batch } from '../protocol/batch.ts';
@@ -12,10 +12,10 @@ export class MessageSample {
   #count = 0;
   #sample = new Thinned<MessageView>(maxShownMessages);
   #violations: MessageView[] = [];
-  /** Of the newest entry that was committed, messages or not. */
+  /** The Lamport time of the newest committed entry, whether or not it is a message. */
   #lamport: Lamport = 0;
 
-  /** What comes next was committed behind an entry of this time. */
+  /** Starts a new sample. `lamport` is the time of the last entry committed so far. */
   begin(lamport: Lamport): void {
     this.take();
     this.#lamport = lamport;
@@ -30,7 +30,7 @@ export class MessageSample {
     }
   }
 
-  /** To decode a batch is dear; to count is not. */
+  /** Checks the ids first, because that is much cheaper than decoding the batch. */
   #wantsOf({ firstId, nextId }: Batch): boolean {
     for (let id = firstId; id < nextId; id++) if (this.#sample.wants(id)) return true;
     return false;
@@ -70,7 +70,7 @@ export class MessageSample {
   }
 }
 
-/** As much of it as fits, never half a character. */
+/** Truncates UTF-8 text to `maxBytes` without splitting a character. */
 export function beginning(text: Buffer, maxBytes: number): string {
   let end = Math.min(text.length, maxBytes);
   if (end < text.length) while (end > 0 && ((text[end] as number) & 0xc0) === 0x80) end--;

@@ -1,24 +1,24 @@
 /**
- * Peer views: what the peers told of themselves.
+ * Collects the views that peers send.
  *
- * A1. They are read once a turn, a few a peer: whoever sends more, or nonsense, or speaks of another node, is not heard.
+ * Views are parsed once per tick, and only a few per peer. Excess views, malformed views and views of another node are dropped.
  */
 import type { NodeView, SeenView } from '../observation.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { readView } from './viewText.ts';
 
-/** A peer sends one in a turn; on a bad line some arrive together. */
+/** A peer sends one view per tick, but on a bad link several can arrive together. */
 const maxUnread = 4;
 
 interface Heard {
-  /** Arrived since the last turn, with its time. */
+  /** The views received since the last tick, with their arrival times. */
   unread: { readonly bytes: Buffer; readonly at: number }[];
   newest: { readonly view: NodeView; readonly at: number } | null;
 }
 
 export class PeerViews {
   readonly #heard = new Map<NodeId, Heard>();
-  /** Views that nobody was shown. */
+  /** The number of views that were dropped. */
   refused = 0;
 
   arrived(peer: NodeId, bytes: Buffer, at: number): void {
@@ -30,7 +30,7 @@ export class PeerViews {
     this.refused++;
   }
 
-  /** Those that came since the last turn, in their order; of a peer that sent none its newest once more. */
+  /** Returns the views received since the last tick, in order. For a peer that sent none, repeats its latest view. */
   turn(now: number): SeenView[] {
     return [...this.#heard].flatMap(([peer, heard]) => {
       const fresh = heard.unread.splice(0).flatMap(({ bytes, at }) => {
@@ -52,6 +52,6 @@ export class PeerViews {
   }
 }
 
-/** A node that began anew counts from 1 again. */
+/** The sequence number starts again at 1 when a node restarts. */
 const isNewer = (view: NodeView, before: NodeView | undefined): boolean =>
   before === undefined || view.boot !== before.boot || view.seq > before.seq;

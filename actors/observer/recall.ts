@@ -1,11 +1,11 @@
 /**
- * Recall: what the peers kept of some time that somebody asks about, and what this node kept, for theirs.
+ * Fetches the peers' incident history for a requested period, and serves this node's history to them.
  *
- *   somebody --past.wanted--> observer --RECALL, a part at a time--> peers
- *            <---- settle ----         <--------- RECALLED ---------
+ *   caller --past.wanted--> observer --RECALL, one part at a time--> peers
+ *          <---- settle ----         <---------- RECALLED ----------
  *
- * A1. It must not delay the log: to a peer there is never more than one part on its way, and each is asked for.
- * A2. What is sent is the business of who asks (http/incidents/); here it is bytes, and bounded.
+ * - It must not slow down replication, so each part is requested separately and only one per peer is in flight.
+ * - The caller (http/incidents/) defines the content. Here it is just a bounded number of bytes.
  */
 import type { PastOfPeer } from '../facade.ts';
 import type { Look } from '../look.ts';
@@ -23,15 +23,15 @@ export interface RecallInput {
   readonly past: Past | null;
 }
 
-/** Whoever is there answers much sooner. */
+/** The timeout for a query. A live peer answers much sooner. */
 const patienceMs = 2000;
-/** Connections from this version on know these frames. */
+/** The first connection version that supports RECALL and RECALLED. */
 const sinceVersion = 6;
 
 interface Answering {
   readonly parts: Buffer[];
   sentAt: number;
-  /** The quickest answer says most about the clocks. */
+  /** The estimated clock offset, computed as in NTP. It comes from the fastest reply, which has the smallest error. */
   clocks: { readonly aheadMs: number; readonly withinMs: number } | null;
 }
 interface Asked {
@@ -49,7 +49,7 @@ export class Recall {
   readonly #wake: Wake;
   readonly #asked = new Map<number, Asked>();
   #nonce = 0;
-  /** What each peer is being told. */
+  /** The answer that is currently being sent to each peer. */
   readonly #telling = new Map<NodeId, { readonly nonce: number; readonly bytes: Buffer }>();
 
   constructor(input: RecallInput, scope: Scope, look: Look) {
@@ -98,7 +98,7 @@ export class Recall {
     this.#settle(nonce, asked);
   }
 
-  /** Those that have not answered by now are not waited for. */
+  /** Ends the queries that have timed out. Peers that have not answered are reported as unreachable. */
   due(): void {
     const now = this.#input.clock.now();
     for (const [nonce, asked] of this.#asked) {
@@ -118,7 +118,7 @@ export class Recall {
     settle(done);
   }
 
-  // ------------------------------------------------------------------------------------------------- for the peers
+  // ------------------------------------------------------------------------------------------------- serving peers
 
   asked(peer: NodeId, { nonce, part, question }: FrameOf<'recall'>): void {
     const heardAt = this.#input.wallClock.now();

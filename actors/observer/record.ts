@@ -1,4 +1,4 @@
-/** What one life of a node records of itself, for people: made before its actors, who write into it without an event. */
+/** The monitoring data of one boot of a node. It is created before the actors, which write to it directly, without events. */
 import type { Ports } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { ActorCounts } from './actorCounts.ts';

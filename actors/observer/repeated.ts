@@ -1,10 +1,10 @@
 /**
- * Repeated: the last things that happened, each kind once, with how often and when last. So what is rare stays in sight
- * among what happens fifty times a second.
+ * A list of recent events in which each kind appears once, with a count and the time of its last occurrence. This keeps rare
+ * events visible among those that happen fifty times per second.
  */
 export class Repeated<Thing> {
   readonly #max: number;
-  /** The kind that happened last stands last. */
+  /** Ordered by last occurrence, newest last. */
   readonly #kinds = new Map<string, { readonly thing: Thing; times: number; wallMs: number }>();
 
   constructor(max: number) {

@@ -1,4 +1,4 @@
-/** A disk that takes much longer than usual, as lines in the log: warnings, but one a minute at most. */
+/** Logs disk writes that take much longer than usual. At most one per minute is a warning, and the rest are debug lines. */
 import type { Clock, LogLines } from '../ports.ts';
 import { Slowness } from './slowness.ts';
 
@@ -17,7 +17,7 @@ export class SlowDisk {
     this.#log = log;
   }
 
-  /** A write has taken so long until it was on the disk. */
+  /** Records how long a write took to become durable. */
   wrote(ms: number): void {
     if (!this.#slowness.isSlow(ms)) return;
     const now = this.#clock.now();

@@ -1,14 +1,14 @@
 /**
- * Slowness: whether something takes much longer than it did until now. For people: nothing waits by it.
+ * Detects operations that take much longer than usual. This is for logging only; no timeout depends on it.
  *
- * What is quicker counts at once; what is slower only becomes usual when it stays so for thousands of times.
+ * The baseline follows faster samples quickly, but rises only if samples stay slow thousands of times.
  */
 export class Slowness {
   readonly #leastMs: number;
   readonly #times: number;
   #usualMs: number | null = null;
 
-  /** Nothing below `leastMs` is slow, nor what takes less than so many times as long as usual. */
+  /** A sample is slow if it exceeds both `leastMs` and `times` times the baseline. */
   constructor(leastMs: number, times: number) {
     this.#leastMs = leastMs;
     this.#times = times;

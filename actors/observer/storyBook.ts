@@ -1,18 +1,18 @@
 /**
- * Story book: what happened to this node, for people. It stands in the way of the log lines and keeps those that tell of
- * elections, leaders and faults: an actor says a thing once, and nobody sends an event so that it can be shown.
+ * The node's event history, for the dashboard. It wraps the logger and keeps the lines about elections, leaders and faults.
+ * That way an actor reports each event once, and needs no extra event to have it displayed.
  *
- * A1. Always kept, the newest `maxStories`; every line goes on unchanged.
+ * It always records, and keeps the newest `maxStories` events. Every line is passed on to the logger unchanged.
  */
 
 import { type ElectionView, maxStories, type StoryEvent, type StoryView, type TraceEvent } from '../observation.ts';
 import type { LogFields, LogLines, WallClock } from '../ports.ts';
 import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
 
-/** Of the words of one; some come with a stack. */
+/** The maximum length of an event's text, in characters. Some messages include a stack trace. */
 const maxWords = 300;
 
-/** Where the node stands at the moment. */
+/** The node's current Lamport time, epoch and leader. */
 export interface Standing {
   readonly lamport: Lamport;
   readonly epoch: Epoch;
@@ -26,7 +26,7 @@ interface Told {
 }
 const election = (event: StoryEvent): Told => ({ event, group: 'election' });
 const fault = (event: StoryEvent): Told => ({ event, group: 'fault' });
-/** Names of log lines, and what they are called in the story. */
+/** Maps log events to their names in the event history. */
 const told: ReadonlyMap<string, Told> = new Map([
   ['node_started', fault('started')],
   ['cluster_joined', fault('joined')],
@@ -72,11 +72,11 @@ export class StoryBook implements LogLines {
   readonly #stories: StoryView[] = [];
   #told = 0;
   readonly #connected = new Set<NodeId>();
-  /** Why a peer was refused last; it will try again. */
+  /** Why each peer was last refused. A refused peer keeps retrying, and only a new reason is recorded. */
   readonly #refusals = new Map<NodeId, string>();
-  /** Why a connection that was up broke last. */
+  /** Why each peer's last established connection broke. */
   readonly #breaks = new Map<NodeId, string>();
-  /** The same, and while there is no connection why there is none. */
+  /** The error to show for each peer: why it is not connected or, if it is, why its previous connection broke. */
   readonly errors = new Map<NodeId, string>();
 
   constructor(
@@ -95,11 +95,11 @@ export class StoryBook implements LogLines {
   get stories(): readonly StoryView[] {
     return [...this.#stories];
   }
-  /** How many were told in this life, kept or not. */
+  /** The number of events since boot, including those that are no longer kept. */
   get told(): number {
     return this.#told;
   }
-  /** Those that are kept of what was told after the first so many. */
+  /** Returns the events after the first `told` ones, as far as they are still kept. */
   since(told: number): readonly StoryView[] {
     const fresh = Math.min(this.#stories.length, this.#told - told);
     return this.#stories.slice(this.#stories.length - fresh);
@@ -126,14 +126,14 @@ export class StoryBook implements LogLines {
     this.#heard(story, entry.group);
   }
 
-  /** What was in the way of a connection that is there now is no error any more. */
+  /** The peer is connected, so errors from failed attempts no longer apply. Only the last real break is still shown. */
   #overcome(peer: NodeId): void {
     const broken = this.#breaks.get(peer);
     if (broken === undefined) this.errors.delete(peer);
     else this.errors.set(peer, broken);
   }
 
-  /** A peer that is away is dialled again and again: only what changes is news. */
+  /** Filters out repeated failures, because an absent peer is redialled continuously. */
   #isNews(event: string, message: string, fields?: LogFields): boolean {
     const peer = fields?.peer;
     if (typeof peer !== 'number') return true;

@@ -1,20 +1,20 @@
 /**
- * Thinned: some of many, chosen by their numbers. Who thins the same numbers elsewhere keeps mostly the same ones: that is
- * how both ends of a frame stay in the picture.
+ * A bounded sample of numbered items, selected by a hash of the number. Nodes that sample the same numbers keep mostly the same
+ * items, so both ends of a frame appear in the trace.
  *
- * A1. At most `max` are kept; whenever they become more, half of the numbers are no longer taken.
+ * It keeps at most `max` items. Whenever there are more, the sampling rate is halved.
  */
 export class Thinned<Item> {
   readonly #max: number;
   #kept: { readonly number: number; readonly item: Item }[] = [];
-  /** Of the numbers' hashes: a power of two. */
+  /** An item is kept if its hash is divisible by this power of two. */
   #stride = 1;
 
   constructor(max: number) {
     this.#max = max;
   }
 
-  /** Whether it would be kept now; asked first when the item is dear to make. */
+  /** Whether an item with this number would be kept. Check this first if the item is expensive to build. */
   wants(number: number): boolean {
     return hashOf(number) % this.#stride === 0;
   }
@@ -25,12 +25,12 @@ export class Thinned<Item> {
     while (this.#kept.length > this.#max) {
       this.#stride *= 2;
       this.#kept = this.#kept.filter((kept) => this.wants(kept.number));
-      // Equal numbers cannot be told apart: the newest of them stay.
+      // Sampling cannot separate items with equal numbers, so keep the newest of them.
       if (this.#stride >= maxStride) this.#kept.splice(0, this.#kept.length - this.#max);
     }
   }
 
-  /** All that is kept, oldest first, and begins anew. */
+  /** Returns the sample, oldest first, and starts a new one. */
   take(): Item[] {
     const items = this.#kept.map(({ item }) => item);
     this.#kept = [];
@@ -41,7 +41,7 @@ export class Thinned<Item> {
 
 const maxStride = 2 ** 24;
 
-/** Numbers often come in steps of their own (every third is an ACK): a remainder alone would keep one kind. */
+/** Numbers often follow a pattern (say, every third is an ACK), so sampling without a hash could keep only one kind. */
 function hashOf(number: number): number {
   const mixed = Math.imul(number ^ (number / 2 ** 32), 0x9e3779b1);
   return (mixed ^ (mixed >>> 15)) >>> 0;

@@ -1,11 +1,12 @@
 /**
- * Trace: the events of this node as Lamport's space-time diagram shows them (1978): frames that leave and arrive, recorded
- * by the clock, and in between what the node commits and what it tells of itself.
+ * Records this node's events for the space-time diagram (Lamport 1978): the frames that the clock sees sent and received,
+ * commits, and entries of the event history.
  *
- * A1. Only what moves the Lamport clock is an event: pings and greetings are not, nor is looking.
- * A2. Frames about messages are kept one of `oneOf`, by the Lamport time of their sending: both ends agree. So are commits, by
- *     that of a batch in them. Everything else is kept, and goes first when a view has not room for all.
- * A3. While it is off it is not called.
+ * - Pings, handshakes, admin requests and monitoring frames are not traced.
+ * - Frames that carry client traffic are sampled at one in `oneOf`. The choice depends on the Lamport time of the send, so both
+ *   ends keep the same frames. Commits are sampled by the Lamport times of their batches.
+ * - All other events are kept, and take precedence when a view cannot hold everything.
+ * - Callers check `isOn` first, so none of this runs while tracing is off.
  */
 import { maxTraceEvents, type StoryView, type TraceEvent } from '../observation.ts';
 import type { WallClock } from '../ports.ts';
@@ -16,7 +17,7 @@ import type { Standing } from './storyBook.ts';
 import { Thinned } from './thinned.ts';
 
 type Group = TraceEvent['group'];
-/** To which group a kind of frame belongs, and whether it is about messages: there are as many of those as of writes. */
+/** Each frame kind's group, and whether it is sampled. Sampled kinds are as frequent as client requests. */
 const groups: Readonly<Record<FrameKind, { readonly group: Group; readonly sampled: boolean } | null>> = {
   hello: null,
   proposal: null,
@@ -63,7 +64,7 @@ export class Trace {
   #dropped = 0;
   #frequent = new Thinned<TraceEvent>(maxTraceEvents);
   #offered = 0;
-  /** Elections, faults, catching up: what is never sampled out. */
+  /** Events that are never sampled, such as elections, faults and catch-up. */
   #rare: TraceEvent[] = [];
 
   constructor(self: NodeId, wallClock: WallClock) {
@@ -71,7 +72,7 @@ export class Trace {
     this.#wallClock = wallClock;
   }
 
-  /** Records from now on, one of so many; null: nothing. */
+  /** Starts tracing with a sampling rate of one in `oneOf`. Null stops it. */
   want(oneOf: number | null): void {
     if (oneOf === null) this.take();
     this.isOn = oneOf !== null;
@@ -96,7 +97,7 @@ export class Trace {
       ...(event === 'violation' && { violation: true }),
     });
   }
-  /** Its epoch says who leads: a follower may commit before the leader does (R8a). */
+  /** Records a commit. Its epoch identifies the leader, since a follower may commit before the leader does (R8a). */
   committed(batches: readonly Batch[], { lamport, epoch }: Standing): void {
     const written = batches.filter(({ messageCount }) => messageCount > 0);
     const [first, last] = [written[0], written.at(-1)];
@@ -139,7 +140,7 @@ export class Trace {
     this.#dropped++;
   }
 
-  /** What is new, in order, as far as a view has room for it. */
+  /** Returns the new events in order, as many as fit in a view. */
   take(): { readonly oneOf: number; readonly dropped: number; readonly events: readonly TraceEvent[] } {
     const rare = this.#rare.splice(0, maxTraceEvents);
     const frequent = this.#frequent.take();
@@ -163,7 +164,7 @@ function detailsOf(frame: Frame, sentAt: Lamport): Pick<TraceEvent, 'ids' | 'epo
   return {
     ...(ids && { ids: ids as [number, number] }),
     ...('epoch' in frame && frame.epoch !== null && { epoch: frame.epoch }),
-    // A message was there before the frame that brings it.
+    // A message must be older than the frame that carries it.
     ...(batch && batch.endLamport >= sentAt && { violation: true }),
   };
 }

@@ -1,6 +1,5 @@
 /**
- * A view as text, and back. What a peer calls a view is nonsense until its shape was looked at: it is shown to people, and
- * a page that trusted it would break.
+ * Encodes and decodes views as JSON. A peer's view is validated before use, because a malformed one would break the dashboard.
  */
 import { maxLinks, maxShownMessages, maxStories, maxTraceEvents, maxViewBytes, type NodeView } from '../observation.ts';
 
@@ -9,7 +8,7 @@ export interface FittedView {
   readonly bytes: Buffer;
 }
 
-/** Its lists become shorter until it fits. */
+/** Encodes a view, halving its lists until it fits in `maxViewBytes`. */
 export function fitted(view: NodeView): FittedView {
   let fitting = view;
   for (;;) {
@@ -33,7 +32,7 @@ function shorter(view: NodeView): NodeView {
   };
 }
 
-// ------------------------------------------------------------------------------------------------------- its shape
+// ------------------------------------------------------------------------------------------------------ validation
 
 type Shape = (value: unknown) => boolean;
 
@@ -59,7 +58,7 @@ const list =
     Array.isArray(value) && value.length <= max && value.every(shape);
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
-/** More than these is allowed: a newer release may have more to say. */
+/** Extra fields are allowed, because a newer release may add some. */
 const record = (shapes: Readonly<Record<string, Shape>>): Shape => {
   const entries = Object.entries(shapes);
   return (value) => isObject(value) && entries.every(([name, shape]) => shape(value[name]));
@@ -69,7 +68,7 @@ const anyOf =
   (value) =>
     shapes.some((shape) => shape(value));
 
-/** Far more than a node has. */
+/** These limits are far above what a real node has. */
 const maxActors = 100;
 const maxStates = 50;
 const maxFigures = 50;
@@ -176,7 +175,7 @@ const nodeView = record({
   actors: maybe(list(maxActors, actor)),
 });
 
-/** Never throws: nonsense is null. */
+/** Returns null for a malformed view. Never throws. */
 export function readView(bytes: Buffer): NodeView | null {
   try {
     const value: unknown = JSON.parse(bytes.toString());
