@@ -1,8 +1,9 @@
 /**
- * Chart: a statechart as data, for those who draw it. The one place that knows what XState keeps inside.
+ * Converts statecharts to plain data, so that the dashboard can draw them. This file is the only one that reads XState's
+ * internal state nodes.
  *
- * A1. Every transition is there: `definition` of XState leaves out `always`, so this walks the nodes themselves.
- * A2. The hash is of the content alone: the same source gives the same, in every process.
+ * - Every transition is included. XState's `definition` leaves out `always` transitions, so we walk the state nodes ourselves.
+ * - A chart's hash depends only on its content: the same source gives the same hash in every process.
  */
 import { crc32 } from 'node:zlib';
 import type { AnyStateMachine } from 'xstate';
@@ -31,20 +32,20 @@ interface Inside {
   readonly implementations: { readonly actors: Readonly<Record<string, unknown>> };
 }
 
-/** Actions and guards are named, or objects of XState, or were written on the spot. */
+/** An action or guard is a name, an object with a `type`, or an inline function. */
 function nameOf(it: unknown): string {
   if (typeof it === 'string') return it;
   const { type } = it as { readonly type?: unknown };
   return typeof type === 'string' ? type.replace(/^xstate\./, '') : '(inline)';
 }
 
-/** Of what a state does when it is entered and left: XState arms and disarms `after` there, which the edges tell. */
+/** Filters out the entry and exit actions that XState adds to start and cancel `after` timers. The edges already show those. */
 const isOwn = (it: unknown): boolean => {
   const { type } = it as { readonly type?: unknown };
   return type !== 'xstate.raise' && type !== 'xstate.cancel';
 };
 
-/** XState encodes some events into their names: `xstate.after.300.link.greeting`. */
+/** Makes XState's generated event names readable: `xstate.after.300.link.greeting` becomes `after 300 ms`. */
 export function eventWords(eventType: string): string {
   if (!eventType.startsWith('xstate.')) return eventType;
   const [, delay] = /^xstate\.after\.([^.]+)/.exec(eventType) ?? [];
@@ -89,7 +90,7 @@ export function chartOf(machine: AnyStateMachine): ChartView {
   const { root } = machine as unknown as Inside;
   const content = { id: root.id, states: statesOf(root, null), edges: edgesOf(root) };
   const text = JSON.stringify(content);
-  // Two checksums, of it and of it turned round: 64 bits.
+  // Checksums of the text and of its reverse give 64 bits together.
   const hash = [text, [...text].reverse().join('')].map((part) => crc32(part).toString(16).padStart(8, '0')).join('');
   return { ...content, hash };
 }
@@ -98,7 +99,7 @@ const known = new WeakMap<AnyStateMachine, readonly ChartView[]>();
 const isMachine = (logic: unknown): logic is AnyStateMachine =>
   typeof logic === 'object' && logic !== null && 'root' in logic;
 
-/** Of a machine and of all machines that it may start, by their ids. */
+/** Returns the charts of a machine and of every machine that it can start, one per machine id. */
 export function chartsOf(machine: AnyStateMachine): readonly ChartView[] {
   const charts = known.get(machine) ?? makeCharts(machine);
   known.set(machine, charts);
@@ -120,11 +121,11 @@ function makeCharts(machine: AnyStateMachine): readonly ChartView[] {
 const nodesOf = (snapshot: unknown): readonly StateNode[] | undefined =>
   (snapshot as { readonly _nodes?: readonly StateNode[] } | undefined)?._nodes;
 
-/** Ids of the active states of a running statechart; of a service nothing. */
+/** Returns the ids of a running statechart's active states, or undefined for a service actor. */
 export const activeStates = (snapshot: unknown): readonly string[] | undefined =>
   nodesOf(snapshot)?.map(({ id }) => id);
 
-/** From which innermost state to which one a statechart went, or null. None of ours has two at a time. */
+/** Returns the leaf states that a statechart left and entered, or null if it did not move. Our charts have no parallel states. */
 export function changeBetween(before: unknown, after: unknown): { readonly from: string; readonly to: string } | null {
   const [left, entered] = [nodesOf(before), nodesOf(after)];
   if (left === entered || !left || !entered) return null;
@@ -141,7 +142,7 @@ interface Ref {
   readonly id: string;
   getSnapshot(): { readonly children?: Readonly<Record<string, Ref | undefined>> };
 }
-/** The actor and all below it. */
+/** Lists an actor and all its descendants. */
 export function actorsBelow(root: unknown, parent: string | null = null): readonly RunningActor[] {
   const ref = root as Ref;
   const snapshot = ref.getSnapshot();

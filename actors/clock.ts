@@ -1,12 +1,13 @@
 /**
- * Lamport clock (Lamport 1978): the only owner of this node's logical time.
+ * The Lamport clock (Lamport 1978). This actor is the only owner of the node's logical time.
  *
- * Every frame that leaves or enters the node passes through here, and so does every batch before it is encoded: that is
- * how the time gets onto them, and how theirs gets in. What frames are for is the post's business (post.ts).
+ * Every frame that leaves or enters the node passes through here: outgoing frames are stamped, and incoming frames advance the
+ * clock. Each batch is stamped here too, before it is encoded. Routing frames to actors is the job of post.ts.
  *
- * A1. The number never goes back; the log's entries and the peers' frames restore it after a restart (PROTOCOL §9).
- * A2. Sending work or votes adds one; receiving takes max + 1; PING, the greetings and what is for people take the max alone.
- * A3. While nobody traces, tracing costs a look at one boolean a frame.
+ * - The time never decreases. After a restart, the log's entries and the peers' frames restore it (PROTOCOL §9).
+ * - Sending a frame adds one, and receiving a frame takes the maximum plus one. Pings, handshakes and monitoring frames only
+ *   take the maximum.
+ * - While tracing is off, it costs one boolean check per frame.
  */
 import type { ClockEvent } from './events.ts';
 import type { Trace } from './observer/trace.ts';
@@ -15,10 +16,10 @@ import type { Lamport } from './protocol/epoch.ts';
 import type { FrameKind } from './protocol/frames.ts';
 import { type Scope, type ServiceLogic, service, tell, tellWire } from './system.ts';
 
-/** Authenticated peers may jump the clock so far, so that nobody exhausts the safe integers (PROTOCOL §9, guard). */
+/** Caps the time that we accept from a peer, so that no peer can exhaust the safe integers (PROTOCOL §9). */
 export const maxPeerLamport = 2 ** 52;
 
-/** What is no event of the log: people who look on must not move it either. */
+/** Frames that do not count as events. In particular, watching the cluster must not advance its clocks. */
 const quiet: ReadonlySet<FrameKind> = new Set([
   'ping',
   'hello',
@@ -33,7 +34,7 @@ const quiet: ReadonlySet<FrameKind> = new Set([
 ]);
 
 export interface ClockInput {
-  /** Of the log's last entry. */
+  /** The Lamport time of the log's last entry. */
   readonly lamport: Lamport;
   readonly trace: Trace;
 }
@@ -67,7 +68,7 @@ export class LamportClock {
         deliver(this.#scope, event);
         return;
       case 'batch.stamp': {
-        // One time an entry: the first now, the last is where the clock stands afterwards.
+        // Each entry gets its own time, so the clock ends up at the time of the batch's last entry.
         const firstLamport = Math.max(this.#time, event.floor) + 1;
         this.#time = firstLamport + event.count - 1;
         tell(this.#scope, 'pipeline', { type: 'batch.stamped', epoch: event.epoch, firstLamport });

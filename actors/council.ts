@@ -1,9 +1,10 @@
 /**
- * Council: brings what a person orders for the whole cluster to the node that leads, and the answer back (R28).
+ * Admin requests: sends cluster-wide requests, such as a membership change, to the leader and returns its answer (R28).
  *
- * C1. An order may be asked again: whoever leads by then finds what is done already. So no change of leaders loses one.
- *     It has a number of its own, which none had in an earlier boot: a leader may still hold one of those.
- * C2. Each order is settled once, at the latest at its deadline; then nobody knows what becomes of it.
+ * - Requests are idempotent: a later leader sees what has already been done. They are retried until answered, so a leader
+ *   change does not lose them.
+ * - Each request has a nonce that is unique across restarts, because a leader may still hold a request from an earlier boot.
+ * - Each request is settled exactly once. If its deadline passes first, the outcome is unknown.
  */
 import type { CouncilEvent } from './events.ts';
 import type { OrderOutcome } from './facade.ts';
@@ -27,10 +28,10 @@ interface Pending {
   readonly deadlineAt: number;
 }
 
-/** A change takes two round trips to a majority; a hand-over may come between. */
+/** A change takes two round trips to a majority, and a leadership transfer may happen between them. */
 const orderMs = 15_000;
 const askAgainMs = 250;
-/** More than one boot ever has; and no leader holds one for so many boots. */
+/** Each boot gets its own range of nonces, larger than it can use up. No leader holds a request until the ranges wrap around. */
 const ordersOfBoot = 2 ** 32;
 const bootsApart = 2 ** 20;
 
@@ -81,12 +82,12 @@ export class Council {
 
   #answered(nonce: number, answer: OrderAnswer): void {
     const pending = this.#pending.get(nonce);
-    if (!pending || answer.kind === 'notLeader') return; // C1.
+    if (!pending || answer.kind === 'notLeader') return; // The request is retried with the next leader.
     this.#pending.delete(nonce);
     pending.settle(answer);
   }
 
-  /** The leader may have lost the question with a connection. It takes the same one twice for one. */
+  /** Expires overdue requests and resends the rest, which may have been lost with a connection. The leader ignores duplicates. */
   #look(): void {
     const now = this.#input.clock.now();
     for (const [nonce, { order, settle, deadlineAt }] of this.#pending) {

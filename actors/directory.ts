@@ -1,11 +1,13 @@
 /**
- * Directory: where the other nodes are, and telling a peer who votes: a newcomer finds the leader, whomever its PEERS name.
+ * Directory: peer discovery. It tracks the addresses of other nodes and tells peers who the voters are, so that a new node
+ * finds the leader no matter which member its PEERS setting names.
  *
  *   newcomer --HELLO--> any member --VOTERS--> newcomer --HELLO--> the leader
  *
- * A1. Those that formed the cluster find each other by their PEERS: while nobody else votes, they are told nothing.
- * A2. Whoever connects is told once, and again when there is something new: nobody answers, so it ends.
- * A3. Of a peer that is connected its own greeting counts. Of others several addresses may be known; they are tried in turn.
+ * - The founders of the cluster find each other through PEERS. They are sent nothing as long as all voters are founders.
+ * - A peer gets the voter list when it connects, and again when the list changes. VOTERS has no reply, so it cannot loop.
+ * - For a connected peer, the address from its own handshake wins. For others we may know several addresses and try them in
+ *   turn.
  */
 import type { DirectoryEvent } from './events.ts';
 import { send } from './post.ts';
@@ -14,12 +16,12 @@ import type { NodeId } from './protocol/epoch.ts';
 import type { Voters } from './protocol/frames.ts';
 import { type Scope, type ServiceLogic, service, tell } from './system.ts';
 
-/** `host:port`, the newest first. */
+/** The known addresses of each node as `host:port`, newest first. */
 export type Addresses = Map<NodeId, readonly string[]>;
 
 export interface DirectoryInput {
   readonly self: NodeId;
-  /** Written here, and read by whoever dials. */
+  /** The directory writes this map, and the links read it when they dial. */
   readonly addresses: Addresses;
   readonly roster: Roster | null;
   readonly configuration: Configuration;
@@ -27,7 +29,9 @@ export interface DirectoryInput {
 
 const addressesMax = 3;
 
-/** At the n-th try in a row. Each is tried twice: the first try may be the one after a connection that was lost. */
+/**
+ * Picks the address for the next dial. Each address is tried twice, because the first failure may just be the lost connection.
+ */
 export const addressAt = (addresses: Addresses, id: NodeId, tries: number): string => {
   const known = addresses.get(id) ?? [];
   return known[(tries >> 1) % known.length] ?? '';
@@ -37,11 +41,11 @@ export class Directory {
   readonly #self: NodeId;
   readonly #addresses: Addresses;
   readonly #scope: Scope;
-  /** Who is connected, and on which disk. */
+  /** The connected peers and their disks. */
   readonly #connected = new Map<NodeId, Incarnation>();
   #founders: Roster;
   #configuration: Configuration;
-  /** What was said last, as text. */
+  /** The last VOTERS frame that was announced, as JSON. */
   #told = '';
 
   constructor({ self, addresses, roster, configuration }: DirectoryInput, scope: Scope) {
@@ -73,7 +77,7 @@ export class Directory {
         this.#connected.delete(event.peer);
         return;
       case 'voters.received':
-        // Who has slept for longer than this node knows less.
+        // Ignore a peer whose configuration is older than ours.
         if (event.frame.revision >= this.#configuration.revision) this.#find(event.frame.voters);
     }
   }
@@ -91,7 +95,7 @@ export class Directory {
     }
   }
 
-  /** All who are connected if there is news, else only who has just come. */
+  /** Sends the voter list to all connected peers if it has changed, and otherwise only to the peer that just connected. */
   #tell(newcomer?: NodeId): void {
     const { revision, ids } = this.#configuration;
     const voters = ids.flatMap((id) => {
@@ -107,7 +111,7 @@ export class Directory {
       if ((isNews || peer === newcomer) && !this.#findsAll(peer, disk)) send(this.#scope, peer, frame);
   }
 
-  /** A1. */
+  /** Whether the peer can find every voter through its own PEERS, because it and all voters are founders. */
   #findsAll(peer: NodeId, disk: Incarnation): boolean {
     const { voters } = this.#configuration;
     const isFounder = (id: NodeId, on: Incarnation): boolean => this.#founders.get(id) === on;

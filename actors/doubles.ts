@@ -1,11 +1,13 @@
 /**
- * Doubles: two processes that run as one node, because a data folder was copied or a NODE_ID given twice (R25a).
+ * Duplicate nodes: handles two processes that run as the same node, because a data directory was copied or a NODE_ID was used
+ * twice (R25a).
  *
- * The peer that both call finds them out (link.ts), keeps to the one that was there first, and tells everybody it can.
+ * A peer that both processes dial detects them (link.ts), keeps the one that connected first, and notifies every node it can
+ * reach.
  *
- * A1. The second one takes no part from the moment it is told: its folder stands where the other one's stood when it was
- *     copied, so a promise or an acknowledgement of it may contradict the first one's. That lasts until it is started
- *     again, and is noted on its disk as damage (R-D3): then it votes only once its log agrees with a leader's.
+ * The second process stops participating as soon as it is notified. Its data is as old as the copy, so its promises and
+ * acknowledgements could contradict those of the first process. It stays out until it is restarted. Its disk is also marked as
+ * damaged (R-D3), so that it then votes only after its log matches a leader's.
  */
 import type { DoublesEvent } from './events.ts';
 import type { Clock, LogLines } from './ports.ts';
@@ -16,13 +18,13 @@ import { type Scope, type ServiceLogic, service, tell } from './system.ts';
 
 export interface DoublesInput {
   readonly self: NodeId;
-  /** All that there is a link to; there may be more later. */
+  /** The peers that have a link. The set can grow later. */
   readonly peers: ReadonlySet<NodeId>;
   readonly clock: Clock;
   readonly log: LogLines;
 }
 
-/** The second one calls every second or so. */
+/** How long a duplicate stays reported. While the second process runs, it redials about once a second. */
 const recentMs = 15_000;
 
 export class Doubles {
@@ -35,7 +37,7 @@ export class Doubles {
     this.#scope = scope;
   }
 
-  /** Of this node and of others. */
+  /** The recently seen duplicates of this node and of other nodes. */
   get known(): readonly Double[] {
     const now = this.#input.clock.now();
     return [...this.#known.values()].flatMap(({ double, until }) => (until >= now ? [double] : []));

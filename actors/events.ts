@@ -1,7 +1,7 @@
 /**
- * Every event between the actors of a node, in one place. Facts are `noun.past-participle`, orders `noun.verb`.
+ * All events that the actors of a node send each other. Facts are named `noun.past-participle`, and commands `noun.verb`.
  *
- * Frames from peers reach the actor that handles them as `<kind>.received`; see `deliveredTo` in clock.ts.
+ * A frame from a peer reaches its actor as `<kind>.received`. See `deliveredTo` in post.ts.
  */
 import type {
   Appended,
@@ -39,7 +39,7 @@ import type { RecoveredLog } from './protocol/logicalLog.ts';
 import type { Timing } from './protocol/timing.ts';
 import type { Double } from './status.ts';
 
-/** Names a connection within this node's boot; rising, so that the newer one is known. */
+/** Identifies a connection within one boot of this node. Newer connections have higher keys. */
 export type ConnectionKey = number;
 
 export type FrameReceived<K extends FrameKind> = {
@@ -61,18 +61,18 @@ export type ClockEvent =
       readonly connection: ConnectionKey;
       readonly frame: Frame;
       readonly lamport: Lamport;
-      /** Of a ping: `sentAt` of this node's ping that it echoes, or -1. */
+      /** For a ping, the `sentAt` of our own ping that it echoes. Otherwise -1. */
       readonly roundTripSentAt: number;
-      /** Of a ping with an echo: the round trip, or -1. */
+      /** For a ping with an echo, the round-trip time. Otherwise -1. */
       readonly rttMs: number;
     }
   | { readonly type: 'batch.stamp'; readonly epoch: Epoch; readonly count: number; readonly floor: Lamport };
 
 export type WireEvent =
   | { readonly type: 'wire.attach'; readonly key: ConnectionKey; readonly connection: Connection }
-  /** With a reason: the connection is to be closed as well, behind what was sent on it. */
+  /** If `close` gives a reason, the connection is also closed, after the frames already sent on it. */
   | { readonly type: 'wire.detach'; readonly close?: string }
-  /** Another process calls as this peer, on this connection: does the present one still live? */
+  /** Another process has connected as this peer. The wire must find out whether the current one is still alive. */
   | { readonly type: 'rival.came'; readonly key: ConnectionKey }
   /** The peer's HELLO was accepted. */
   | { readonly type: 'wire.accept'; readonly key: ConnectionKey }
@@ -89,11 +89,11 @@ export type LinkEvent =
   | { readonly type: 'peer.answered'; readonly key: ConnectionKey; readonly greeted: Greeted }
   | { readonly type: 'peer.misbehaved'; readonly reason: string }
   | { readonly type: 'peer.fell-silent' }
-  /** It has answered since that other process called. */
+  /** The current process has answered a ping since its rival connected. */
   | { readonly type: 'peer.lives'; readonly rival: ConnectionKey }
   | { readonly type: 'link.renew'; readonly reason: string };
 
-/** What a link tells of its peer, to all whom it concerns. */
+/** A link sends these events to every actor that tracks peers. */
 export type PeerConnected = {
   readonly type: 'peer.connected';
   readonly peer: NodeId;
@@ -103,7 +103,7 @@ export type PeerConnected = {
 export type PeerDisconnected = {
   readonly type: 'peer.disconnected';
   readonly peer: NodeId;
-  /** The other side, or the network, ended it: R19 believes that, not its own closing. */
+  /** False if the peer or the network closed the connection. Only that is evidence that the peer is down (R19). */
   readonly byThisSide: boolean;
 };
 export type PeerGreeted = {
@@ -120,7 +120,7 @@ export type FormationEvent =
   | FrameReceived<'hello' | 'proposal'>
   | PeerDisconnected
   | { readonly type: 'roster.persisted' }
-  /** This process is the second one that runs as this node. */
+  /** This process is a duplicate: another one was already running as this node. */
   | { readonly type: 'voice.lost' }
   | { readonly type: 'damage.cleared' }
   | ConfigurationChanged
@@ -135,39 +135,41 @@ export type DirectoryEvent =
   | NodeBound
   | FrameReceived<'voters'>;
 
-// ---------------------------------------------------------------------------------------------------------- doubles
+// -------------------------------------------------------------------------------------------------- duplicate nodes
 
 export type DoublesEvent =
-  /** By a link: two processes call as this peer, and both live. */
+  /** A link has found two live processes that run as its peer. */
   { readonly type: 'double.found'; readonly double: Double } | FrameReceived<'doubled'>;
 
 // --------------------------------------------------------------------------------------------------------- election
 
-/** The newest one in this node's log (R26). */
+/** The newest configuration in this node's log has changed. It applies even before it is committed (R26). */
 export type ConfigurationChanged = { readonly type: 'configuration.changed'; readonly configuration: Configuration };
 
-/** This node belongs to a cluster, which was formed with this roster. */
+/** This node belongs to a cluster that was formed with this roster. */
 export type NodeBound = { readonly type: 'node.bound'; readonly roster: Roster };
 
 export type ElectionEvent =
   | (FrameReceived<'ping'> & { readonly roundTripSentAt: number; readonly rttMs: number })
   | FrameReceived<'probe' | 'probeOk' | 'probeNo' | 'prepare' | 'promise' | 'nack' | 'handover'>
-  /** An APPEND of an epoch that the pipeline does not follow. */
+  /** An APPEND from an epoch or leader that the pipeline is not following. */
   | { readonly type: 'append.strange'; readonly received: FrameReceived<'append'> }
-  /** `ms` is how long it took from the order on. */
+  /** `ms` is the time from the request until the promise was durable. */
   | { readonly type: 'promise.persisted'; readonly epoch: Epoch; readonly position: Position; readonly ms: number }
   | { readonly type: 'log.adopted'; readonly epoch: Epoch }
   | { readonly type: 'adoption.renewed' }
   | { readonly type: 'adoption.failed'; readonly epoch: Epoch }
   | { readonly type: 'barrier.committed'; readonly epoch: Epoch }
   | { readonly type: 'office.stuck'; readonly epoch: Epoch; readonly reason: string }
-  /** From the pipeline, at a heartbeat with news: its log's end, and its slowest fsync since. */
+  /**
+   * The pipeline's last position and its slowest fsync since the previous report. Sent on a heartbeat if there is anything new.
+   */
   | { readonly type: 'log.reported'; readonly position: Position; readonly fsyncMs: number }
   | { readonly type: 'peer.near'; readonly peer: NodeId; readonly near: boolean }
-  /** Data of this peer is coming in, and no ping among it. */
+  /** Data is arriving from this peer, but its pings are queued behind that data. */
   | { readonly type: 'peer.receiving'; readonly peer: NodeId }
   | { readonly type: 'office.drained'; readonly epoch: Epoch; readonly peer: NodeId }
-  /** The disk of this node. */
+  /** These two refer to this node's own disk. */
   | { readonly type: 'disk.filled' }
   | { readonly type: 'disk.freed' }
   | NodeBound
@@ -177,23 +179,23 @@ export type ElectionEvent =
   | PeerConnected
   | PeerDisconnected;
 
-/** Who leads, as this node knows it. */
+/** The current leader, as far as this node knows. */
 export type LeaderChanged = {
   readonly type: 'leader.changed';
   readonly leader: NodeId | null;
-  /** 0 without a leader. */
+  /** 0 if there is no leader. */
   readonly epoch: Epoch;
-  /** Only of this node itself: its barrier is committed. */
+  /** True only if this node is the leader and its barrier is committed. */
   readonly established: boolean;
 };
 
 // ----------------------------------------------------------------------------------------------- replicator, pipeline
 
-/** What the election makes of the replicator. */
+/** Role changes. The election sends them to the replicator, which passes them to the pipeline. */
 export type OfficeEvent =
   /**
-   * Nobody leads; `promised` is what this node promised last, and to whose candidate it serves its log. A new promise goes
-   * on to the writer from here, behind everything that the pipeline has written (R3).
+   * There is no leader. `promised` is the newest promised epoch, and that epoch's candidate may fetch this node's log. The
+   * pipeline passes a new promise on to the writer, so that it is queued after all earlier writes (R3).
    */
   | {
       readonly type: 'office.halted';
@@ -201,7 +203,7 @@ export type OfficeEvent =
       readonly to: Incarnation | null;
       readonly isNew: boolean;
     }
-  /** `appends`: what the leader sent while the promise to it was on its way to the disk. */
+  /** `appends` are the frames that the leader sent while the promise to it was being persisted. */
   | {
       readonly type: 'office.following';
       readonly epoch: Epoch;
@@ -221,7 +223,7 @@ export type ReplicatorEvent =
 
 export interface LogReadBack {
   readonly type: 'log.read-back';
-  /** For whom; this node itself, when it wants to know what a key has brought. */
+  /** The peer that needs the batches, or this node itself if they were read for a key lookup or a trim. */
   readonly peer: NodeId;
   readonly purpose: 'append' | 'data' | 'key' | 'trim';
   readonly epoch: Epoch;
@@ -233,41 +235,41 @@ export type PipelineEvent =
   | FrameReceived<
       'append' | 'ack' | 'reject' | 'fetch' | 'fetchBack' | 'gone' | 'data' | 'forward' | 'readIndex' | 'ask'
     >
-  /** By a person at this node. */
+  /** An admin request that was made at this node. */
   | { readonly type: 'order.asked'; readonly nonce: number; readonly order: Order }
   | { readonly type: 'batch.stamped'; readonly epoch: Epoch; readonly firstLamport: Lamport }
   | { readonly type: 'log.persisted'; readonly ticket: number; readonly ms: number }
-  /** By the leading pipeline itself: clients have their answers, now the followers hear of the commit. */
+  /** The leader's own timer: followers must now be sent the commit index, unless a batch has already carried it. */
   | { readonly type: 'commit.untold' }
   | { readonly type: 'writes.due' }
   | LogReadBack
   | { readonly type: 'write.submitted'; readonly epoch: Epoch; readonly writes: readonly ForwardedWrite[] }
-  /** The election's part of a ping; the pipeline adds what it owns and passes it on. */
+  /** The election's part of a ping. The pipeline adds its own fields and sends it. */
   | { readonly type: 'ping.fill'; readonly ping: Ping; readonly timing: Timing; readonly quorumConnected: boolean }
   | { readonly type: 'ping.noted'; readonly peer: NodeId; readonly ping: Ping; readonly rttMs: number }
-  /** By this node's own readers. */
+  /** A linearizable read at this node needs a read index. */
   | { readonly type: 'readIndex.wanted'; readonly nonce: number; readonly leader: NodeId }
-  /** Committed batches from the one that holds message `afterId + 1`, for a client. */
+  /** Reads committed batches for a client, starting with the one that holds message `afterId + 1`. */
   | { readonly type: 'messages.read'; readonly afterId: number; readonly maxBytes: number; readonly reply: ReadReply }
-  /** No majority has room for what would be appended. */
+  /** Too few voters have disk space to commit a write. */
   | { readonly type: 'disk.filled' }
   | { readonly type: 'disk.freed' }
   | { readonly type: 'damage.cleared' }
-  /** R37: the answer to `log.measure`. */
+  /** The reply to `log.measure`, for retention by size (R37). */
   | { readonly type: 'log.measured'; readonly first: Index }
-  /** Every few seconds. */
+  /** Sent every few seconds. */
   | { readonly type: 'space.measured'; readonly space: DiskSpace }
-  /** Files have gone: the log begins behind this place. */
+  /** Old segments were deleted. The log now starts after `beginning`. */
   | { readonly type: 'log.shortened'; readonly beginning: Position; readonly lowestId: number }
   | NodeBound
   | PeerConnected
   | PeerDisconnected;
 
-/** The commit moved: the batches that became committed, in order. */
+/** The commit index has advanced. `batches` are the newly committed batches, in order. */
 export type CommitAdvanced = {
   readonly type: 'commit.advanced';
   readonly commit: Index;
-  /** Lamport time of the committed end, barriers included. */
+  /** The Lamport time of the last committed entry, which may be a barrier. */
   readonly lamport: Lamport;
   readonly lastId: number;
   readonly batches: readonly Batch[];
@@ -276,11 +278,11 @@ export type CommitAdvanced = {
 // -------------------------------------------------------------------------------------------------- store, writer
 
 export type StoreEvent =
-  /** By the writer: there is no room for what waits; there is some again. */
+  /** The writer reports that the disk has run out of space, or that it has space again. */
   | { readonly type: 'disk.filled' }
   | { readonly type: 'disk.freed' }
   | { readonly type: 'disk.failed'; readonly reason: string }
-  /** All that was asked for is written. */
+  /** The writer has completed everything in its queue. */
   | { readonly type: 'writer.finished' }
   | { readonly type: 'store.close'; readonly closed: () => void };
 
@@ -289,35 +291,35 @@ export type WriterEvent =
   | {
       readonly type: 'log.write';
       readonly ticket: number;
-      /** Of the office that writes; adopted batches are older. */
+      /** The epoch in which the batch is being written. An adopted batch itself is from an older epoch. */
       readonly epoch: Epoch;
       readonly previous: Position;
       readonly batch: Batch;
       readonly commit: Index;
-      /** It stands in place of the whole log (R34). */
+      /** The batch replaces the whole log, because the entries before it have been trimmed (R34). */
       readonly begins: boolean;
-      /** A peer sent it, and perhaps others right behind it. */
+      /** The batch came from a peer, so more may follow immediately and can share its fsync. */
       readonly isReceived?: boolean;
     }
-  /** R35: files go that hold only entries before this one, all of them committed. */
+  /** Deletes the segments that hold only entries before this index. All those entries are committed (R35). */
   | { readonly type: 'log.drop'; readonly before: Index; readonly commit: Index }
-  /** The same by a leader's word: only where there is no room. */
+  /** Like `log.drop`, but the new start may be known only from a leader's ping. It is applied only if the disk is full (R35). */
   | { readonly type: 'start.heard'; readonly index: Index }
   | { readonly type: 'space.measured'; readonly freeBytes: number }
-  /** While there is nothing to write. */
+  /** Passes on the commit index when there is no batch to carry it. */
   | { readonly type: 'commit.noted'; readonly commit: Index }
   | { readonly type: 'promise.persist'; readonly epoch: Epoch; readonly to: Incarnation | null }
   | { readonly type: 'roster.persist'; readonly clusterId: string; readonly roster: Roster }
   | { readonly type: 'voice.lost' }
   | { readonly type: 'damage.clear' }
-  /** Batches that have left the memory of the pipeline. */
+  /** Reads batches that are no longer in the pipeline's memory. */
   | { readonly type: 'log.read'; readonly after: Index; readonly maxBytes: number; readonly reply: ReadReply }
   | { readonly type: 'messages.read'; readonly afterId: number; readonly maxBytes: number; readonly reply: ReadReply }
-  /** Where a log would begin of which the files have at most so many bytes. */
+  /** Asks at which index the log would have to start for its files to fit in `bytes`. */
   | { readonly type: 'log.measure'; readonly bytes: number; readonly reply: (first: Index) => void }
   | { readonly type: 'writer.finish' }
   | WriterProgress;
-/** What the disk has done of it, and what is due. */
+/** Events that the writer sends to itself: completed disk operations and expired timers. */
 export type WriterProgress =
   | {
       readonly type: 'group.written';
@@ -330,7 +332,7 @@ export type WriterProgress =
   | { readonly type: 'files.dropped'; readonly before: Index; readonly isDone: boolean }
   | { readonly type: 'order.saved' }
   | { readonly type: 'commit.marked'; readonly commit: Index }
-  /** There is room for the next segment, or none. */
+  /** Whether the next segment fits on the disk has changed. */
   | { readonly type: 'room.changed' }
   | { readonly type: 'group.due' }
   | { readonly type: 'quiet.due' }
@@ -343,7 +345,7 @@ export type GatewayEvent =
   | { readonly type: 'flow.high' }
   | { readonly type: 'flow.low' }
   | { readonly type: 'flow.full' }
-  /** This node has no room, or no majority has. */
+  /** This node's disk is full, or too few voters have disk space. */
   | { readonly type: 'disk.filled' }
   | { readonly type: 'disk.freed' };
 
@@ -361,19 +363,19 @@ export type IngressEvent =
   | PeerDisconnected
   | CommitAdvanced
   | FrameReceived<'forwardOk' | 'forwardNo'>
-  /** This node's log begins anew (R34). */
+  /** This node's log was replaced by one with a later start (R34). */
   | { readonly type: 'log.begun' }
-  /** The same answers from this node's own pipeline. */
+  /** The local equivalents of FORWARD_OK and FORWARD_NO, sent when this node is the leader. */
   | { readonly type: 'write.done'; readonly answer: ForwardOk }
   | { readonly type: 'write.refused'; readonly answer: ForwardNo }
-  /** By a ping of the leader. */
+  /** The round-trip time to the leader, measured by a ping. */
   | { readonly type: 'leader.measured'; readonly rttMs: number }
   | { readonly type: 'send.due' }
   | { readonly type: 'deadline.due' }
   | { readonly type: 'gate.changed'; readonly gate: Gate }
   | { readonly type: 'node.stopping' };
 
-/** A commit listener of this node itself: it sees the batches too. */
+/** A commit listener inside the node. Unlike a `CommitListener`, it also receives the batches. */
 export type BatchesListener = (point: ReadPoint, batches: readonly Batch[]) => void;
 
 export type SessionsEvent =
@@ -392,7 +394,7 @@ export type SessionsEvent =
   | { readonly type: 'readIndex.refused'; readonly nonce: number }
   | { readonly type: 'deadline.due' };
 
-// ---------------------------------------------------------------------------------------------------------- council
+// --------------------------------------------------------------------------------------------------- admin requests
 
 export type CouncilEvent =
   | { readonly type: 'order.given'; readonly order: Order; readonly settle: (answer: OrderOutcome) => void }
@@ -421,7 +423,7 @@ export type MetricsEvent =
   | { readonly type: 'election.begun' }
   | { readonly type: 'leader.counted'; readonly self: boolean; readonly epoch: Epoch }
   | { readonly type: 'leader.missed' }
-  /** Of one peer's wire, since the last one: at every ping that leaves. */
+  /** One wire's counts since its previous report. Sent with every outgoing ping. */
   | ({ readonly type: 'frames.counted' } & FrameCounts)
   | { readonly type: 'frame.dropped' }
   | { readonly type: 'line.due' }
@@ -429,18 +431,18 @@ export type MetricsEvent =
 
 // --------------------------------------------------------------------------------------------------------- observer
 
-/** Somebody on this node who looks; the object itself is its name. */
+/** A local subscriber to views. It is identified by object identity. */
 export interface Viewer {
   readonly show: (views: readonly SeenView[]) => void;
 }
 export type ObserverEvent =
-  /** Begins to look, or wants something else from now on. */
+  /** Subscribes a viewer, or changes what it is subscribed to. */
   | { readonly type: 'views.wanted'; readonly viewer: Viewer; readonly wanted: Wanted }
   | { readonly type: 'views.unwanted'; readonly viewer: Viewer }
   | { readonly type: 'view.due' }
   | { readonly type: 'past.wanted'; readonly question: string; readonly settle: (pasts: readonly PastOfPeer[]) => void }
   | { readonly type: 'past.due' }
-  /** This node's own, for a peer. */
+  /** This node's own incident history, loaded at a peer's request. */
   | {
       readonly type: 'past.found';
       readonly peer: NodeId;
@@ -460,24 +462,24 @@ export interface Violation {
 export interface Recovered {
   readonly identity: Identity;
   readonly log: RecoveredLog;
-  /** The keys of the committed log. */
+  /** The idempotency keys of the committed log. */
   readonly keys: KeyTable;
-  /** Batches that were stored with a lower Lamport time than what came before. */
+  /** Stored batches whose Lamport time is not higher than that of their predecessor. */
   readonly violations: readonly Violation[];
-  /** The log was kept in memory only, and is gone. */
+  /** The log was kept only in memory and was lost in the restart. */
   readonly memoryLost: boolean;
 }
 
 export type NodeEvent =
   | { readonly type: 'store.recovered'; readonly recovered: Recovered }
   | { readonly type: 'store.failed'; readonly reason: string }
-  /** A peer has called; it may be one that nobody here has heard of. */
+  /** A peer has dialled this node. It may be one that we have no link for yet. */
   | { readonly type: 'peer.called'; readonly key: ConnectionKey; readonly connection: Connection }
-  /** They vote, or did. */
+  /** Current or former voters that this node should connect to. */
   | { readonly type: 'peers.found'; readonly peers: readonly NodeId[] }
   | { readonly type: 'node.stop'; readonly stopped: () => void }
   | { readonly type: 'office.left' }
-  /** Of all writes that this node sent it is known what became of them. */
+  /** No client write is pending at this node any more. */
   | { readonly type: 'writes.settled' }
   | { readonly type: 'store.closed' };
 

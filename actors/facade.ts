@@ -1,8 +1,8 @@
 /**
- * What the edge (HTTP, sockets) may ask of a node. Promises exist only here: behind it everything is events, and
- * nodeFacade.ts turns one into the other.
+ * The interface between a node and the HTTP layer. This is the only place with promises: inside the node everything is an
+ * event, and nodeFacade.ts translates between the two.
  *
- * A call never rejects: trouble is a value. Only a bug throws.
+ * Calls never reject. Errors are returned as values, and only a bug throws.
  */
 import type { ChartView, SeenView, Wanted } from './observation.ts';
 import type { Batch } from './protocol/batch.ts';
@@ -15,28 +15,31 @@ import type { ClusterStatus, NodeStatus } from './status.ts';
 // -------------------------------------------------------------------------------------------------------- writing
 
 export interface AppendRequest {
-  /** UTF-8, at least one; they become one write: contiguous, all or none. */
+  /** One or more UTF-8 messages. They form one write, which is appended contiguously and atomically. */
   readonly contents: readonly Buffer[];
   readonly key?: { readonly key: string; readonly bodyHash: Buffer } | undefined;
-  /** With a key: a Lamport time that the client had seen before it first tried. What may be forgotten is KEY_EXPIRED. */
+  /**
+   * For a keyed write, a Lamport time that the client saw before its first attempt. If keys from that time may have been
+   * forgotten, the write fails with KEY_EXPIRED.
+   */
   readonly keySince?: Lamport | undefined;
-  /** The client's session token: the write is taken only after this node's commit has reached it. */
+  /** The client's Lamport token. The write waits until this node has committed up to that time. */
   readonly lamportTime?: Lamport | undefined;
   /** How long the caller waits, in milliseconds. */
   readonly timeoutMs: number;
   /**
-   * Writes with the same lane (the object itself is its name) enter the log in the order in which they were asked, up
-   * to the first that fails; what waits behind that one is certainly not done.
+   * Per-producer ordering. Writes that pass the same lane object enter the log in the order of their calls. After one of them
+   * fails, those still waiting fail as `not_done`.
    */
   readonly lane?: object;
 }
 
-/** So many writes of one message each, at the price of one: message i has the key `session:first + i` (R10e). */
+/** A run: many single-message writes for the cost of one. Message i has the idempotency key `session:first + i` (R10e). */
 export interface RunRequest extends Omit<AppendRequest, 'key'> {
   readonly session: string;
   readonly first: number;
 }
-/** One for all its messages, or one for each. */
+/** Either one outcome for the whole run, or one per message. */
 export type RunOutcomes = readonly (Appended | Trouble)[];
 
 /** Message i of the request has id `firstId + i` and Lamport time `firstLamport + i`. */
@@ -45,15 +48,15 @@ export interface Appended {
   readonly firstId: number;
   readonly firstLamport: Lamport;
   readonly count: number;
-  /** The origin: the node that took the write first (of an earlier try, when `repeated`). */
+  /** The node that received the write from the client. If `repeated` is set, this refers to the earlier attempt. */
   readonly nodeId: NodeId;
   readonly seen: number;
   readonly physicalSeconds: number;
-  /** The key was known: this is the answer of the first try. */
+  /** The write was a duplicate, and this is the result of the first attempt. */
   readonly repeated: boolean;
 }
 
-/** Why a call was not served. `http/answer/errors.ts` maps each to a status, a sentence and a hint. */
+/** Why a call failed. `http/answer/errors.ts` maps each code to a status, a message and a hint. */
 export type TroubleCode =
   | 'NO_LEADER'
   | 'LEADER_UNREACHABLE'
@@ -74,9 +77,9 @@ export type TroubleCode =
 export interface Trouble {
   readonly kind: 'trouble';
   readonly code: TroubleCode;
-  /** `not_done`: certainly not in the log, a retry is safe. `unknown`: it may be, or may yet come to be. */
+  /** `not_done`: the write is definitely not in the log, so a retry is safe. `unknown`: it may be committed, now or later. */
   readonly outcome: 'not_done' | 'unknown';
-  /** What is known, for the error text: where this node stands, what was asked. */
+  /** Details for the error message, such as the node's state and what was requested. */
   readonly detail: string;
   readonly retryAfterMs?: number;
 }
@@ -89,12 +92,12 @@ export interface ReadRequest {
   readonly timeoutMs: number;
 }
 
-/** Up to where the caller may read: this node's commit once the request's conditions held. */
+/** How far the caller may read: this node's commit point at the moment when the request's conditions were met. */
 export interface ReadPoint {
   readonly kind: 'ready';
-  /** The newest id given out, 0 = none. */
+  /** The highest committed message id, or 0 if there is none. */
   readonly lastId: number;
-  /** Lamport time of the newest committed *message*, 0 = none. */
+  /** The Lamport time of the newest committed *message*, or 0 if there is none. */
   readonly lastLamport: Lamport;
 }
 
@@ -108,19 +111,19 @@ export interface Message {
   readonly seen: number;
 }
 
-// -------------------------------------------------------------------------------------------------------- looking
+// ----------------------------------------------------------------------------------------------------- monitoring
 
-/** Counters since the process began (or the last reset); see metrics.ts. */
+/** Counters since the process started or since the last reset. See metrics.ts. */
 export interface MetricsReading {
   readonly uptimeSeconds: number;
   readonly messagesSent: number;
   readonly messagesReceived: number;
   readonly causalityViolations: number;
   readonly leaderElections: number;
-  /** Replicate-to-acknowledge, over the last minute. */
+  /** The time from sending a batch until a follower acknowledges it, over the last minute. */
   readonly averageLatencyMs: number;
   readonly p95LatencyMs: number;
-  /** Over the last 10 s. */
+  /** Averaged over the last 10 seconds. */
   readonly messagesPerSecond: number;
   readonly latencyMeasurements: readonly { readonly source: NodeId; readonly target: NodeId; readonly ms: number }[];
   /** Cumulative histograms in seconds: upper bounds and counts at or below each; the last bound is Infinity. */
@@ -134,66 +137,66 @@ export interface Histogram {
   readonly sumSeconds: number;
 }
 
-/** Gets this node's new view and its peers' newest, at most every 100 ms; must be quick. */
+/** Receives this node's new view and the latest views of its peers, at most every 100 ms. It must return quickly. */
 export type ViewListener = (views: readonly SeenView[]) => void;
-/** Somebody who looks, until `end`. */
+/** A subscription to views. It lasts until `end` is called. */
 export interface Watching {
-  /** Something else from now on. */
+  /** Changes what the views should include. */
   want(wanted: Wanted): void;
   end(): void;
 }
 
-/** What a peer kept of some time, as far as it can be had. */
+/** A peer's incident history for the requested period, or the reason why it is unavailable. */
 export type PastOfPeer = { readonly peer: NodeId } & (
   | {
       readonly kind: 'answered';
       readonly bytes: Buffer;
-      /** Of its wall clock, before this node's, and how wrong that may be. */
+      /** How far the peer's wall clock is ahead of ours, and the error bound of that estimate. */
       readonly aheadMs: number;
       readonly withinMs: number;
     }
   | { readonly kind: 'unreachable' | 'too_old' }
 );
 
-/** Called after each advance of the commit, in order; must be quick. */
+/** Called in order, each time the commit index advances. It must return quickly. */
 export type CommitListener = (point: ReadPoint) => void;
 
-/** What came of an order for the whole cluster. */
+/** The outcome of an admin request. */
 export type OrderOutcome =
   | Exclude<OrderAnswer, { kind: 'notLeader' }>
-  /** Nobody has said it in time; `cluster` tells what is true. */
+  /** No answer arrived in time. Call `cluster()` to see whether the request took effect. */
   | { readonly kind: 'unknown' };
 
 export interface NodeFacade {
   append(request: AppendRequest): Promise<Appended | Trouble>;
   appendRun(request: RunRequest): Promise<RunOutcomes>;
-  /** Why a write of so many bytes would be refused now, or, without a size, any at all: to be asked before a body is read. */
+  /** Returns why a write of this size (or, without a size, any write) would be refused now. Call it before reading a body. */
   writeRefusal(bytes?: number): Trouble | null;
-  /** Waits until the request's conditions hold. */
+  /** Waits until the request's conditions are met. */
   readPoint(request: ReadRequest): Promise<ReadPoint | Trouble>;
   /**
-   * Committed batches that hold the messages with ids in (afterId, upToId], in order: at least one when there are any,
-   * about `maxBytes` in all. The first and the last may hold more than was asked for: cut by id. Read big blocks, again
-   * from the last batch's `nextId - 1`, until nothing comes.
+   * Returns the committed batches that hold the messages with ids in (afterId, upToId], in order. The result is about
+   * `maxBytes` long, and has at least one batch if there are any. The first and last batch may hold extra messages, so filter
+   * by id. To read a long range, call again from the last batch's `nextId - 1` until the result is empty.
    */
   read(afterId: number, upToId: number, maxBytes: number): Promise<readonly Batch[]>;
-  /** Which messages stand behind this id in a row; where others are missing, why. */
+  /** Returns the next contiguous range of message ids after this id and, if ids are missing before that range, the reason. */
   idsAfter(id: number): Ids;
-  /** Names the log, for as long as it is the same one; null while this node has no committed entry of it. */
+  /** Identifies the log, and changes only if the log is replaced. Null until this node has committed an entry. */
   logId(): string | null;
   status(): NodeStatus;
-  /** Who belongs to the cluster and who votes, as this node knows it. */
+  /** The cluster's members and voters, as far as this node knows. */
   cluster(): ClusterStatus;
-  /** Asks whoever leads to change that (R28). */
+  /** Sends an admin request, such as a membership change (R28), to the leader. */
   order(order: Order): Promise<OrderOutcome | Trouble>;
   metrics(): MetricsReading;
   resetMetrics(): void;
   /** Returns the function that ends the subscription. */
   onCommit(listener: CommitListener): () => void;
-  /** Shows the cluster while it runs; nothing is recorded or asked of peers before the first and after the last one. */
+  /** Subscribes to live views of the cluster. Without subscribers, nothing is recorded or requested from peers. */
   watch(wanted: Wanted, listener: ViewListener): Watching;
-  /** Asks all peers what they kept of their past (ports.ts `Past`); resolves within two seconds. */
+  /** Queries the incident history of all peers (`Past` in ports.ts). Resolves within two seconds. */
   recall(question: string): Promise<readonly PastOfPeer[]>;
-  /** The statecharts of a node, as data. Of an actor `link:2` it is the one with the id `link`. */
+  /** The node's statecharts as data. They are listed per machine, so the actor `link:2` uses the chart `link`. */
   charts(): readonly ChartView[];
 }

@@ -1,19 +1,20 @@
 /**
- * Formation: who the voters of this cluster are (R25), and whether a peer that greets is one of them.
+ * Formation: bootstraps the cluster (R25), and decides during each handshake whether the peer belongs to it.
  *
- *   virgin --roster persisted--> bound
+ *   virgin --roster drawn or received--> binding --roster persisted--> bound
  *
- * Three empty disks become one cluster when the lowest id has heard all of them; whoever holds the roster repeats it to
- * those that missed it. An empty folder that meets a cluster joins it, and copies its log; it does not vote until the
- * configuration in the log names it (R31), also when the cluster knows its id with another disk.
+ * Nodes with empty disks form a cluster once the lowest id has heard from all of them. That node generates the cluster id and
+ * the roster, which lists the founders and their disks. Any node that has the roster passes it on to nodes that missed it. A
+ * node with an empty data directory that meets an existing cluster joins as a learner. It does not vote until the configuration
+ * in the log names its disk (R31), even if its id is already a voter with another disk.
  *
- * A1. The drawer makes {clusterId, roster} durable before it proposes them; the first that a virgin node accepts binds
- *     it for ever.
- * A2. Whoever belongs to the same cluster is taken; who votes is counted elsewhere (R27). Nodes before version 3 of the
- *     connections count by ids: with them nobody speaks whose disk the roster does not name.
- * A3. A node whose log in memory is gone says so in each HELLO until it may vote again AND knows a leader: not only until
- *     it has met all the others that lost theirs. Else one that met them first, and then lost its connections, would never
- *     be believed again, and no majority could vote. Without a leader its log is still empty: nobody can miss anything.
+ * - The lowest id persists the cluster id and roster before it proposes them. The first proposal that a node accepts binds it
+ *   permanently.
+ * - Every member of the same cluster is accepted, voter or not; quorums are counted elsewhere (R27). Peers with a connection
+ *   version below 3 count votes by id alone, so they are accepted only if the roster names their disk.
+ * - A node that has lost its in-memory log says so in every HELLO until it may vote again AND knows a leader. Meeting all the
+ *   other nodes that lost their logs is not enough. If a node met them first and then lost its connections, the others would
+ *   never learn of its loss, and no majority could vote. The claim is safe, because without a leader its log is still empty.
  */
 import { assign, enqueueActions, setup } from 'xstate';
 import type { ConnectionKey, FormationEvent } from './events.ts';
@@ -31,7 +32,7 @@ export type IdentityTrouble = 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' 
 
 export interface FormationInput {
   readonly identity: Identity;
-  /** The newest in this node's log (R26). */
+  /** The newest configuration in this node's log (R26). */
   readonly configuration: Configuration;
   readonly about: About;
   readonly priority: number;
@@ -47,19 +48,21 @@ interface Greeting {
 }
 
 export interface FormationContext extends FormationInput {
-  /** Until it agrees with a leader, or all logs in memory are lost (R-D3). */
+  /**
+   * True until this node's log matches a leader's again, or until all voters turn out to have lost their in-memory logs (R-D3).
+   */
   readonly damaged: boolean;
   readonly hasLeader: boolean;
   readonly clusterId: string | null;
   readonly roster: Roster | null;
   readonly greetings: ReadonlyMap<NodeId, Greeting>;
-  /** Peers whose configuration or cluster is another, by their last HELLO. */
+  /** Peers whose last HELLO named different voters or a different cluster. */
   readonly mismatched: ReadonlySet<NodeId>;
   /** Why and when each peer's last HELLO was refused. It is only reported, and decides nothing. */
   readonly refused: ReadonlyMap<NodeId, RefusedPeer & { readonly at: number }>;
-  /** Another process runs as this node, and was there first: this one greets nobody (doubles.ts). */
+  /** Another process was already running as this node, so this one refuses all handshakes (doubles.ts). */
   readonly isSecond: boolean;
-  /** What the log has been told already. */
+  /** The problem that was logged last, so that it is not logged repeatedly. */
   readonly told: IdentityTrouble | null;
 }
 
@@ -82,15 +85,15 @@ export function identityTrouble({
 type Because = 'version' | 'mismatch' | 'incarnation';
 export type Judgement =
   | { readonly kind: 'accept' }
-  /** Not yet: one of the two belongs to no cluster. */
+  /** Too early to decide, because one of the two nodes does not belong to a cluster yet. */
   | { readonly kind: 'wait' }
   | { readonly kind: 'refuse'; readonly reason: string; readonly because: Because };
 
-/** Who this node thinks votes: the roster, or, before there is one, its configuration file. */
+/** The founding members: those in the roster or, before there is a roster, those that this node was configured with. */
 const membersOf = ({ roster, membership }: Pick<Identity, 'roster' | 'membership'>): readonly NodeId[] =>
   roster === null ? membership : [...roster.keys()].sort((a, b) => a - b);
 
-/** What a node makes of a peer's HELLO (A2). */
+/** Decides whether to accept a peer's HELLO. */
 export function judge(
   mine: Pick<Identity, 'clusterId' | 'roster' | 'membership'>,
   hello: Hello,
@@ -127,7 +130,7 @@ export function judge(
     );
   return { kind: hello.clusterId === null ? 'wait' : 'accept' };
 }
-/** R42: whoever was given up is no fault of this node's configuration. */
+/** Explains a refusal after a rescue (R42). A node that was left behind is not a configuration mismatch. */
 const wordsOfRescue = (ours: string, theirs: string): string =>
   ours === formedAs(ours)
     ? `the cluster was rescued without this node, and is another one now (${theirs}): to join it, start in an empty folder`
@@ -160,7 +163,7 @@ export const refusedLately = ({ refused, clock }: FormationContext): readonly Re
     .map(({ id, cause }) => ({ id, cause }))
     .sort((a, b) => a.id - b.id);
 
-/** Every voter kept its log in memory, and all of them are gone: there is nothing left to agree with. */
+/** Whether every voter kept its log in memory and lost it. Then there is no log left to catch up with. */
 const isLostEverywhere = ({
   identity: { nodeId },
   configuration: { voters },
@@ -190,7 +193,7 @@ export const formation = setup({
   guards: {
     hasRoster: ({ context }) => context.roster !== null,
     isSecond: ({ context }) => context.isSecond,
-    /** The lowest id draws the cluster, once it holds virgin HELLOs of all voters on open connections. */
+    /** The lowest id creates the cluster once all other voters are connected and none of them belongs to a cluster. */
     isDrawer: ({ context }) => {
       const { membership, nodeId } = context.identity;
       return (
@@ -232,7 +235,7 @@ export const formation = setup({
         if (judgement.kind === 'refuse' && judgement.because === 'mismatch') mismatched.add(peer);
         else mismatched.delete(peer);
         const greetings = new Map(context.greetings);
-        // One that is refused counts for nothing: no cluster is drawn with it.
+        // A refused peer must not count towards forming a cluster.
         if (judgement.kind === 'refuse') greetings.delete(peer);
         else greetings.set(peer, { hello: frame, key: connection });
         const refused = new Map(context.refused);
@@ -243,7 +246,7 @@ export const formation = setup({
         return { mismatched, greetings, refused };
       },
     ),
-    /** Who had other PEERS then may join now; who belongs to another cluster greets again. */
+    /** A peer with different PEERS may join now that the cluster exists. A peer from another cluster will be refused again. */
     forgetMismatches: assign({ mismatched: new Set<NodeId>(), refused: new Map(), told: null }),
     forgetGreeting: assign(({ context }, peer: NodeId) => {
       const greetings = new Map(context.greetings);
@@ -264,7 +267,7 @@ export const formation = setup({
     ) => {
       const { clusterId, roster } = context;
       const judgement = judgeIn(context, frame);
-      // Also to the one that is refused, so that it learns with which disk the cluster knows it.
+      // A refused peer gets the roster too, so that it learns which disk the cluster expects it to have.
       if (frame.clusterId === null && clusterId !== null && roster !== null)
         send({ self, system }, peer, { kind: 'proposal', clusterId, roster });
       if (judgement.kind === 'accept')
@@ -285,7 +288,7 @@ export const formation = setup({
       enqueue.assign({ clusterId, roster });
       enqueue(() => tell({ self, system }, 'writer', { type: 'roster.persist', clusterId, roster }));
     }),
-    /** Every connection begins anew, with greetings that name the cluster. */
+    /** Proposes the roster, then reconnects to every peer so that the new handshakes carry the cluster id. */
     proposeAndRenew: ({ context, self, system }) => {
       const { clusterId, roster } = context;
       if (clusterId === null || roster === null) return;
@@ -370,7 +373,7 @@ export const formation = setup({
       },
     },
     binding: {
-      // HELLOs are noted, not answered: their connections begin anew once the roster is on disk.
+      // HELLOs are recorded but not answered, because their connections are reopened once the roster is on disk.
       on: {
         'hello.received': { actions: { type: 'noteGreeting', params: ({ event }) => event } },
         'roster.persisted': { target: 'bound', actions: ['proposeAndRenew', 'forgetMismatches'] },

@@ -1,11 +1,12 @@
 /**
- * Gateway: whether this node takes writes now. The ingress asks nobody: it is told when the gate changes.
+ * Gateway: the admission control state, which says whether this node accepts writes. Each change is pushed to the ingress, so a
+ * write never has to pass through this statechart.
  *
- *   waiting     no leader is known: writes are held up to their deadline
- *   open        they pass
- *   throttled   much is waiting: bulk writes are refused first
- *   shedding    too much is waiting: every write is refused, certainly not done
- *   diskFull    this node's disk is full, or no majority has room
+ *   waiting     no leader is known, so writes are held until their deadline
+ *   open        writes are accepted
+ *   throttled   the backlog is large, so large writes are refused
+ *   shedding    the backlog is full, so every write is refused as not done
+ *   diskFull    this node's disk is full, or too few voters have disk space
  */
 import { assign, setup } from 'xstate';
 import type { Gate, GatewayEvent } from './events.ts';

@@ -1,13 +1,12 @@
 /**
- * Lets somebody look at every event and every state of a node's actors, while it runs.
+ * Streams every event and state of a running node's actors to an inspector.
  *
- * I1. While nobody looks nothing is attached: an attached observer costs every event 2 to 3 µs.
- * I2. A record is made only when it is asked for, and is bounded in depth and size whatever it shows; so whoever cannot keep
- *     up drops records before they cost anything.
+ * - Nothing is attached while no inspector is connected, because an attached observer adds 2 to 3 µs to every event.
+ * - Records are built lazily and are bounded in depth and size. A consumer that cannot keep up can drop them at no cost.
  */
 import type { AnyActorRef, InspectionEvent } from 'xstate';
 
-/** As XState's own inspection names them, and as Stately's inspector takes them. */
+/** The record format of XState's inspection API, which Stately's inspector accepts. */
 export type InspectedRecord =
   | {
       readonly type: '@xstate.actor';
@@ -15,7 +14,7 @@ export type InspectedRecord =
       readonly sessionId: string;
       readonly rootId: string;
       readonly parentId: string | undefined;
-      /** Of a statechart its definition as JSON, functions replaced by their names. */
+      /** A statechart's definition as JSON, with functions replaced by their names. */
       readonly definition: string | undefined;
       readonly snapshot: object;
     }
@@ -34,7 +33,7 @@ export type InspectedRecord =
       readonly snapshot: object;
     };
 
-/** Begins with the actors that there are; returns what ends it. */
+/** Reports the existing actors, then everything that happens. Returns a function that ends the inspection. */
 export function inspectActors(root: AnyActorRef, take: (make: () => InspectedRecord) => void): () => void {
   const rootId = root.sessionId;
   for (const actor of family(root)) take(() => actorRecord(actor, rootId));
@@ -69,7 +68,7 @@ const actorRecord = (actor: AnyActorRef, rootId: string): InspectedRecord => ({
   snapshot: shown(actor.getSnapshot()),
 });
 
-/** The actor and all below it, parents first. */
+/** Lists an actor and all its descendants, parents first. */
 function family(actor: AnyActorRef): AnyActorRef[] {
   const { children = {} } = (actor.getSnapshot() ?? {}) as {
     readonly children?: Readonly<Record<string, AnyActorRef>>;
@@ -92,7 +91,7 @@ interface AnySnapshot {
   readonly error?: unknown;
 }
 
-/** What a viewer needs of a snapshot; a service has no more than its state in figures. */
+/** The parts of a snapshot that an inspector needs. A service actor has no state value, only a context. */
 function shown(snapshot: unknown): object {
   const { status, value, context, error } = (snapshot ?? {}) as AnySnapshot;
   return { status, ...(value !== undefined && { value }), context: bounded(context), error: bounded(error) };
@@ -105,7 +104,7 @@ const membersMax = 24;
 const valuesMax = 200;
 const textMax = 120;
 
-/** A copy that is certainly JSON, and small (I2). */
+/** Returns a small copy of any value that is safe to serialize as JSON. */
 export function bounded(value: unknown): unknown {
   let left = valuesMax;
 

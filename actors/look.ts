@@ -1,6 +1,6 @@
 /**
- * Look: a node's state, read only to show it: for the façade's answers and for views. It decides nothing and changes
- * nothing; before the log is recovered most actors are not there, and it says what is true then.
+ * Reads the state of a node's actors for the facade and for dashboard views. It never changes anything. Most actors do not
+ * exist until the log is recovered, so until then it reports a node that is starting.
  */
 import type { SnapshotFrom } from 'xstate';
 import { actorsBelow, type RunningActor } from './chart.ts';
@@ -35,7 +35,7 @@ export interface LookSettings {
   readonly ports: Pick<Ports, 'clock'>;
 }
 
-/** What services keep, by name. */
+/** The state object of each service actor, by actor id. */
 interface Insides {
   readonly clock: LamportClock;
   readonly doubles: Doubles;
@@ -52,7 +52,7 @@ interface Charts {
   readonly replicator: SnapshotFrom<typeof replicator>;
   readonly store: SnapshotFrom<typeof store>;
   readonly [name: `link:${number}`]: SnapshotFrom<typeof link>;
-  /** Not its whole type: the node is made of what looks at it. */
+  /** Only part of the node's type. The full type would be circular, because the node contains the observer, which uses this. */
   readonly node: {
     matches(state: 'recovering' | 'working' | 'stopped'): boolean;
     readonly context: { readonly recovered: { readonly identity: { readonly boot: number } } | null };
@@ -69,7 +69,7 @@ const starting: Trouble = {
   detail: 'this node is reading its log',
   retryAfterMs: 500,
 };
-/** A voter that is behind shows what it has; an empty disk would show an empty log. */
+/** A lagging voter serves what it has, but a learner that is still catching up would show a misleadingly empty log. */
 const copying: Trouble = { ...starting, detail: 'this node does not vote, and copies the log' };
 const leftBehind: Trouble = { ...starting, detail: 'the cluster was rescued without this node: see /health' };
 const stopped: Trouble = { kind: 'trouble', code: 'STOPPING', outcome: 'not_done', detail: 'this node is stopping' };
@@ -116,7 +116,7 @@ export class Look {
     this.#startedAt = settings.ports.clock.now();
   }
 
-  /** What a service keeps. */
+  /** Returns the state object of a service actor. */
   inside<Name extends keyof Insides>(name: Name): Insides[Name] | undefined {
     const snapshot = this.#system.get(name)?.getSnapshot() as { readonly context: Insides[Name] } | undefined;
     return snapshot?.context;
@@ -128,7 +128,7 @@ export class Look {
     return this.chart('node')?.matches(state) ?? false;
   }
 
-  /** Why nothing can be asked of this node now. Each write asks it: what these two snapshots said holds while they last. */
+  /** Why this node cannot serve requests, or null. Every write checks this, so a null is cached until either snapshot changes. */
   get trouble(): Trouble | null {
     const node = this.chart('node');
     const formation = this.chart('formation');
@@ -153,7 +153,7 @@ export class Look {
   get log(): LogicalLog | undefined {
     return this.inside('pipeline')?.core.log;
   }
-  /** Once known it stays: what is committed is never replaced while a node lives. */
+  /** The id is cached once it is known, because committed entries are never replaced while a node runs. */
   get logId(): string | null {
     const firstEpoch = this.#logId === null ? this.inside('pipeline')?.core.firstEpoch : 0;
     if (firstEpoch) this.#logId = `${formedAs(this.chart('formation')?.context.clusterId ?? '')}-${firstEpoch}`;
@@ -253,7 +253,7 @@ export class Look {
     };
   }
 
-  /** Who votes by the newest configuration, and whoever else is connected; PEERS counts until this node knows who votes. */
+  /** The voters in the newest configuration, plus any other connected nodes. PEERS is used until the voters are known. */
   get peers(): readonly NodeId[] {
     const { nodeId, voters } = this.#settings;
     const voting = this.log?.configurations.newest.ids ?? [];

@@ -1,9 +1,9 @@
 /**
- * Metrics: counters and samples of this node, fed once a batch; and its lines about messages in the log.
+ * Metrics: this node's counters and latency samples, updated once per batch. It also logs the committed messages.
  *
- * A1. The causality check looks at what this node really stores, batch by batch, and shares no code with what
- *     makes the order: a batch must begin above the Lamport time of what stands before it. It must stay 0.
- * A2. Everything is bounded: samples in rings, lines at most ten a second.
+ * - The causality check verifies that each stored batch starts above the Lamport time of its predecessor. It looks at what is
+ *   really stored, and shares no code with what assigns the times. Its count of violations must stay 0.
+ * - Everything is bounded: samples are kept in ring buffers, and messages produce at most ten info lines per second.
  */
 import type { CommitAdvanced, MetricsEvent, Violation } from './events.ts';
 import type { Histogram, MetricsReading } from './facade.ts';
@@ -20,9 +20,9 @@ export interface MetricsInput {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly log: LogLines;
-  /** Found when the log was recovered. */
+  /** Causality violations that were found during log recovery. */
   readonly violations: readonly Violation[];
-  /** The committed one. */
+  /** The committed configuration. */
   readonly configuration: Configuration;
 }
 
@@ -81,11 +81,11 @@ export class Metrics {
   #committed = 0;
   #violations = 0;
   #elections = 0;
-  /** Of the leader that was counted last. */
+  /** The epoch of the last leader that was counted. */
   #epoch: Epoch = 0;
   readonly #samples: Sample[] = [];
   #nextSample = 0;
-  /** Committed messages by quarter of a second. */
+  /** A ring of committed message counts, one per quarter second. */
   readonly #buckets = new Float64Array(throughputWindowMs / bucketMs);
   #bucket = 0;
   #commitLatency = new LatencyHistogram();
@@ -94,7 +94,7 @@ export class Metrics {
   #leaderlessSince: number | null = null;
   #counters: Record<string, number> = {};
   #diskUsed: number | null = null;
-  /** Of the line that is being gathered. */
+  /** The log line that is being accumulated. */
   #line: { readonly led: boolean; readonly firstId: number; lastId: number; count: number } | null = null;
   #lineAt = Number.NEGATIVE_INFINITY;
   #led = false;
@@ -141,7 +141,7 @@ export class Metrics {
       case 'election.begun':
         return this.#count('elections_started');
       case 'leader.counted':
-        // One that was silent for a while and is heard again was not elected again.
+        // Hearing from the same leader again after a silence is not a new election.
         if (event.epoch > this.#epoch) this.#elections++;
         this.#epoch = event.epoch;
         if (this.#leaderlessSince !== null) this.#election.add(this.#input.clock.now() - this.#leaderlessSince);
@@ -194,7 +194,7 @@ export class Metrics {
     this.#tell(lastId - messages + 1, lastId, messages);
   }
 
-  /** At info one line a batch and at most ten a second, with first and last id. */
+  /** Logs a range of committed ids at info level. Ranges are merged so that there are at most ten lines per second. */
   #tell(firstId: number, lastId: number, count: number): void {
     const led = this.#led;
     if (this.#line && this.#line.led !== led) this.#writeLine();
@@ -234,7 +234,7 @@ export class Metrics {
     this.#samples[this.#nextSample++ % samplesMax] = { at: this.#input.clock.now(), target, ms };
   }
 
-  /** Empties the quarters of a second that have gone by since the last call; gives the current one. */
+  /** Clears the buckets that have expired since the last call, and returns the index of the current one. */
   #turnBuckets(): number {
     const current = Math.floor(this.#input.clock.now() / bucketMs);
     const { length } = this.#buckets;
@@ -268,7 +268,7 @@ export class Metrics {
       counters: { ...this.#counters },
     };
   }
-  /** For tests (`POST /metrics/reset`): everything but the uptime. */
+  /** Resets the counters and samples, but not the uptime. Tests use this through `POST /metrics/reset`. */
   #reset(): void {
     this.#sent = 0;
     this.#committed = 0;

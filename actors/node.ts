@@ -1,25 +1,35 @@
 /**
- * One node: the tree of its actors, and the façade for the edge.
+ * The root actor of a node. It starts all other actors and gives the HTTP layer a facade to call. Start reading here.
  *
- *   recovering --store.recovered--> serving --node.stop--> leaving --office left and writes settled, or time--> closing --> stopped
+ *   recovering --store.recovered--> serving --node.stop--> leaving --done or timeout--> closing --> stopped
  *
- *   node
- *   |- store        the disk: is it read, has it room?     |- ingress      client writes
- *   |  `- writer    batches and promises, each synced      |- sessions     client reads
- *   |- clock        the Lamport number                     |- metrics      counters
- *   |- formation    who the voters are                     |- observer     what people see of it and its peers
- *   |- doubles      two processes as one node              |- link:<peer>  life of a connection
- *   |- election     who leads                              `- wire:<peer>  its frames
- *   |- replicator   which office the pipeline holds
- *   |- pipeline     batches, acknowledgements, commit
- *   |- gateway      whether writes pass
- *   |- council      what people order for all nodes
- *   `- directory    where the others are
+ * While leaving, the node transfers its leadership and waits for pending writes. The actor tree is:
  *
- * A1. No actor but the store, and the observer that only looks, exists before the log is recovered: there is no half-known
- *     state to guard against.
- * A2. An exception in any actor ends the node (R-D2, XState leaves its children alive): `failed` is called once, and
- *     the process must end.
+ *   node            statechart   startup and shutdown
+ *   |- store        statechart   log recovery, and whether the disk has space
+ *   |  `- writer    service      writes batches and promises to disk, with group commit
+ *   |- clock        service      the Lamport clock
+ *   |- formation    statechart   bootstraps the cluster and checks handshakes
+ *   |- doubles      service      handles two processes that run as the same node
+ *   |- election     statechart   leader election
+ *   |- replicator   statechart   the pipeline's current role
+ *   |- pipeline     service      log replication: batches, acknowledgements, the commit index
+ *   |- gateway      statechart   admission control: whether writes are accepted
+ *   |- ingress      service      client writes
+ *   |- sessions     service      client reads
+ *   |- council      service      admin requests, such as membership changes
+ *   |- directory    service      the addresses of other nodes
+ *   |- metrics      service      counters and latencies
+ *   |- observer     service      live views of this node and its peers, for the dashboard
+ *   |- link:<peer>  statechart   the lifecycle of the connection to one peer
+ *   `- wire:<peer>  service      encodes and decodes that connection's frames
+ *
+ * A statechart is an XState machine, used where states decide which events make sense. A service is a plain class that runs as
+ * an actor (system.ts), which makes an event far cheaper. A client write passes only through services.
+ *
+ * - Only the store and the read-only observer exist before the log is recovered, so no actor has to handle half-loaded state.
+ * - An exception in any actor is fatal (R-D2). `failed` is called once and must end the process, because XState leaves the
+ *   other actors running.
  */
 import { type ActorRefFrom, assign, createActor, type EventObject, enqueueActions, setup } from 'xstate';
 import { clock } from './clock.ts';
@@ -54,36 +64,36 @@ import { wire } from './wire.ts';
 
 export interface NodeOptions {
   readonly nodeId: NodeId;
-  /** All voters, this one included. */
+  /** All voters, including this node. */
   readonly voters: readonly NodeId[];
   readonly ports: Ports;
-  /** Higher leads rather; then the higher id. -1000..1000, default 0. */
+  /** The node with the highest priority is the preferred leader, and the higher id breaks ties. -1000 to 1000. Default: 0. */
   readonly priority?: number;
   readonly timing?: TimingConfig;
-  /** Default 32 MiB. */
+  /** The size of a segment file. Default: 32 MiB. */
   readonly segmentBytes?: number;
-  /** How much of the log's end stays in memory. Default 8 MiB. */
+  /** How much of the log's tail is kept in memory. Default: 8 MiB. */
   readonly tailBytes?: number;
-  /** Of idempotency keys; the same at all nodes. */
+  /** The capacity of the idempotency key table. It must be the same on all nodes. */
   readonly keyMemory?: KeyMemory;
   /** The segments are kept in memory (`--memory`). */
   readonly memory?: boolean;
-  /** What it kept of its past, for its peers. */
+  /** This node's incident history, which peers can query. */
   readonly past?: Past | null;
-  /** What its peers are told of it. */
+  /** The release and address that this node announces to its peers. */
   readonly about?: About;
-  /** Called once when the node cannot go on; the process must end. */
+  /** Called once if the node cannot continue. It must end the process. */
   readonly failed?: (reason: string) => void;
-  /** Sees every event between the actors. */
+  /** Called for every event that is delivered to an actor. */
   readonly onEvent?: (target: string, event: EventObject) => void;
 }
 
 export interface Node {
   readonly facade: NodeFacade;
   start(): void;
-  /** Hands the lead over, lets writes finish, closes. Resolves when the disk is closed. */
+  /** Transfers leadership, lets pending writes finish, and shuts down. Resolves when the store is closed. */
   stop(): Promise<void>;
-  /** For tests and pictures. */
+  /** The root actor, for tests and inspection. */
   readonly root: ActorRefFrom<typeof nodeMachine>;
 }
 
@@ -102,18 +112,18 @@ interface FoundPeers {
   readonly callsFirst?: boolean;
 }
 
-/** Events that XState makes of a child that failed. */
+/** The event that XState sends when a child actor fails. */
 type ChildFailed = { readonly type: `xstate.error.actor.${string}`; readonly actorId: string; readonly error: unknown };
 
 /**
- * Takes at most 256 MiB. Each key is known for ten minutes, and one more in which a repeat may be on its way, while no more than
- * 14,000 marks a second come; 1.3 million more may come at once.
+ * The default key table takes at most 256 MiB. It remembers each key for ten minutes, plus one minute for a retry in transit.
+ * That allows a sustained 14,000 key digests per second, and a burst of 1.3 million more.
  */
 const keyMemory: KeyMemory = { volumes: 16, marks: 720_000, lastMs: 660_000 };
 
 const greetingMs = 2000;
 const silentMs = 5000;
-/** How long a leader that leaves waits for its successor, and then for its disk. */
+/** How long a stopping node waits for a successor and for pending writes, and then how long it waits for its disk. */
 const leavingMs = 3000;
 const closingMs = 3000;
 
@@ -170,7 +180,7 @@ export const nodeMachine = setup({
     },
     passCall: ({ self, system }, { key, connection }: { key: ConnectionKey; connection: Connection }) =>
       tellLink({ self, system }, connection.peer, { type: 'dial.accepted', key, connection }),
-    /** A link and a wire for each peer; they outlive the leaving, so that the last frames get out. */
+    /** Spawns a link and a wire for each new peer. They outlive the `working` state, so that the last frames still get sent. */
     spawnLinks: enqueueActions(({ context, enqueue }, { peers, callsFirst = false }: FoundPeers) => {
       const { nodeId, ports, keys, addresses } = context;
       for (const peer of peers) {
@@ -333,7 +343,7 @@ function recoveredOf({ recovered }: NodeContext): Recovered {
   if (!recovered) throw new Error('the tree was built before the log was recovered');
   return recovered;
 }
-/** Read once for the inputs; the pipeline has its own. */
+/** A temporary copy of the recovered log, used to build actor inputs. The pipeline has its own. */
 const logOf = (context: NodeContext): LogicalLog =>
   new LogicalLog(recoveredOf(context).log, context.tailBytes, recoveredOf(context).identity.roster);
 

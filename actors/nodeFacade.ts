@@ -1,4 +1,4 @@
-/** The façade of a running node: turns calls into events, and the one answer to each into a promise. */
+/** Implements the facade of a running node: each call becomes an event, and the reply resolves the call's promise. */
 import type { AnyStateMachine } from 'xstate';
 import { chartsOf } from './chart.ts';
 import type { Viewer } from './events.ts';
@@ -8,7 +8,7 @@ import { isRun, maxKeyBytes } from './protocol/keys.ts';
 import { maxMessagesInWrite } from './protocol/write.ts';
 import { type Scope, tell } from './system.ts';
 
-/** What no reader of the log would take back. The edge checks it first, so that it has words for the client. */
+/** Rejects a write that could not be decoded from the log again. The HTTP layer checks first, to give clients a proper error. */
 function mustBeEncodable({ contents, key }: AppendRequest): void {
   if (contents.length < 1 || contents.length > maxMessagesInWrite)
     throw new RangeError(`a write has 1 to ${maxMessagesInWrite} messages, this one ${contents.length}`);

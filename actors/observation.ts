@@ -1,11 +1,13 @@
 /**
- * What people may see of a node. Each node makes its own view, at most ten times a second and only while somebody looks;
- * peers ask for it by WATCH and get it as VIEW, so that one node's page can show all of them.
+ * The types of a view, which is what the dashboard shows of a node. Each node builds its own view, at most ten times per second
+ * and only while it is being watched. Peers request it with WATCH and receive it as VIEW, so that any node's dashboard can show
+ * the whole cluster.
  *
- * A1. Views are for people and decide nothing. Numbers are absolute: a view that was lost does no harm. Lists hold what is
- *     new, bounded: of messages and trace what is new since the view before, and what was left out is counted; the story
- *     is told whole every few seconds, and between that in each view from there on, so that a lost view loses none of it.
- * A2. Everything is bounded: a view, encoded as JSON, has at most `maxViewBytes`.
+ * - Views are for display only. No protocol decision depends on them.
+ * - Losing a view is harmless. Numbers are absolute, not deltas. The lists of messages and trace events hold what is new since
+ *   the previous view, with a count of what was left out. The event history is sent in full every few seconds, and each view in
+ *   between has all events since then.
+ * - Every list is bounded, and a view takes at most `maxViewBytes` as JSON.
  */
 import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
 import type { FrameKind } from './protocol/frames.ts';
@@ -14,38 +16,38 @@ import type { PeerStatus, Role } from './status.ts';
 export { maxOneOf, maxViewBytes, type Wanted } from './protocol/watching.ts';
 
 export const viewEveryMs = 100;
-/** A WATCH is good for so long; who goes on looking sends it again in time. */
+/** How long a WATCH is valid. A node that wants to keep watching renews it before then. */
 export const watchMs = 3000;
 export const maxShownMessages = 50;
 export const maxShownBytes = 200;
 export const maxTraceEvents = 200;
 export const maxStories = 100;
-/** Voters come first. */
+/** The most links in a view. Voters are listed first. */
 export const maxLinks = 16;
 
 export interface NodeView {
   readonly node: NodeId;
-  /** This node's life, and its views within it: rising by one. */
+  /** The node's boot number, and the view's sequence number within that boot. */
   readonly boot: number;
   readonly seq: number;
-  /** Wall clock of that node in milliseconds since 1970, for people. */
+  /** That node's wall clock in milliseconds since 1970, for display only. */
   readonly wallMs: number;
   readonly status: StatusView;
   readonly links: readonly LinkView[];
   readonly metrics: MetricsView;
-  /** Elections, leader changes and faults of this life, newest last, at most 100: all of them, or those that are new. */
+  /** Up to 100 elections, leader changes and faults since boot, newest last. It is either the full history or the new events. */
   readonly story: readonly StoryView[];
   readonly messages: {
-    /** Committed since the view before, shown or not. */
+    /** The number of messages committed since the previous view, including those not shown. */
     readonly count: number;
     readonly shown: readonly MessageView[];
   };
-  /** Only while wanted. */
+  /** The trace and the actors are included only on request. */
   readonly trace?: { readonly oneOf: number; readonly dropped: number; readonly events: readonly TraceEvent[] };
   readonly actors?: readonly ActorView[];
 }
 
-/** A view, and how long ago it came; of this node itself 0. */
+/** A view and the time since it arrived. The age of this node's own view is 0. */
 export interface SeenView {
   readonly ageMs: number;
   readonly view: NodeView;
@@ -63,9 +65,9 @@ export interface StatusView {
   readonly uptimeSeconds: number;
   readonly diskFull: boolean;
   readonly diskUsed: number | null;
-  /** Why it has no part in the log, else null. */
+  /** Why the node cannot take part as a voter, or null. */
   readonly trouble: string | null;
-  /** Which log it has; null while that has no entry. Older nodes do not say. */
+  /** The log's id, or null while it has no committed entry. Older releases omit it. */
   readonly log?: string | null;
 }
 export interface LinkView {
@@ -73,11 +75,11 @@ export interface LinkView {
   readonly link: PeerStatus['link'];
   readonly up: boolean;
   readonly rttMs: number | null;
-  /** Entries behind this node, known only to a leader. */
+  /** How many entries the peer is behind this node. Only a leader knows this. */
   readonly lag: number | null;
-  /** For how long it has been behind. Older nodes do not say. */
+  /** How long the peer has been behind. Older releases omit it. */
   readonly lagMs?: number | null;
-  /** Why it broke last, else null. */
+  /** Why the connection last failed, or null. */
   readonly error: string | null;
 }
 export interface MetricsView {
@@ -89,7 +91,7 @@ export interface MetricsView {
   readonly p95Ms: number;
   readonly perSecond: number;
 }
-/** `event` is one of these; a page that does not know it shows `words`, which are English. */
+/** The values of `StoryView.event`. For a value that it does not know, the dashboard shows the English text in `words`. */
 const storyEvents = [
   'started',
   'joined',
@@ -117,12 +119,12 @@ const storyEvents = [
   'failed',
 ] as const;
 export type StoryEvent = (typeof storyEvents)[number];
-/** Why a node has no leader any more, as far as it knows. */
+/** Why a node lost its leader, as far as it knows. */
 export type Loss = 'closed' | 'silent' | 'handed over' | 'stepped down' | 'renewed';
-/** Of its election, by the new leader. */
+/** The new leader's summary of its election. */
 export interface ElectionView {
   readonly promisedBy: readonly NodeId[];
-  /** Who led before, why that ended, and how long nobody led; null for the first leader that this node knows. */
+  /** The previous leader, why it was lost, and how long there was none. Null if this node knew no earlier leader. */
   readonly lost: NodeId | null;
   readonly why: Loss | null;
   readonly leaderlessMs: number | null;
@@ -134,7 +136,7 @@ export interface StoryView {
   readonly words: string;
   readonly epoch: Epoch;
   readonly leader: NodeId | null;
-  /** Of `leads`. Older nodes do not say. */
+  /** Set on `leads` events. Older releases omit it. */
   readonly election?: ElectionView;
 }
 export interface MessageView {
@@ -143,7 +145,7 @@ export interface MessageView {
   readonly origin: NodeId;
   readonly seen: number;
   readonly physicalSeconds: number;
-  /** The first `maxShownBytes` or so; text, never markup. */
+  /** The start of the message, up to `maxShownBytes`. It must be rendered as text, never as markup. */
   readonly content: string;
   readonly bytes: number;
   readonly violation: boolean;
@@ -151,50 +153,50 @@ export interface MessageView {
 
 /** One event of the space-time diagram (Lamport 1978), recorded where it happens. */
 export interface TraceEvent {
-  /** Rising by one within the life of the node, counted also when it is left out: a gap is seen. */
+  /** A sequence number within the node's boot. Events that are left out use up a number too, so gaps are visible. */
   readonly seq: number;
   readonly lamport: Lamport;
   readonly wallMs: number;
   readonly kind: 'send' | 'receive' | 'local';
-  /** Of a frame its kind, of a local event the name of the story, or `commits`. */
+  /** The kind of frame or, for a local event, its name in the event history or `commits`. */
   readonly what: FrameKind | string;
   readonly group: 'election' | 'replication' | 'client' | 'fault';
-  /** Of both ends of a frame the same: `<from>><to>:<Lamport time of the sending>`. */
+  /** Identifies a frame, and is the same at both ends: `<from>><to>:<Lamport time when sent>`. */
   readonly frame?: string;
   readonly peer?: NodeId;
-  /** Ids of the messages in it, first and last. */
+  /** The ids of the first and last message that the event concerns. */
   readonly ids?: readonly [number, number];
   readonly epoch?: Epoch;
   readonly violation?: boolean;
 }
 
 export interface ActorView {
-  /** Its system id: `election`, `link:2`, … */
+  /** The actor's system id, such as `election` or `link:2`. */
   readonly id: string;
   readonly parent: string | null;
-  /** Of a statechart the ids of its active states, as in `ChartView`; of a service nothing. */
+  /** The ids of a statechart's active states, as in `ChartView`. Absent for a service actor. */
   readonly states?: readonly string[];
-  /** A few figures worth seeing, by name. */
+  /** A few key values from the actor's state, by name. */
   readonly figures: Readonly<Record<string, number | string | boolean | null>>;
   readonly events: number;
   readonly perSecond: number;
-  /** The newest kinds of events, each once, newest last: at most 8. */
+  /** Up to 8 of the most recent kinds of events, each listed once, newest last. */
   readonly last: readonly (Repeated & { readonly event: string; readonly from: string | null })[];
-  /** Of a statechart the newest changes of state since somebody looks, in the same way: from and to which innermost one. */
+  /** A statechart's most recent transitions between leaf states since watching began, listed in the same way. */
   readonly changes?: readonly (Repeated & { readonly event: string; readonly from: string; readonly to: string })[];
 }
 interface Repeated {
-  /** When it happened last. */
+  /** When it last happened. */
   readonly wallMs: number;
-  /** How often since somebody looks. Older nodes do not say. */
+  /** How often it has happened since watching began. Older releases omit it. */
   readonly times?: number;
 }
 
-/** A statechart as data: the drawing is made from it. */
+/** A statechart as data, from which the dashboard draws it. */
 export interface ChartView {
-  /** Of the machine, not of the actor: all links have one. */
+  /** The id of the machine, not of an actor. For example, all links share one chart. */
   readonly id: string;
-  /** Digest of the rest: a drawing made for another one does not fit. */
+  /** A hash of the other fields, used to detect a drawing that was made for another version of the chart. */
   readonly hash: string;
   readonly states: readonly ChartState[];
   readonly edges: readonly ChartEdge[];
@@ -212,9 +214,9 @@ export interface ChartState {
 export interface ChartEdge {
   readonly id: string;
   readonly from: string;
-  /** None: an internal transition. */
+  /** Null for an internal transition. */
   readonly to: string | null;
-  /** `always` and `after 300 ms` included. */
+  /** The event's name, or a label such as `always` or `after 300 ms`. */
   readonly event: string;
   readonly guard: string | null;
   readonly actions: readonly string[];

@@ -1,39 +1,39 @@
 /**
- * Ports: everything that a node needs from outside. Each has a real adapter and a simulated one, and one suite of
- * contract tests for both.
+ * Ports: the interfaces through which a node reaches the outside world. Each port has a real adapter and a simulated one, and
+ * both must pass the same contract tests.
  *
- * P1. Nothing inside a node reaches around these: no ambient time, chance, disk, network or promise.
- * P2. A port answers through the callback it was given, never before the call returned, and exactly once.
- * P3. A simulated crash makes a node's ports dead: they accept calls, do nothing, and never call back.
+ * - Code inside a node never bypasses the ports. It uses no global time, randomness, disk or network, and no promises.
+ * - A port calls the callback that it was given exactly once, and never before the call has returned.
+ * - After a simulated crash, a node's ports still accept calls, but do nothing and never call back.
  */
 import type { NodeId } from './protocol/epoch.ts';
 
-/** Monotonic time. The same object is XState's clock, so `after` and delayed events follow it. */
+/** Monotonic time. XState uses the same object as its clock, so `after` and delayed events follow it too. */
 export interface Clock {
-  /** Milliseconds, with fractions, from an arbitrary start; never goes back. */
+  /** Fractional milliseconds since an arbitrary start. The value never decreases. */
   now(): number;
   setTimeout(callback: () => void, delayMs: number): unknown;
   clearTimeout(id: unknown): void;
 }
 
-/** The wall clock; used for `physical_timestamp` alone. Simulated nodes disagree about it. */
+/** The wall clock. It is used for timestamps, never for protocol decisions. Simulated nodes disagree about it. */
 export interface WallClock {
-  /** Milliseconds since 1970, with fractions. */
+  /** Fractional milliseconds since 1970. */
   now(): number;
 }
 
-/** Chance: jitter of waits, incarnations, cluster ids. */
+/** A random source for jitter, incarnations and cluster ids. */
 export interface Dice {
-  /** In [0, 1). */
+  /** Returns a number in [0, 1). */
   next(): number;
 }
 
-/** Places where a simulator may end the node. In production a call does nothing. */
+/** Points at which the simulator may crash the node. In production, `reach` does nothing. */
 export interface Failpoints {
   reach(name: FailpointName): void;
 }
 export type FailpointName =
-  | 'promise.written' // memory promised, disk not yet
+  | 'promise.written' // Promised in memory, but not yet on disk.
   | 'promise.persisted'
   | 'batch.encoded'
   | 'batch.sent'
@@ -48,7 +48,7 @@ export type FailpointName =
 // ---------------------------------------------------------------------------------------------------------- disk
 
 export type DiskError = {
-  /** `full`: nothing was written, the call may be tried again later. `failed`: fatal, see R-D2. */
+  /** `full` means that nothing was written and the call may be retried later. `failed` is fatal (R-D2). */
   readonly kind: 'full' | 'missing' | 'exists' | 'failed';
   readonly message: string;
 };
@@ -57,20 +57,21 @@ export type DiskOutcome<T = void> =
   | { readonly ok: false; readonly error: DiskError };
 export type DiskCallback<T = void> = (outcome: DiskOutcome<T>) => void;
 
-/** One folder of flat files. */
+/** A data directory without subdirectories. */
 export interface Disk {
   /**
-   * Names of all files. Durable when it calls back, also where an earlier process was killed before its change of a name
-   * was; of what that one was writing inside a file nothing is promised until it is written, or synced, again.
+   * Lists all files. The listing is durable when it is returned, even if an earlier process was killed before it synced a
+   * change to the directory. File contents that such a process was writing are not durable until they are written or synced
+   * again.
    */
   list(done: DiskCallback<readonly string[]>): void;
   /**
-   * Makes a file of exactly `bytes` zero bytes that are really written (so that later writes need no new blocks), and
-   * durable together with its name. A crash in the middle leaves no file of that name.
+   * Creates a file of exactly `bytes` zeros. The zeros are really written, so that later writes need not allocate blocks. The
+   * file and its name are durable on completion, and a crash before that leaves no file with this name.
    */
   create(name: string, bytes: number, done: DiskCallback<DiskFile>): void;
   open(name: string, done: DiskCallback<DiskFile>): void;
-  /** Durable when it calls back. Replaces a file of the new name. */
+  /** Durable on completion. Replaces any existing file with the new name. */
   rename(from: string, to: string, done: DiskCallback): void;
   remove(name: string, done: DiskCallback): void;
   space(done: DiskCallback<{ readonly freeBytes: number; readonly totalBytes: number }>): void;
@@ -79,11 +80,11 @@ export interface Disk {
 export interface DiskFile {
   readonly name: string;
   readonly bytes: number;
-  /** Calls back with fewer bytes only at the end of the file. */
+  /** Returns fewer than `length` bytes only at the end of the file. */
   read(offset: number, length: number, done: DiskCallback<Buffer>): void;
   /**
-   * Writes the parts one after the other at `offset` and makes them durable (O_DSYNC, or fdatasync): when it calls
-   * back ok, the bytes survive a power cut; before that any subset of their sectors may. One call at a time a file.
+   * Writes the parts consecutively at `offset` and makes them durable (O_DSYNC or fdatasync). Once the call has succeeded, the
+   * bytes survive a power failure. Before that, any subset of their sectors may. Only one write per file may be in progress.
    */
   write(offset: number, parts: readonly Uint8Array[], done: DiskCallback): void;
   close(): void;
@@ -93,40 +94,40 @@ export interface DiskFile {
 
 /** The process that dialled. */
 export interface Caller {
-  /** Drawn when it began: a node that restarts is another process, one that dials again is not. */
+  /** A random id chosen at process start. It changes when a node restarts, but not when it redials. */
   readonly process: string;
-  /** Where it runs, for people. */
+  /** Where the process runs, for display. */
   readonly place: string;
-  /** The address that it called from, as it stands in a URL; absent where that says nothing. */
+  /** The host that it dialled from, formatted as in a URL. Absent if that address is not meaningful. */
   readonly host?: string;
 }
 
 /**
- * One connection to one peer: ordered and reliable while it lasts, like TCP; it may end at any time, and what was sent
- * may or may not have arrived. The transport has authenticated the peer before anybody hears of the connection.
+ * A connection to one peer. Like TCP, it is ordered and reliable while it lasts. It may close at any time, and frames sent
+ * before that may or may not have arrived. The transport authenticates the peer before it reports the connection.
  */
 export interface Connection {
   readonly peer: NodeId;
   /** True when this side dialled. */
   readonly dialled: boolean;
-  /** Null where this side dialled, and for a peer of an older release. */
+  /** Null if this side dialled, or if the peer runs an older release. */
   readonly caller: Caller | null;
-  /** Where this side dialled it, `host:port`; absent where the peer called. */
+  /** The `host:port` that this side dialled. Absent if the peer dialled. */
   readonly address?: string;
-  /** Which frames both sides know (R39): 1 are those of release 0.1.0. */
+  /** The negotiated version, which determines the frames that both sides understand (R39). Version 1 is that of release 0.1.0. */
   readonly version: number;
-  /** Nobody on the way can read it; absent where there is no way. */
+  /** Whether the connection is encrypted. Absent if it does not cross a network. */
   readonly encrypted?: boolean;
   /**
-   * Hands over one frame. Never throws; dropped when the connection is closed. The frame must not change afterwards.
-   * `isFollowed`: the next one comes at once, so that they can leave together.
+   * Sends one frame, which the caller must not modify afterwards. Never throws: on a closed connection the frame is dropped.
+   * `isFollowed` says that another frame follows immediately, so that they can be written together.
    */
   send(frame: Buffer, isFollowed?: boolean): void;
-  /** Bytes handed over that the operating system has not taken yet. */
+  /** Bytes that were passed to `send` but that the operating system has not accepted yet. */
   readonly bufferedBytes: number;
-  /** Bytes that have come in so far, also those of a frame that is not whole yet: a sign of life. Never less than before. */
+  /** The total bytes received, including partial frames. It never decreases, and any increase shows that the peer is alive. */
   readonly receivedBytes: number;
-  /** Ends the connection; `closed` is reported to the handlers with `byThisSide` true. */
+  /** Closes the connection. The handlers' `closed` is called with `byThisSide` set. */
   close(reason: string): void;
 }
 
@@ -135,16 +136,16 @@ export type CloseReason = { readonly byThisSide: boolean; readonly reason: strin
 /** What the transport reports about a connection. */
 export interface ConnectionHandlers {
   frame(frame: Buffer): void;
-  /** Once, last. Also when dialling failed, then `opened` never came. */
+  /** Called once, after all other callbacks. If dialling fails, it is called without a preceding `opened`. */
   closed(reason: CloseReason): void;
 }
 
 export interface Links {
-  /** Begins to take connections from peers; each is announced to `accept`, which gives the handlers. */
+  /** Starts accepting connections from peers. `accept` is called for each one and returns its handlers. */
   listen(accept: (connection: Connection) => ConnectionHandlers): void;
   /**
-   * Dials a peer once. `opened` or `closed` follows, within the greeting deadline. `address` is where the cluster's configuration
-   * has it, for a transport that has not been told; empty where nobody knows.
+   * Dials a peer once. Either `opened` or `closed` is called within the handshake timeout. `address` is what the cluster knows
+   * about the peer, for a transport that was not configured with it. It is empty if the address is unknown.
    */
   dial(peer: NodeId, handlers: ConnectionHandlers & { opened(connection: Connection): void }, address?: string): void;
 }
@@ -153,15 +154,15 @@ export interface Links {
 
 /** Structured log lines; the adapter adds time, node id and Lamport time. */
 export interface LogLines {
-  /** Whether debug lines are kept; who would write one for every message asks first. */
+  /** Whether debug lines are enabled. Check this before logging a line per message. */
   readonly wantsDebug?: boolean;
   write(level: 'debug' | 'info' | 'warn' | 'error', event: string, message: string, fields?: LogFields): void;
 }
 export type LogFields = Readonly<Record<string, string | number | boolean | null | readonly (string | number)[]>>;
 
-// ---------------------------------------------------------------------------------------------------------- past
+// ---------------------------------------------------------------------------------------------- incident history
 
-/** What this node kept of its past, for people at any node. What questions and answers are, only who asks knows. */
+/** This node's incident history, which any node can query. Queries and answers are opaque to the actors. */
 export interface Past {
   recall(question: string, done: (answer: Buffer) => void): void;
 }
@@ -171,7 +172,7 @@ export interface Ports {
   readonly wallClock: WallClock;
   readonly dice: Dice;
   readonly failpoints: Failpoints;
-  /** Holds the log's segments and the identity. With `--memory` the adapter keeps the segments in memory. */
+  /** Holds the log's segments and the identity file. With `--memory`, the adapter keeps the segments in memory. */
   readonly disk: Disk;
   readonly links: Links;
   readonly log: LogLines;

@@ -1,5 +1,5 @@
 /**
- * The post between nodes: how an actor sends a frame to a peer, and which actor gets a frame that came. Both ways lead
+ * Frame routing: how an actor sends a frame to a peer, and which actor receives each kind of frame. Both directions pass
  * through the Lamport clock.
  *
  *   actor --send--> clock --> wire:<peer> ~~~~> the peer's wire --> its clock --deliver--> its actor
@@ -45,7 +45,7 @@ const deliveredTo = {
   doubled: 'doubles',
 } as const satisfies Record<Exclude<FrameKind, 'greeted'>, string>;
 
-/** Made once, and as names of properties: those the engine compares by address, other texts letter by letter. */
+/** Event names, built once. Using each as a property key interns it, so V8 compares it by address instead of by content. */
 const eventTypes: ReadonlyMap<string, string | undefined> = new Map(
   Object.keys(deliveredTo).map((kind) => [kind, Object.keys({ [`${kind}.received`]: 0 })[0]]),
 );
@@ -54,8 +54,8 @@ export function deliver(
   scope: Scope,
   { peer, connection, frame, roundTripSentAt, rttMs }: Extract<ClockEvent, { type: 'frame.received' }>,
 ): void {
-  if (frame.kind === 'greeted') return; // The link has it already: it is part of the greeting.
+  if (frame.kind === 'greeted') return; // It is part of the handshake, and the link has already received it.
   const type = eventTypes.get(frame.kind);
-  // The table above is what makes this pairing right; the compiler cannot follow it through a computed type.
+  // The table above guarantees that the actor accepts this event, but the compiler cannot see that through a computed type.
   tell(scope, deliveredTo[frame.kind], { type, peer, connection, frame, roundTripSentAt, rttMs } as never);
 }

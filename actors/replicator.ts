@@ -1,9 +1,9 @@
 /**
- * Replicator: which office the pipeline holds, as a chart that a person can read. It passes the election's orders on and
- * follows what comes of them; the messages themselves are the pipeline's.
+ * Replicator: the pipeline's role as a readable statechart. It passes the election's role changes on to the pipeline and tracks
+ * their progress. The pipeline does the actual replication.
  *
- *   halted -> following <-> catchingUp        somebody else leads
- *   halted -> adopting -> leading             this node was elected: first the best log, then its own batches
+ *   halted -> following <-> catchingUp        another node leads
+ *   halted -> adopting -> leading             this node was elected: it fetches the best log, then appends its own batches
  */
 import { setup } from 'xstate';
 import type { OfficeEvent, ReplicatorEvent } from './events.ts';

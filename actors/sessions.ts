@@ -1,12 +1,14 @@
 /**
- * Sessions: the desk for client reads (PROTOCOL §6, §8), which also tells live tails of each commit. A read is let through once this node has committed what its
- * client has seen, and, when it must be linearizable, what the leader had committed when the read came.
+ * Client reads (PROTOCOL §6, §8). This actor decides when a read may be served, and notifies live tails of each commit.
  *
- * A1. Each request is settled exactly once, at its deadline at the latest.
- * A2. A read has a nonce of its own, which no other one ever had, also not in an earlier boot. Every question that names it was
- *     asked after the read came, so any answer confirms the read: to whichever attempt, by whoever led then.
- * A3. A leader may name an index that it does not know to be committed (R6a). When it ends before, another history may take
- *     that place: what a later leader has committed covers the read as well.
+ * A read waits until this node has committed everything that the client has already seen (its Lamport token). A linearizable
+ * read also asks the leader for a read index, and waits until that is committed here.
+ *
+ * - Each request is settled exactly once, no later than its deadline.
+ * - Each read has a nonce that is unique across restarts. Every request with that nonce was sent after the read arrived, so any
+ *   reply confirms the read, whichever attempt it answers and whichever leader sent it.
+ * - A leader may return a read index that it does not yet know to be committed (R6a). If it loses leadership first, that entry
+ *   may be replaced. So committing an entry of a later epoch also satisfies the read.
  */
 
 import type { BatchesListener, SessionsEvent } from './events.ts';
@@ -24,7 +26,7 @@ export interface SessionsInput {
   readonly commit: Index;
   readonly commitLamport: Lamport;
   readonly lastId: number;
-  /** Of the newest committed message. */
+  /** The Lamport time of the newest committed message. */
   readonly lastLamport: Lamport;
 }
 
@@ -32,37 +34,37 @@ interface Waiting {
   readonly request: ReadRequest;
   readonly settle: (outcome: ReadPoint | Trouble) => void;
   readonly deadlineAt: number;
-  /** The index that must be committed here; null while the leader has not said. */
+  /** The read index, which must be committed here first. Null until the leader has replied. */
   index: Index | null;
-  /** Of that leader. */
+  /** The epoch of the leader that gave the read index. */
   epoch: Epoch;
   readonly nonce: number;
   attempts: number;
-  /** When the next attempt is due; Infinity for a read that asks nobody. */
+  /** When the next attempt is due, or Infinity if the read needs nothing from the leader. */
   askAgainAt: number;
 }
 
-/** Without an answer the leader is asked anew, as the question may be lost; the next waits twice as long: it may be far. */
+/** The first retry delay, in case the request was lost. It doubles with each attempt, in case the leader is just far away. */
 const askAgainMs = 100;
-/** After a NO. */
+/** The retry delay after a refusal. */
 const askSoonMs = 25;
 const maxWaiting = 100_000;
-/** More reads than one boot ever has (A2). */
+/** Each boot gets its own range of nonces, larger than it can use up. */
 const noncesOfBoot = 2 ** 32;
-/** An answer is not under way for so many boots. */
+/** The ranges wrap around after this many boots. No reply stays in flight that long. */
 const bootsApart = 2 ** 20;
 
 export class Sessions {
   readonly #input: SessionsInput;
   readonly #scope: Scope;
   readonly #wake: Wake;
-  /** By nonce. */
+  /** The waiting reads, by nonce. */
   readonly #waiting = new Map<number, Waiting>();
   readonly #listeners = new Set<BatchesListener>();
   #leader: NodeId | null = null;
   #nonce: number;
   #commit: Index;
-  /** Of the newest entry that was committed while this node runs. */
+  /** The epoch of the newest entry committed since this node started. */
   #commitEpoch: Epoch = 0;
   #commitLamport: Lamport;
   #point: ReadPoint;
@@ -77,7 +79,7 @@ export class Sessions {
     this.#wake = new Wake(input.clock, () => tell(scope, 'sessions', { type: 'deadline.due' }));
   }
 
-  /** What a read without conditions gets now. */
+  /** The read point that an unconditional read would get now. */
   get point(): ReadPoint {
     return this.#point;
   }
@@ -185,13 +187,13 @@ export class Sessions {
 
   #confirmed({ nonce, epoch, index }: { readonly nonce: number; readonly epoch: Epoch; readonly index: Index }): void {
     const waiting = this.#waiting.get(nonce);
-    if (waiting?.index !== null) return; // Settled, or confirmed before.
+    if (waiting?.index !== null) return; // Already settled or confirmed.
     waiting.index = index;
     waiting.epoch = epoch;
     waiting.askAgainAt = Number.POSITIVE_INFINITY;
     this.#serveIfReady(waiting);
   }
-  /** The asked node does not lead, or not yet: soon again. */
+  /** The node that we asked is not the leader, or is not established yet. Retry soon. */
   #notConfirmed(nonce: number): void {
     const waiting = this.#waiting.get(nonce);
     if (waiting?.index !== null) return;
@@ -202,7 +204,7 @@ export class Sessions {
   #serveIfReady(waiting: Waiting): void {
     const { index, epoch, request } = waiting;
     if (index === null || this.#commitLamport < (request.lamportTime ?? 0)) return;
-    if (this.#commit < index && this.#commitEpoch <= epoch) return; // A3.
+    if (this.#commit < index && this.#commitEpoch <= epoch) return; // A commit in a later epoch is enough too.
     this.#settle(waiting, this.#point);
   }
 

@@ -1,4 +1,4 @@
-/** How a node stands: for the façade, and for what people see. */
+/** The status of a node and its cluster, as reported by the facade. */
 import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
 import type { DiskSpace } from './protocol/frames.ts';
 
@@ -14,32 +14,32 @@ export type Role =
 
 export interface PeerStatus {
   readonly id: NodeId;
-  /** State of the link's statechart. */
+  /** The state of the link's statechart. */
   readonly link: 'down' | 'dialling' | 'greeting' | 'up' | 'waiting';
   /** A round trip completed recently. */
   readonly up: boolean;
-  /** Whether the connection is; null without one. */
+  /** Whether the connection is encrypted, or null if there is no connection. */
   readonly encrypted: boolean | null;
-  /** Its disk has no room for writes, by its last word. */
+  /** Whether the peer last reported that its disk is full. */
   readonly diskFull: boolean;
-  /** Smoothed round trip in milliseconds; null before the first. */
+  /** The smoothed round-trip time in milliseconds, or null before the first measurement. */
   readonly rttMs: number | null;
-  /** Round trip of the last ping alone, and how many pings have come back: who asks often takes each of them once. */
+  /** The latest ping's round-trip time, and the number of pings answered. The count lets a poller use each sample only once. */
   readonly lastRttMs: number | null;
   readonly pingsAnswered: number;
-  /** Entries behind this node's log, and for how long it has been behind; known only to a leader that has heard of it. */
+  /** How many entries the peer is behind, and for how long it has been. Only a leader that has heard from the peer knows this. */
   readonly lagEntries: number | null;
   readonly lagMs: number | null;
 }
 
-/** Two processes run as one node: where the one runs that was there first, and where the other. */
+/** Two processes that run as the same node. `first` and `second` say where they run, in the order in which they connected. */
 export interface Double {
   readonly node: NodeId;
   readonly first: string;
   readonly second: string;
 }
 
-/** A peer that knows the cluster secret, but whose greeting this node refused. */
+/** A peer that knows the cluster secret, but whose handshake this node refused. */
 export interface RefusedPeer {
   readonly id: NodeId;
   readonly cause:
@@ -54,51 +54,51 @@ export interface RefusedPeer {
     | 'rescuedTwice';
 }
 
-/** Who belongs to a cluster, as one node knows it. */
+/** The cluster's membership and settings, as far as one node knows them. */
 export interface ClusterStatus {
-  /** Of the newest change; 0 before the first. */
+  /** The revision of the newest configuration change, or 0 before the first one. */
   readonly revision: number;
-  /** What may be written to logs (R40): agreed on by all, and the newest that this node knows. */
+  /** The log format that the cluster has agreed to write (R40), and the newest format that this node supports. */
   readonly format: { readonly agreed: number; readonly known: number };
-  /** Of the first message that there is, or will be. */
+  /** The id of the oldest retained message or, if the log has none, of the next message. */
   readonly firstId: number;
-  /** What may be removed is older, or more (R37); 0: no limit. */
+  /** The retention limits by size and by age (R37). 0 means no limit. */
   readonly keep: { readonly bytes: number; readonly seconds: number };
-  /** A change is under way. */
+  /** A configuration change is in progress. */
   readonly isChanging: boolean;
   /** The newest rescue that this log went through, if any (R42). */
   readonly rescue: RescueStatus | null;
-  /** By id; a lost disk and its successor have the same one. */
+  /** Sorted by id. A lost disk and its replacement both appear, with the same id. */
   readonly nodes: readonly ClusterNode[];
 }
 export interface RescueStatus {
-  /** Messages from here on that were acknowledged before it may be lost. */
+  /** Messages from this id on may have been lost, even if they were acknowledged before the rescue. */
   readonly firstId: number;
-  /** Here it went on. */
+  /** The id at which the log continued after the rescue. */
   readonly nextId: number;
   readonly physicalSeconds: number;
 }
 export interface ClusterNode {
   readonly id: NodeId;
-  /** Names its data folder. */
+  /** The incarnation, which identifies the node's data directory. */
   readonly disk: string;
   readonly role: 'votes' | 'joins' | 'leaves' | 'copies';
   readonly isLeader: boolean;
-  /** Null while it has not been heard in this boot, and of release 0.2.0 and older. */
+  /** Null if we have not heard from the node since we started, or if it runs release 0.2.0 or older. */
   readonly release: string | null;
-  /** The newest format that it knows; null while it has not been heard. */
+  /** The newest log format that the node supports, or null if we have not heard from it. */
   readonly format: number | null;
   readonly address: string | null;
   readonly isUp: boolean;
-  /** How many entries it lacks of the longest log that this node knows; null while it has not been heard. */
+  /** How many entries the node is behind the longest log that we know of, or null if we have not heard from it. */
   readonly missing: number | null;
-  /** Of its disk; null while it has not been heard, and of release 0.4.0 and older. */
+  /** The node's disk space. Null if we have not heard from it, or if it runs release 0.4.0 or older. */
   readonly space: DiskSpace | null;
 }
 
 export interface NodeStatus {
   readonly nodeId: NodeId;
-  /** The highest leads, then the highest id. */
+  /** The node with the highest priority is the preferred leader, and the higher id breaks ties. */
   readonly priority: number;
   readonly clusterId: string | null;
   readonly role: Role;
@@ -108,15 +108,15 @@ export interface NodeStatus {
   readonly uptimeSeconds: number;
   /** This node has recovered its log and may serve committed reads. */
   readonly serving: boolean;
-  /** This node's disk is full: it takes no writes. */
+  /** This node's disk is full, so it accepts no writes. */
   readonly diskFull: boolean;
-  /** 0..1, or null where unknown. */
+  /** The used fraction of the disk, from 0 to 1, or null if unknown. */
   readonly diskUsed: number | null;
-  /** Bytes of the log on disk; null before it is read. */
+  /** The size of the log on disk, or null before recovery. */
   readonly logBytes: number | null;
-  /** Why this node cannot be a voter, else null. */
+  /** Why this node cannot be a voter, or null. */
   readonly identityTrouble: 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH' | 'DAMAGED' | null;
-  /** Of this node and of others, as far as it is known here. */
+  /** The known duplicates of this node and of other nodes. */
   readonly doubles: readonly Double[];
   /** Peers that were refused in the last seconds, by ascending id. */
   readonly refused: readonly RefusedPeer[];
@@ -127,7 +127,7 @@ export interface NodeStatus {
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly lastId: number;
-  /** Of the newest committed message, 0 for none. */
+  /** The Lamport time of the newest committed message, or 0 if there is none. */
   readonly lastLamport: Lamport;
   readonly voters: readonly NodeId[];
   readonly peers: readonly PeerStatus[];

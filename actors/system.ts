@@ -1,15 +1,17 @@
 /**
- * How the actors of one node speak to each other: by name, in one order.
+ * The actor runtime: how the actors of one node send events to each other, by name and in a single order.
  *
- * XState delivers depth-first: A sends to B, then to C; when B on that sends to C, C sees B's event first. Several of our
- * rules ("the pipeline hears of a halt before the writer fences") need the order in which things were said. So a node
- * has ONE queue for all events between its actors, timers and ports, first in, first out:
+ * XState delivers events depth-first. Suppose that A sends to B and then to C, and B reacts by sending to C. Then C sees B's
+ * event before A's. Several of our rules need events in the order in which they were sent; for example, the pipeline must halt
+ * before the writer persists a new promise. So each node has ONE first-in, first-out queue for all events from its actors,
+ * timers and ports:
  *
- * A1. If x was sent before y, x is handled before y, whoever sent them to whomever.
- * A2. An actor finishes an event before anybody handles the next; the stack does not grow with a chain of actors.
+ * - If x was sent before y, then x is handled before y, regardless of sender and receiver.
+ * - An actor finishes handling an event before the next one is delivered, so a chain of actors does not grow the stack.
  *
- * The alternative, "no actor reaches a third by two ways in one turn", would have to be watched in every change. The
- * price is one private method of XState, `system._relay`: its version is pinned exactly, and test/system.test.ts holds A1.
+ * The alternative is a rule that no actor may reach another by two paths in one turn, which every change would have to be
+ * checked against. The price of the queue is that we override a private XState method, `system._relay`. XState is therefore
+ * pinned to an exact version, and test/system.test.ts checks the ordering.
  */
 import type { ActorLogic, AnyActorRef, EventObject, Snapshot } from 'xstate';
 import type { LinkEvent, Mailboxes, WireEvent } from './events.ts';
@@ -20,7 +22,7 @@ interface Relay {
   get(systemId: string): AnyActorRef | undefined;
 }
 
-/** Everything that an actor needs to speak: `self` for the sender's name, `system` for the others'. */
+/** What an actor needs to send events: `self` identifies the sender, and `system` looks up the receiver. */
 export interface Scope {
   readonly self: unknown;
   readonly system: unknown;
@@ -30,19 +32,19 @@ export interface Delivery {
   readonly from: string | null;
   readonly to: string;
   readonly event: EventObject;
-  /** What the actor was before, and what it is now. */
+  /** The receiver's snapshots before and after the event. */
   readonly before: unknown;
   readonly after: unknown;
-  /** Events of all actors that wait behind this one. */
+  /** The number of events still in the queue, for all actors. */
   readonly waiting: number;
 }
-/** Who hears of every delivery while `delivered` is set: it must change nothing. */
+/** A hook that sees every delivery while `delivered` is set. It must not affect the actors. */
 export interface Tap {
   delivered: ((delivery: Delivery) => void) | null;
 }
 const noTap: Tap = { delivered: null };
 
-/** Puts the queue into a system that has not started yet. `onEvent` sees every delivery: the cheapest trace there is. */
+/** Installs the queue in a system that has not started yet. `onEvent` is a cheap way to trace every delivery. */
 export function deliverInOrder(
   root: { readonly system: unknown },
   onEvent?: (target: string, event: EventObject) => void,
@@ -68,7 +70,7 @@ export function deliverInOrder(
           delivered({ from: from?.id ?? null, to: to.id, event: next, before, after: to.getSnapshot(), waiting });
         }
         if (i === 4095) {
-          queue = queue.slice(i + 1); // A long chain must not keep what it has delivered.
+          queue = queue.slice(i + 1); // Free the delivered events during a long chain.
           i = -1;
         }
       }
@@ -85,27 +87,27 @@ function relay(scope: Scope, name: string, event: EventObject): void {
   if (target) system._relay(scope.self as AnyActorRef, target, event);
 }
 
-/** Sends to an actor of this node by its name; typed by what that actor takes. */
+/** Sends an event to one of this node's actors. The actor's name determines which event types are allowed. */
 export function tell<Name extends keyof Mailboxes>(scope: Scope, name: Name, event: Mailboxes[Name]): void {
   relay(scope, name, event);
 }
 export const tellLink = (scope: Scope, peer: NodeId, event: LinkEvent): void => relay(scope, `link:${peer}`, event);
-/** For each frame: a name that is put together anew would be hashed anew. */
+/** Cached because this runs for every frame, and a newly built string would have to be hashed each time. */
 const wireNames: string[] = [];
 export function tellWire(scope: Scope, peer: NodeId, event: WireEvent): void {
   wireNames[peer] ??= `wire:${peer}`;
   relay(scope, wireNames[peer], event);
 }
 
-/** What a service shows of itself, for people. */
+/** The snapshot of a service actor. Its context is the service's state object, which is exposed for monitoring. */
 export type ServiceSnapshot = Snapshot<unknown> & { readonly context: unknown };
 
 // biome-ignore lint/suspicious/noExplicitAny: XState does not export the type of a system
 export type ServiceLogic<Event extends EventObject, Input> = ActorLogic<ServiceSnapshot, Event, Input, any>;
 
 /**
- * A service: an actor that keeps its state in an object of its own and returns the same snapshot, for whatever happens
- * per message or per frame. A statechart's event costs 1.5 to 4 µs, a service's 0.04 µs.
+ * Turns a plain object into a service actor, which mutates its own state and always returns the same snapshot. We use services
+ * for everything that happens per message or per frame: an event costs 0.04 µs, compared with 1.5 to 4 µs in a statechart.
  */
 export function service<Event extends EventObject, Input>(
   create: (input: Input, scope: Scope) => { receive(event: Event): void; stop?(): void },

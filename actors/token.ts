@@ -1,11 +1,12 @@
 /**
- * Token: the Lamport time that a client has seen somewhere. A node serves the client once its commit has reached it, and
- * refuses one that is too far ahead to be true; no token ever moves the clock (PROTOCOL §8).
+ * Lamport tokens give clients causal consistency across nodes. A token is the Lamport time that the client has already seen. A
+ * node serves the client once it has committed up to that time, and refuses a token that is implausibly far ahead. A token
+ * never advances the clock (PROTOCOL §8).
  */
 import type { Trouble } from './facade.ts';
 import type { Lamport } from './protocol/epoch.ts';
 
-/** No log gets that far ahead of another. */
+/** No real log gets this far ahead of another. */
 export const lamportGuard = 2 ** 32;
 const retryAfterMs = 200;
 

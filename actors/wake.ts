@@ -1,4 +1,4 @@
-/** A timer that is set often and fires seldom: it is only moved when it would come too late. */
+/** A timer that is cheap to set often: it is rescheduled only if the new time is earlier than the pending one. */
 import type { Clock } from './ports.ts';
 
 export class Wake {
@@ -6,7 +6,7 @@ export class Wake {
   readonly #fire: () => void;
   #timer: unknown;
   #at = Number.POSITIVE_INFINITY;
-  /** For when the last alarm was set; a late one says that this node was asleep. */
+  /** The time at which the last firing was due. If it fired much later, this process was paused. */
   firedFor = 0;
 
   constructor(clock: Clock, fire: () => void) {
@@ -18,7 +18,7 @@ export class Wake {
     return this.#at !== Number.POSITIVE_INFINITY;
   }
 
-  /** Fires at `time` or before: whoever is woken looks at what is due, and sets the next time. */
+  /** Makes the timer fire no later than `time`. It may fire earlier, so the callback must check what is due and set it again. */
   by(time: number): void {
     if (time >= this.#at) return;
     this.cancel();

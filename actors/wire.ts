@@ -1,15 +1,15 @@
 /**
- * Wire: the frames of one peer's current connection. Encodes and decodes, answers pings with their echo, measures the
- * round trip, and notices silence.
+ * Wire: encodes and decodes the frames on the current connection to one peer. It also echoes pings, measures the round-trip
+ * time, and detects silence.
  *
- * A1. Only the connection that the link attached counts: what arrives on another is dropped and counted.
- * A2. Nothing leaves before this side's HELLO, and nothing but a greeting, or its refusal, is heard before the peer's was
- *     accepted: what comes over a connection is bound to its greeting.
- * A3. Bytes that come in are a sign of life, also without a ping among them: on a thin link pings wait behind data.
- * A4. A peer that does not read cannot make this node hold more than `maxBufferedBytes` for it: the connection ends.
- * A5. When another process calls as this peer, the present one counts as alive if it answers a ping sent after that, and as
- *     gone when it has left `maxUnanswered` unanswered: those before the call count, too, so that who comes back after a
- *     power cut need not wait.
+ * - Only the connection that the link has attached is used. Frames that arrive on any other are dropped and counted.
+ * - Nothing is sent before our HELLO, and until the peer's HELLO is accepted, only handshake frames get in. So every other frame
+ *   can be attributed to the handshake of its connection.
+ * - Any incoming bytes show that the peer is alive, because on a slow link its pings queue behind data.
+ * - If the peer does not read and more than `maxBufferedBytes` pile up, the connection is closed.
+ * - When another process connects as this peer, the current one counts as alive if it answers a ping sent after that, and as
+ *   dead once more than `maxUnanswered` pings are unanswered. Earlier pings count too, so a node that returns after a power
+ *   failure does not have to wait.
  */
 import type { FrameCounts, WireEvent } from './events.ts';
 import { Outbox } from './link/outbox.ts';
@@ -25,20 +25,20 @@ export interface WireInput {
   readonly peer: NodeId;
   readonly clock: Clock;
   readonly log: LogLines;
-  /** A connection on which nothing came for so long is given up, and dialled anew. */
+  /** A connection that receives nothing for this long is closed and redialled. */
   readonly silentMs: number;
 }
 
-/** What may come before the peer's HELLO was accepted. */
+/** The frames that may arrive before the peer's HELLO is accepted. */
 const greetings: ReadonlySet<FrameKind> = new Set(['hello', 'proposal', 'doubled']);
 
-/** One window of data each way, what control frames add, and one frame of the biggest size. */
+/** Enough for one flow control window in each direction, the control frames, and one frame of the maximum size. */
 export const maxBufferedBytes = 4 * 1024 * 1024 + maxFrameBytes;
 
-/** A second's worth on a short link. Counted, not timed: a pause of this node is no silence of the peer. */
+/** About one second on a fast link. We count pings instead of time, so that our own pauses are not blamed on the peer. */
 const maxUnanswered = 20;
 
-/** A connection that may take the place of the present one. */
+/** A connection from another process, which may replace the current one. */
 interface Rival {
   readonly key: number;
   readonly since: number;
@@ -57,7 +57,7 @@ export class Wire {
   readonly #scope: Scope;
   readonly #signs: Signs;
   readonly roundTrips = new RoundTrips();
-  /** Pings of this side that came back, and the round trip of the last of them. For people: nothing waits by it. */
+  /** The number of our pings that were echoed, and the latest round-trip time. They are only reported; no timeout uses them. */
   #pingsAnswered = 0;
   #lastRttMs: number | null = null;
   #lastEcho = -1;
@@ -65,14 +65,14 @@ export class Wire {
   #connection: Connection | undefined;
   #outbox: Outbox | undefined;
   #heardAt = 0;
-  /** What had come in at this side's last ping, and whether a ping has come since. */
+  /** The bytes received as of our last ping, and whether the peer has pinged since then. */
   #receivedBytes = 0;
   #isPinged = false;
   #theirSentAt = -1;
   #hasGreeted = false;
   #isGreeted = false;
   #theirSentAtSince = 0;
-  /** Pings since one came back on this connection. */
+  /** The number of pings sent since the last echo on this connection. */
   #unanswered = 0;
   #rival: Rival | null = null;
   #counts = nothingCounted();
@@ -89,7 +89,7 @@ export class Wire {
   get lastRttMs(): number | null {
     return this.#lastRttMs;
   }
-  /** Of its connection; 0 without one. */
+  /** The connection's version, or 0 if there is no connection. */
   get version(): number {
     return this.#connection?.version ?? 0;
   }
@@ -146,7 +146,7 @@ export class Wire {
     if ((frame.kind === 'ask' || frame.kind === 'told') && connection.version < 3) return;
     if (frame.kind === 'voters' && connection.version < 5) return;
     if ((frame.kind === 'recall' || frame.kind === 'recalled') && connection.version < 6) return;
-    if (frame.kind === 'doubled' && !connection.caller && connection.version < 2) return; // It may not know this frame.
+    if (frame.kind === 'doubled' && !connection.caller && connection.version < 2) return; // The peer may be too old.
     const now = this.#input.clock.now();
     const isReceiving = frame.kind === 'ping' && this.#isReceiving(connection);
     if (isReceiving) {
@@ -172,7 +172,7 @@ export class Wire {
     this.#counts = nothingCounted();
   }
 
-  /** What the newly attached connection has said while it had to wait. */
+  /** If the newly attached connection is the rival, processes the HELLO that it sent while it was waiting. */
   #admit(key: number): void {
     const hello = this.#rival?.key === key ? this.#rival.hello : null;
     this.#rival = null;
@@ -188,7 +188,7 @@ export class Wire {
     tell(this.#scope, 'metrics', { type: 'frame.dropped' });
   }
 
-  /** As it leaves: a ping with its echo, and a question without what a peer of an older release does not know (R39). */
+  /** Prepares a frame for sending: adds the echo to a ping, and removes fields that an older peer does not understand (R39). */
   #completed(frame: Frame, { version }: Connection, receiving: boolean): Frame {
     if (frame.kind === 'readIndex' && version < 2) return { ...frame, epoch: null };
     if (frame.kind === 'hello' && version < 3) return { ...frame, about: null };
@@ -200,7 +200,7 @@ export class Wire {
     return version < 5 ? { ...ping, start: 0, space: null } : ping;
   }
 
-  /** Something came since the last ping of this side, and no ping of the peer: A3. */
+  /** Whether data, but no ping, has arrived since our last ping. Then the peer is alive, and its pings are queued behind data. */
   #isReceiving({ receivedBytes }: Connection): boolean {
     const isReceiving = this.#isGreeted && !this.#isPinged && receivedBytes > this.#receivedBytes;
     this.#receivedBytes = receivedBytes;
@@ -231,7 +231,7 @@ export class Wire {
       this.#theirSentAt = frame.sentAt;
       this.#theirSentAtSince = this.#heardAt;
       if (frame.echo >= 0) {
-        // What it says it is receiving shows the way there, as an echo would (A3).
+        // If the peer is receiving our data, that proves the path to it as well as a fresh echo would.
         roundTripSentAt = frame.receiving ? this.#heardAt : frame.echo;
         rttMs = Math.max(0, this.#heardAt - frame.echo - Math.max(0, frame.heldMs));
         this.roundTrips.add(rttMs);
@@ -253,7 +253,7 @@ export class Wire {
     tellLink(this.#scope, this.#input.peer, { type: 'peer.lives', rival: rival.key });
   }
 
-  /** A peer that beats faster echoes the same ping again, and later: the first echo is the one that counts. */
+  /** A peer with a faster heartbeat echoes the same ping more than once. Only the first echo counts. */
   #noteAnswer(echo: number, rttMs: number): void {
     if (echo === this.#lastEcho) return;
     this.#lastEcho = echo;
@@ -263,7 +263,7 @@ export class Wire {
   }
 }
 
-/** A node that others reach at an address that it does not know is where it was dialled, or where it called from. */
+/** Completes the address of a peer that announces only a port, using the address that we dialled or the host it dialled from. */
 function located(frame: Frame, connection: Connection | undefined): Frame {
   if (frame.kind !== 'hello' || !frame.about?.address.startsWith(':')) return frame;
   const host = connection?.caller?.host;
