@@ -1,30 +1,30 @@
 /**
- * Why nobody led for a while. Pure, for nodes and browsers.
+ * Finds out why the cluster had no leader for a while. Pure, so it runs on nodes and in browsers.
  *
- * What the lost leader says itself comes first. What its peers saw is all there is while it is away: then nobody can tell a dead
- * process from a dead network, and nobody here does.
+ * The lost leader's own history is the best evidence. While that node is unreachable, we only have what its peers saw. They
+ * cannot distinguish a dead process from a dead network, so this file does not try to.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isHeard, overlap, pastOf, type Span, votersAt } from './reigns.ts';
 import type { Cause, NodePast, PastEvent } from './view.ts';
 
-/** Clocks and heartbeats leave so much open. */
+/** Tolerance for clock differences and the heartbeat interval. */
 export const slackMs = 300;
-/** A stop hands the lead over first; it was asked for so long ago at most. */
+/** A stopping leader first transfers leadership. A stop request explains a loss of leadership for at most this long. */
 const stoppingMs = 10_000;
-/** An election takes less; what lasts longer lacks voters. */
+/** An election takes less than this, so a longer gap may mean that too few voters were up. */
 const longMs = 3000;
 
 export const unknown: Cause = { kind: 'unknown' };
 
-/** In these times the node had no connection to that peer. `until`: nothing later is asked. */
+/** The periods in which the node had no connection to `peer`. A period that is still open ends at `until`. */
 export function cutsOf({ events, id }: NodePast, peer: NodeId, until: number): readonly Span[] {
   if (id === peer) return [];
   const cuts: Span[] = [];
   let since: number | null = null;
   for (const { kind, peer: of, at, ms = 0 } of events) {
     const isBack = kind === 'link_up' && of === peer;
-    // Its own restart ends what it had noted of its links.
+    // A restart resets what the node had recorded about its links.
     if (since !== null && (isBack || kind === 'started')) {
       cuts.push({ from: since, to: at });
       since = null;
@@ -40,7 +40,7 @@ export const lasting = (node: NodePast, kind: PastEvent['kind'], during: Span): 
     .filter((event) => event.kind === kind && overlap(within(event), during) >= 0)
     .sort((a, b) => (b.ms ?? 0) - (a.ms ?? 0))[0];
 
-/** Why the leader `lost` led no more from `during.from` on, and nobody did until `during.to`. */
+/** Why the leader `lost` stopped leading at `during.from`, and why there was no leader until `during.to`. */
 export function whyNobodyLed(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, during: Span): Cause {
   const cause = whyLost(nodes, lost, next, during);
   if (during.to - during.from < longMs) return cause;
@@ -50,7 +50,10 @@ export function whyNobodyLed(nodes: readonly NodePast[], lost: NodeId, next: Nod
   return away.length > 1 && 2 * away.length > voters.length ? { kind: 'no_majority', away } : cause;
 }
 
-/** By its own word; or most nodes are here, and none of them has a connection to it: of fewer, those may be the ones that are cut off. */
+/**
+ * Whether the node was down, according to its own history. Without that history, a majority must have answered and none of them
+ * may have been connected to it: a minority could itself be the side that is cut off.
+ */
 export function isAway(nodes: readonly NodePast[], id: NodeId, during: Span): boolean {
   const own = pastOf(nodes, id);
   const isIn = (span: Span): boolean => span.from <= during.from && span.to >= during.to;
@@ -70,7 +73,7 @@ function whyLost(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, 
     ({ kind, at }) =>
       (kind === 'steps_down' || kind === 'lost_leader') && at >= around.from && at <= during.to + slackMs,
   );
-  // A stop that it has come back from explains nothing any more.
+  // A stop explains nothing once the node has restarted.
   const ending = own.events.findLast(({ kind, at }) => (kind === 'stopping' || kind === 'started') && at <= around.to);
   if (ending?.kind === 'stopping' && ending.at >= during.from - stoppingMs) return { kind: 'stopped', node: lost };
   if (absence?.kind === 'paused') return { kind: 'paused', node: lost, ms: Math.round(absence.to - absence.from) };

@@ -1,9 +1,12 @@
-/** What people did to the cluster: changes of voters, upgrades, trims. Pure, for nodes and browsers. */
+/** Finds what operators did to the cluster: membership changes, upgrades and trims. Pure, so it runs on nodes and in browsers. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { unknown } from './causes.ts';
 import type { Incident, Matter, NodePast } from './view.ts';
 
-/** Each once, though all nodes tell of them. Who was away, or is new, hears of them later: one alone is not believed. */
+/**
+ * Lists each change once, although every node records it. A node that was down or is new records changes late, so a cluster-wide
+ * change counts only if at least half of the nodes report it.
+ */
 export function changesIn(heard: readonly NodePast[]): readonly Incident[] {
   const changes = new Map<string, Incident>();
   const add = (at: number, id: NodeId, matter: Matter, name = JSON.stringify(matter)): void => {
@@ -13,7 +16,7 @@ export function changesIn(heard: readonly NodePast[]): readonly Incident[] {
     changes.set(name, { ...matter, from, to: from, goes_on: false, cause: unknown, seen_by });
   };
   for (const { id, events } of heard) {
-    // What stood already when the record began is no change.
+    // The voters and the release at the start of the history are not changes.
     let [hadVoters, hadRelease]: (string | undefined)[] = [];
     for (const { kind, at, voters, format, first_id, release } of events) {
       if (kind === 'format' && format) add(at, id, { kind: 'format_agreed', format });

@@ -1,20 +1,20 @@
 /**
- * What the clients of this node wait for one kind of request, as it happens: also those that wait still.
+ * Measures the latency of one kind of request at this node, including requests that are still in flight.
  *
- * W1. A request costs two numbers in arrays that are there: nothing is allocated for it.
- * W2. What had arrived while the process stood still counts from the beginning of that: its client has waited since then, or a
- *     little less.
+ * - A request only updates two counters in preallocated arrays, so it allocates nothing.
+ * - A request that arrived while the process was paused counts from the start of the pause, because its client has waited up to
+ *   that long.
  */
 import { classes, classOf, countsOf, type Tally } from './tally.ts';
 
-/** Waits are known so exactly while they last, and no longer than all of these together: nobody waits longer than a minute. */
+/** In-flight requests are counted in a ring of time slots. The ring covers more than a minute, which is the longest wait. */
 const placeMs = 25;
 const places = 4096;
 
 const placeOf = (at: number): number => Math.floor(at / placeMs) % places;
 
 export class ClientWaits {
-  /** By the time of their beginning. */
+  /** The number of in-flight requests, by the slot in which they started. */
   readonly #open = new Uint32Array(places);
   readonly #ended = new Uint32Array(classes);
   #openCount = 0;
@@ -22,14 +22,14 @@ export class ClientWaits {
   #failed = 0;
   #maxMs = 0;
 
-  /** `at`, as `end` wants it: by a clock that never goes back. */
+  /** `at` comes from a monotonic clock. Pass the same value to `end`. */
   begin(at: number): void {
     const place = placeOf(at);
     this.#open[place] = (this.#open[place] as number) + 1;
     this.#openCount++;
   }
 
-  /** `null`: it was no such request after all, or the client's own fault. */
+  /** `isDone` is null if the request should not count: it was of another kind, or it failed through the client's fault. */
   end(begunAt: number, now: number, isDone: boolean | null): void {
     const place = placeOf(begunAt);
     const open = this.#open[place] as number;
@@ -44,7 +44,7 @@ export class ClientWaits {
     else this.#failed++;
   }
 
-  /** Since the last time. */
+  /** Returns the tally since the previous call, and resets it. */
   take(now: number): Tally {
     const waiting = new Uint32Array(this.#openCount > 0 ? classes : 0);
     let longest = 0;

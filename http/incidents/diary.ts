@@ -1,12 +1,12 @@
 /**
- * Diary: what this node keeps of its past, for 7 days: what happened to it, what its clients waited, and when it did not run.
+ * Incident history: keeps 7 days of this node's events, its request latencies, and the periods in which it did not run.
  *
- *   log lines -----> happenings --\
- *   requests, a second at a time --> memory --now and then--> a file, read again at the next start
- *   the event loop's pauses ------/
+ *   log lines ---------------> events --\
+ *   request latencies, once a second ----> memory --periodically--> a file, read again at the next start
+ *   event loop pauses ------------------/
  *
- * D1. It is for people: nothing waits for it, and no trouble with its file keeps a node from anything.
- * D2. All is bounded: events and slices by number, the file by being written anew when it has grown.
+ * - The history is only for diagnosis. Nothing waits for it, and an error in its file never affects the node.
+ * - Everything is bounded. Events and slices are limited in number, and the file is compacted when it has grown.
  */
 import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -18,22 +18,22 @@ import { type Entry, entriesIn, headerOf, lineOf } from './pages.ts';
 import { aged, isQuiet, type KeptSlice, keptMs, shownOf } from './slices.ts';
 import type { Absence, NodePast } from './view.ts';
 
-/** Where it is kept; every call returns at once. */
+/** The file that stores the history. No call waits for the disk to finish a write. */
 export interface DiaryFile {
-  /** Null where there is none that this release can read. */
+  /** Returns null if there is no file that this release can read. */
   read(): string | null;
   append(text: string): void;
-  /** In place of all of it. */
+  /** Replaces the whole file. */
   replace(text: string): void;
-  /** Something could not be written: all of it is wanted once more. */
+  /** True if a write failed, so the whole file has to be written again. */
   readonly hasLost: boolean;
 }
 export interface DiaryOptions {
   readonly nodeId: NodeId;
   readonly release: string;
-  /** Null: it is kept in memory only. */
+  /** If null, the history is kept in memory only. */
   readonly file: DiaryFile | null;
-  /** Milliseconds since 1970. */
+  /** Returns milliseconds since the Unix epoch. */
   readonly now?: () => number;
 }
 
@@ -41,7 +41,7 @@ export type KeptPast = Pick<NodePast, 'events' | 'slices' | 'absences'> & { read
 export type Calls = 'writes' | 'reads';
 
 const tickMs = 1000;
-/** So often it says that it lives, when there is nothing else to say. */
+/** How often an idle node writes a liveness marker to the file. */
 const signMs = 10_000;
 const ageMs = 60_000;
 const maxAbsences = 1000;
@@ -55,7 +55,7 @@ export class Diary {
   #slices: KeptSlice[] = [];
   #absences: Absence[] = [];
   readonly #since: number;
-  /** Until it serves: since when it was away, and how it went. */
+  /** When and how the previous run ended. Cleared once the node serves requests. */
   #away: Absence | null = null;
   #serves = false;
   readonly #doubtful: { readonly at: number; readonly happened: Happened }[] = [];
@@ -84,7 +84,7 @@ export class Diary {
     this.#rewrite();
   }
 
-  /** In the place of the node's log lines. */
+  /** Wraps the node's logger, so that the history sees every log line. */
   listening(lines: LogLines): LogLines {
     return new Listening(lines, (event, fields) => this.#heard(event, fields));
   }
@@ -92,7 +92,8 @@ export class Diary {
   start(): void {
     let isPutOff = false;
     this.#timer = setInterval(() => {
-      // What came while the process stood still is not read yet: without it, that time would pass for a quick one.
+      // After a pause, skip one tick. The requests that arrived during the pause have not been read yet, and without them the
+      // slice would look fast.
       isPutOff = !isPutOff && this.#now() - this.#sliceFrom > 1.5 * tickMs;
       if (!isPutOff) this.tick();
     }, tickMs).unref();
@@ -107,14 +108,14 @@ export class Diary {
     this.#save();
   }
 
-  /** The event loop did nothing for so long, until now. */
+  /** Reports that the event loop was blocked for the last `ms` milliseconds. */
   paused(ms: number): void {
     if (ms < pauseMs || !this.#serves) return;
     const now = this.#now();
     this.#absent({ from: Math.round(now - ms), to: now, kind: 'paused' });
   }
 
-  /** Every second. */
+  /** Runs once a second. */
   tick(): void {
     this.#settleDoubts();
     const now = this.#now();
@@ -148,7 +149,7 @@ export class Diary {
     };
   }
 
-  /** What took so long may have been this process, which stood still: that is known a moment later. */
+  /** A slow disk or link may really have been a pause of this process. That is only known a moment later, so we decide here. */
   #settleDoubts(): void {
     for (const { at, happened } of this.#doubtful.splice(0)) {
       const ms = happened.ms ?? 0;
@@ -169,7 +170,7 @@ export class Diary {
       this.#doubtful.push({ at: Math.round(this.#now()), happened });
     else this.#keep(happened);
   }
-  /** A peer that is away is dialled again and again. */
+  /** Whether a link event only repeats the last one, as happens while an unreachable peer is redialled. */
   #isOld({ kind, peer }: { readonly kind: string; readonly peer?: NodeId }): boolean {
     if (kind !== 'link_up' && kind !== 'link_down') return false;
     const last = this.#happenings.all.findLast(
@@ -195,7 +196,7 @@ export class Diary {
     this.#unsaved.push({ kind: 'absence', from: absence.from, until: absence.to, absence });
   }
 
-  // ------------------------------------------------------------------------------------------------------ its file
+  // ------------------------------------------------------------------------------------------------------ the file
 
   #take(entry: Entry): void {
     if (entry.kind === 'event') this.#happenings.put(entry.event);
@@ -221,14 +222,14 @@ export class Diary {
     if (this.#grownBytes > Math.max(leastGrowth, this.#savedBytes)) this.#rewrite();
     else this.#options.file?.append(text);
   }
-  /** Shorter: what is old has become coarse. */
+  /** Compacts the file. It shrinks because old slices have been merged. */
   #rewrite(): void {
     const now = this.#now();
     this.#age(now);
     this.#unsaved = [];
     const { file, nodeId } = this.#options;
     if (!file) return;
-    const livedAt = this.#away?.from ?? now; // Until it serves, by that of its life before.
+    const livedAt = this.#away?.from ?? now; // Until the node serves, keep the previous run's last marker.
     const entries: Entry[] = [
       ...this.#happenings.all.map(
         (event): Entry => ({ kind: 'event', from: event.at, until: event.until ?? event.at, event }),

@@ -1,6 +1,6 @@
 /**
- * Listens to the node's log lines for what is worth keeping: an actor says a thing once, and sends no event so that it can be
- * kept. Every line goes on unchanged.
+ * Extracts incident events from the node's log lines, so that an actor reports a fact once and needs no extra event for the
+ * history. Every line is passed on unchanged.
  */
 import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -46,7 +46,7 @@ const kinds: Readonly<Record<string, EventKind>> = {
 
 const whole = (value: unknown): number | undefined => (typeof value === 'number' ? value : undefined);
 
-/** What a line says; null where it is about something else. */
+/** The event that a log line describes, or null if the history does not record such lines. */
 export function happenedIn(self: NodeId, event: string, fields: LogFields = {}): Happened | null {
   const kind = kinds[event];
   if (kind === undefined) return null;

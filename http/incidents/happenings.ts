@@ -1,18 +1,21 @@
-/** Events as a node keeps them: bounded, what lasts as one, and what one must know from before a time to understand it. Pure. */
+/**
+ * A node's bounded list of events. Pure. Repeated reports of a lasting condition are merged into one event, and the events that
+ * describe the current state (such as who leads) never expire.
+ */
 import type { Happened } from './happened.ts';
 import { keptMs } from './slices.ts';
 import type { PastEvent } from './view.ts';
 
 export const maxEvents = 5000;
-/** In one answer. */
+/** The most events in one response. */
 const maxShown = 1000;
-/** What comes again so soon has not ended. */
+/** A condition that is reported again within this time counts as still going on. */
 const oneTimeMs = 2000;
 const trimsMs = 600_000;
 
 const lasts: Readonly<Record<string, number>> = { link_slow: oneTimeMs, disk_slow: oneTimeMs, trimmed: trimsMs };
 
-/** Which events of the same name tell how things stand: the newest of them counts. */
+/** The piece of state that an event describes, if any. The newest event with the same key gives the current value. */
 function standingOf({ kind, peer }: PastEvent): string | null {
   if (kind === 'leads' || kind === 'follows') return 'leader';
   if (kind === 'link_up' || kind === 'link_down') return `link ${peer}`;
@@ -20,7 +23,7 @@ function standingOf({ kind, peer }: PastEvent): string | null {
   return kind === 'lost_leader' || kind === 'steps_down' || kind === 'voters' || kind === 'started' ? kind : null;
 }
 
-/** The newest ones that tell how things stood, each once. */
+/** The newest event for each piece of state. */
 function standings(events: readonly PastEvent[]): readonly PastEvent[] {
   const newest = new Map<string, PastEvent>();
   for (const event of events) {
@@ -32,14 +35,14 @@ function standings(events: readonly PastEvent[]): readonly PastEvent[] {
 
 export class Happenings {
   #events: PastEvent[] = [];
-  /** Of what is older some is not here any more. */
+  /** The list is complete from this time on. Older events may have been dropped. */
   wholeSince = 0;
 
   get all(): readonly PastEvent[] {
     return this.#events;
   }
 
-  /** Gives what is now kept of it: something that lasts has become longer. */
+  /** Returns the stored event. For a lasting condition, that may be an earlier event that has been extended. */
   add(at: number, happened: Happened): PastEvent {
     const within = lasts[happened.kind];
     const ms = happened.ms ?? 0;
@@ -59,7 +62,7 @@ export class Happenings {
     return event;
   }
 
-  /** As it was kept; the newest of one name counts. */
+  /** Inserts an event in time order. A newer version of a lasting event replaces the older one. */
   put(event: PastEvent): void {
     if (event.until !== undefined) {
       const same = this.#events.findLastIndex(
@@ -75,7 +78,7 @@ export class Happenings {
     this.#events.splice(place, 0, event);
   }
 
-  /** Drops what is too old, or too much; never how things stand. */
+  /** Drops events that are too old or exceed the limit, except those that still describe the state. */
   age(now: number): void {
     const tooMany = this.#events[this.#events.length - maxEvents]?.at ?? 0;
     this.wholeSince = Math.max(this.wholeSince, tooMany, now - keptMs);

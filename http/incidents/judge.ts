@@ -1,10 +1,10 @@
 /**
- * What happened, and why, from what the nodes kept of it. Pure, for nodes and browsers: `GET /incidents`, the command and the page
- * all say this.
+ * Derives incidents and their causes from the nodes' histories. Pure, so it runs on nodes and in browsers. `GET /incidents`, the
+ * command line and the dashboard all show its result.
  *
- *   nodes --reigns.ts--> who led --causes.ts--> why nobody did --waits.ts--> why clients waited
+ *   nodes --reigns.ts--> leader terms --causes.ts--> why there was no leader --waits.ts--> why clients waited
  *
- * J1. Nothing is said that somebody who is away could prove wrong when it is back; what nobody knows is `unknown`.
+ * We never claim anything that an unreachable node could disprove when it returns. A cause without evidence is `unknown`.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { unknown, whyNobodyLed } from './causes.ts';
@@ -31,9 +31,9 @@ export function judge(nodes: readonly NodePast[], from: number, until: number): 
   return { known_until: until, leaders, incidents: asked.sort((a, b) => a.from - b.from || a.to - b.to) };
 }
 
-/** What lasted no longer hurts nobody, unless it explains something. */
+/** Shorter incidents are harmless, and are reported only if they explain another incident. */
 const littleMs = 250;
-/** Busy processes miss some heartbeats of each other. */
+/** The same threshold for lost links. It is higher because busy processes miss a few of each other's heartbeats. */
 const longCutMs = 1000;
 
 function isFelt(incident: Incident, all: readonly Incident[]): boolean {
@@ -65,7 +65,7 @@ function isFelt(incident: Incident, all: readonly Incident[]): boolean {
   }
 }
 
-/** What explains the waits of one node's clients at a moment; null where there were no requests. */
+/** Explains the latency at one node at a given time. Returns null if there were no requests then. */
 export function explain(
   view: IncidentsView,
   node: NodeId,
@@ -106,7 +106,7 @@ function vacancyIn(
   ];
 }
 
-/** Of a time that began with nobody leading. */
+/** The last leader before `at`. Needed when the requested period starts without a leader. */
 const lostBefore = (nodes: readonly NodePast[], at: number): NodeId | null =>
   nodes
     .flatMap(({ events }) =>
@@ -114,7 +114,7 @@ const lostBefore = (nodes: readonly NodePast[], at: number): NodeId | null =>
     )
     .sort((a, b) => (b.epoch ?? 0) - (a.epoch ?? 0))[0]?.leader ?? null;
 
-/** The first who missed it, or its own word that it steps down. */
+/** When the loss was first noticed: a follower missed the leader, or the leader stepped down. */
 function noticedAt(nodes: readonly NodePast[], lost: NodeId | null, { from, to }: Span): number | null {
   const times = nodes.flatMap(({ id, events }) =>
     events

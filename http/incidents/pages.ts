@@ -1,6 +1,6 @@
 /**
- * The diary's file: a first line with its version, then one entry a line, each a JSON array. What cannot be read is left out: the last
- * line may be torn, and a later release may have more to say.
+ * The file format of the incident history: a header line with the version, then one JSON array per line. Unreadable lines are
+ * skipped, because the last line may be torn and a later release may add new kinds of entries.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { KeptSlice } from './slices.ts';
@@ -13,12 +13,12 @@ export type Entry = { readonly from: number; readonly until: number } & (
   | { readonly kind: 'event'; readonly event: PastEvent }
   | { readonly kind: 'slice'; readonly slice: KeptSlice }
   | { readonly kind: 'absence'; readonly absence: Absence }
-  /** It lived then. */
+  /** A liveness marker: the node was running at this time. */
   | { readonly kind: 'sign' }
 );
 
 export const headerOf = (node: NodeId): string => `${JSON.stringify({ diary: diaryVersion, node })}\n`;
-/** Whether the file is a diary of this node that this release can read. */
+/** Whether the file is this node's history, in a version that this release can read. */
 export function isDiaryOf(node: NodeId, text: string): boolean {
   const header = parsed(text.slice(0, text.indexOf('\n'))) as { diary?: unknown; node?: unknown } | null;
   return header?.diary === diaryVersion && header.node === node;

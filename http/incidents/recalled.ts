@@ -1,6 +1,6 @@
 /**
- * What nodes tell each other of their past: the question as so many milliseconds ago, since their clocks differ; the answer packed,
- * and looked at before it is believed.
+ * How nodes exchange their histories. A request gives its period as milliseconds before now, because clocks differ. The response
+ * is compressed JSON, which the receiver validates.
  */
 import { deflateRaw, inflateRaw } from 'node:zlib';
 import type { PastOfPeer } from '../../actors/facade.ts';
@@ -9,7 +9,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Diary, KeptPast } from './diary.ts';
 import type { NodePast } from './view.ts';
 
-/** As `actors/` takes it (watching.ts). */
+/** The limit that `actors/` puts on a response (watching.ts). */
 const maxPackedBytes = 128 * 1024;
 const maxBytes = 4 * 1024 * 1024;
 const nothing = Buffer.alloc(0);
@@ -17,7 +17,7 @@ const nothing = Buffer.alloc(0);
 export const questionFor = (from: number, to: number, now: number): string =>
   JSON.stringify([Math.round(now - from), Math.round(now - to)]);
 
-/** For the peers of this node. */
+/** Answers the requests of this node's peers. */
 export const toldBy = (diary: Diary, now: () => number = Date.now): Past => ({
   recall: (question, done) => {
     const ago = agoIn(question);
@@ -36,7 +36,7 @@ function agoIn(question: string): readonly number[] | null {
   }
 }
 
-/** What does not fit is left out, the oldest first. */
+/** Compresses the history. If it does not fit, the oldest part is dropped. */
 function pack(past: KeptPast, done: (bytes: Buffer) => void): void {
   deflateRaw(JSON.stringify(past), (error, bytes) => {
     if (error) done(nothing);
@@ -56,7 +56,7 @@ const unheard = (id: NodeId, heard: 'unreachable' | 'too_old'): NodePast => ({
   absences: [],
 });
 
-/** On this node's clock. */
+/** Decodes a peer's response and converts its times to this node's clock. */
 export async function pastIn(told: PastOfPeer): Promise<NodePast> {
   const { peer, kind } = told;
   if (kind !== 'answered') return unheard(peer, kind);
@@ -81,7 +81,7 @@ export async function pastIn(told: PastOfPeer): Promise<NodePast> {
   };
 }
 
-// ------------------------------------------------------------------------------------------------------- its shape
+// ------------------------------------------------------------------------------------------------------ validation
 
 type Fields = Readonly<Record<string, unknown>>;
 const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
@@ -96,7 +96,7 @@ const isWaits = (value: unknown): boolean =>
   [value.p50_ms, value.p99_ms, value.max_ms].every(isTimeOrNull);
 const isVoters = (value: unknown): boolean => value === undefined || (Array.isArray(value) && value.every(isTime));
 
-/** Null: no such thing. A newer release may have more to say. */
+/** Returns null if the text is not a valid history. Unknown fields are allowed, because a newer release may add some. */
 function keptIn(text: string): KeptPast | null {
   try {
     const past: unknown = JSON.parse(text);

@@ -1,9 +1,9 @@
 /**
- * Who led, from when to when. Pure, for nodes and browsers.
+ * Reconstructs the leader terms: which node led, and from when to when. Pure, so it runs on nodes and in browsers.
  *
- * One led from its own word ("I lead") on, as long as a majority heard it, itself included. So one follower that misses its leader
- * ends no reign; a leader that stood still, and comes back believing that it leads, leads no more; and where those who could tell
- * are not here, nothing is said.
+ * A term starts when the leader records that it leads, and lasts while a majority (including the leader) hears it. So one
+ * follower that loses its leader does not end the term, and a paused leader no longer leads even if it still thinks so when it
+ * resumes. If the nodes that would know are unreachable, the period is left out.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { NodePast, PastEvent, Reign } from './view.ts';
@@ -13,9 +13,9 @@ export interface Span {
   readonly to: number;
 }
 
-/** Followers notice within some heartbeats what becomes of their leader; its own word is exact. */
+/** Followers learn of a leader change within a few heartbeats. Only the leader's own times are exact. */
 const noticedMs = 300;
-/** So much two clocks may differ after all. */
+/** The clock difference that may remain after correction. */
 const clocksMs = 50;
 
 export const overlap = (a: Span, b: Span): number => Math.min(a.to, b.to) - Math.max(a.from, b.from);
@@ -24,7 +24,7 @@ export const pastOf = (nodes: readonly NodePast[], id: NodeId | null): NodePast 
 export const isHeard = (node: NodePast | undefined): node is NodePast & { readonly heard: 'itself' | 'answered' } =>
   node?.heard === 'itself' || node?.heard === 'answered';
 
-/** Who voted then, as far as anybody says it; else all. */
+/** The voters at a given time. If no node has recorded them, all nodes count as voters. */
 export function votersAt(nodes: readonly NodePast[], at: number): readonly NodeId[] {
   let newest: PastEvent | undefined;
   for (const { events } of nodes) {
@@ -40,13 +40,13 @@ interface Rise {
   readonly at: number;
 }
 
-/** Each leader once, in the order of epochs, which is that of time whatever the clocks say. */
+/** The start of each term, sorted by epoch. Epoch order is the true time order, whatever the clocks say. */
 function risesIn(nodes: readonly NodePast[]): readonly Rise[] {
   const rises = new Map<Epoch, Rise>();
   for (const { events } of nodes)
     for (const { kind, epoch, leader, at } of events)
       if (kind === 'leads' && epoch && leader) rises.set(epoch, { epoch, leader, at });
-  // Who leads without being here to say so is known by its followers.
+  // If a leader's own history is missing, its followers' histories show that it led.
   const followed = new Map<Epoch, Rise>();
   for (const { events } of nodes)
     for (const { kind, epoch, leader, at } of events) {
@@ -59,7 +59,7 @@ function risesIn(nodes: readonly NodePast[]): readonly Rise[] {
   return [...rises.values(), ...followed.values()].sort((a, b) => a.epoch - b.epoch);
 }
 
-/** When this node heard the leader of this epoch. */
+/** The periods in which this node heard the leader of the epoch. */
 function hearingOf({ events, absences }: NodePast, epoch: Epoch, until: number): readonly Span[] {
   const spans: Span[] = [];
   let since: number | null = null;
@@ -80,7 +80,7 @@ function hearingOf({ events, absences }: NodePast, epoch: Epoch, until: number):
   return spans;
 }
 
-/** A leader's own end of it: it stepped down, or left its office for a higher epoch. */
+/** When the leader itself ended the term, by stepping down or by moving to a higher epoch. */
 const ownEnd = (own: NodePast | undefined, epoch: Epoch): number =>
   own?.events.find(({ kind, epoch: of }) => of === epoch && (kind === 'steps_down' || kind === 'lost_leader'))?.at ??
   Number.POSITIVE_INFINITY;
@@ -93,11 +93,13 @@ export function reignsIn(nodes: readonly NodePast[], from: number, until: number
     .map((reign) => ({ ...reign, from: Math.max(from, reign.from), to: Math.min(until, reign.to) }));
 }
 
-/** From its rise to the next one: when a majority heard it, and when certainly none did. */
+/**
+ * Splits the time until the next term into periods in which a majority heard the leader, and periods in which none could have.
+ */
 function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: Rise, next: number): readonly Reign[] {
   if (next <= at) return [];
   const voters = votersAt(nodes, at);
-  const needed = Math.floor(voters.length / 2); // Beside itself.
+  const needed = Math.floor(voters.length / 2); // Not counting the leader.
   const own = pastOf(nodes, leader);
   const endsAt = ownEnd(own, epoch);
   const followers = voters
@@ -117,10 +119,10 @@ function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: Rise, next:
     const middle = (begins + ends) / 2;
     const hearing = followers.filter(({ spans }) => spans.some(({ from, to }) => from <= middle && middle < to)).length;
     const unknown = followers.filter(({ since }) => since > middle).length;
-    // Its followers say some milliseconds later that they follow it.
+    // Followers record a new leader a few milliseconds after the leader does.
     const isNew = middle - at < noticedMs && followers.every(({ spans }) => spans.every(({ to }) => to > middle));
     if (middle < endsAt && (hearing >= needed || isNew)) return [{ from: begins, to: ends, leader, epoch }];
-    // Without most voters nobody can say that they have not elected another one.
+    // Without a majority of the histories, we cannot rule out that the others elected another leader.
     const told = followers.length - unknown + (isHeard(own) ? 1 : 0);
     const isNone = (middle >= endsAt || hearing + unknown < needed) && 2 * told > voters.length;
     return isNone ? [{ from: begins, to: ends, leader: null, epoch: null }] : [];
@@ -128,7 +130,7 @@ function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: Rise, next:
   return exact(joined(pieces), own);
 }
 
-/** Where the leader itself says when it stood still, that is when it ended. */
+/** If the leader recorded a pause, the term ends exactly where that pause starts. */
 function exact(pieces: readonly Reign[], own: NodePast | undefined): readonly Reign[] {
   const edgeAt = (at: number): number => {
     const pause = own?.absences.find(

@@ -1,4 +1,4 @@
-/** `GET /incidents`: what happened to the cluster in some time, and why, as far as the nodes that can be reached know it. */
+/** `GET /incidents`: what happened to the cluster in a given period and why, as far as the reachable nodes know. */
 import type { Context } from 'koa';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
@@ -9,7 +9,7 @@ import { pastIn, questionFor } from './recalled.ts';
 import { spanIn } from './span.ts';
 import type { IncidentsView, NodePast } from './view.ts';
 
-/** A leader that falls silent is missed after this and so many round trips (PROTOCOL §5, TS), and that must be told, too. */
+/** Noticing a silent leader (PROTOCOL §5, TS) and reporting it takes this long, plus `roundTrips` round trips. */
 const noticedMs = 350;
 const roundTrips = 3;
 

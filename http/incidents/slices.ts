@@ -1,4 +1,4 @@
-/** What clients had, in slices of time that get longer as they get older. Pure. */
+/** Request latencies in time slices, which are merged into longer ones as they age (downsampling). Pure. */
 import { added, isEmpty, type Tally, waitsOf } from './tally.ts';
 import type { Slice } from './view.ts';
 
@@ -11,7 +11,7 @@ export interface KeptSlice {
 
 const [minuteMs, hourMs] = [60_000, 3_600_000];
 export const keptMs = 7 * 24 * hourMs;
-/** Older than this they are so long. Some 12,000 in all. */
+/** Slices older than `olderMs` are merged to a length of `ms`. That leaves about 12,000 slices in total. */
 const lengths = [
   { olderMs: 3 * hourMs, ms: minuteMs },
   { olderMs: 10 * minuteMs, ms: 10_000 },
@@ -46,7 +46,7 @@ export const aged = (slices: readonly KeptSlice[], now: number): KeptSlice[] =>
     ({ from }) => lengths.find(({ olderMs }) => now - from > olderMs)?.ms ?? 1,
   );
 
-/** In one answer, of one node. */
+/** The most slices per node in one response. */
 const maxShown = 600;
 const shownLengths = [1000, 10_000, minuteMs, 10 * minuteMs, hourMs];
 

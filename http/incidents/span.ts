@@ -1,4 +1,4 @@
-/** Which time is asked about: `since=3h`, or `from` and `to` as moments. Pure. */
+/** Parses the requested period: `since=3h`, or the timestamps `from` and `to`. Pure. */
 import { Refusal } from '../answer/errors.ts';
 import type { Query } from '../door/query.ts';
 import type { Span } from './reigns.ts';
@@ -8,14 +8,14 @@ export const spanAccepted = 'a number with s, min, h or d, such as 90s, 15min, 3
 export const momentAccepted = 'a time such as 2026-03-01T15:00:00Z, or milliseconds since 1970';
 const hourMs = 3_600_000;
 
-/** In milliseconds; null for anything else. */
+/** Parses a duration into milliseconds. Returns null if it is invalid. */
 export function lengthIn(text: string): number | null {
   const [, count = '', unit = ''] = /^(\d{1,9}(?:\.\d{1,3})?)(s|min|m|h|d)$/.exec(text) ?? [];
   const ms = Number(count) * (units[unit] ?? 0);
   return ms > 0 ? ms : null;
 }
 
-/** In milliseconds since 1970. A time without its zone would mean something else at each machine. */
+/** Parses a timestamp into Unix milliseconds. The time zone is required, or each machine would read the time differently. */
 export function momentIn(text: string): number | null {
   if (/^\d{10,14}$/.test(text)) return Number(text);
   const isWhole = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,3})?)?(?:Z|[+-]\d\d:\d\d)$/.test(text);
@@ -23,7 +23,7 @@ export function momentIn(text: string): number | null {
   return Number.isNaN(at) ? null : at;
 }
 
-/** Without parameters the last hour; without `to` until now. */
+/** The default period is the last hour. `to` defaults to now. */
 export function spanIn(query: Query, now: number): Span | Refusal {
   const [since, from, to] = ['since', 'from', 'to'].map((name) => query.get(name));
   const bad = (detail: string): Refusal => new Refusal('PARAMETER_INVALID', detail);

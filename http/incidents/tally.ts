@@ -1,17 +1,17 @@
 /**
- * How long requests took: counts by length, in classes that grow by a fifth each. Tallies of times that follow on each other can be
- * added up, so what gets coarser stays true.
+ * A latency histogram whose buckets (classes) each grow by about a fifth. The histograms of consecutive periods can be added, so
+ * percentiles stay correct when slices are merged.
  */
 import type { Waits } from './view.ts';
 
-/** Class, count, class, count …: most classes are empty. */
+/** A sparse histogram: bucket, count, bucket, count … Most buckets are empty. */
 export type Counts = readonly number[];
 export interface Tally {
   readonly done: number;
   readonly failed: number;
   readonly maxMs: number;
   readonly ended: Counts;
-  /** Of those that waited at the end, with what they had waited until then. */
+  /** The requests still in flight at the end of the period, by how long they had waited so far. */
   readonly waiting: Counts;
 }
 
@@ -21,12 +21,12 @@ export const isEmpty = ({ ended, waiting }: Tally): boolean => ended.length + wa
 
 const shortestMs = 0.1;
 const perDoubling = 4;
-/** Up to an hour. */
+/** Enough buckets for latencies of up to an hour. */
 export const classes = 101;
 
 export const classOf = (ms: number): number =>
   ms <= shortestMs ? 0 : Math.min(classes - 1, Math.ceil(Math.log2(ms / shortestMs) * perDoubling));
-/** In its middle. */
+/** The latency at the middle of a bucket. */
 const lengthOf = (place: number): number => shortestMs * 2 ** ((place - 0.5) / perDoubling);
 
 export function countsOf(all: ArrayLike<number>): Counts {
@@ -35,7 +35,7 @@ export function countsOf(all: ArrayLike<number>): Counts {
     const count = all[place] as number;
     if (count > 0) counts.push(place, count);
   }
-  return counts.length === 0 ? none : counts.slice(); // Without the room that it had for more: it is kept for days.
+  return counts.length === 0 ? none : counts.slice(); // The copy drops spare capacity: it is kept for days.
 }
 
 const sums = new Float64Array(classes);
@@ -51,7 +51,7 @@ function sumOf(all: readonly Counts[]): Counts {
   return countsOf(sums);
 }
 
-/** Each follows on the one before: who waited in between has ended in a later one, or waits still. */
+/** Adds consecutive tallies. Only the last `waiting` counts: earlier in-flight requests have since ended or are still in it. */
 export function added(tallies: readonly Tally[]): Tally {
   const last = tallies.at(-1) ?? noTally;
   if (tallies.length < 2) return last;

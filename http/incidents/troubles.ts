@@ -1,12 +1,12 @@
-/** What was the matter with nodes, links and disks, each time once. Pure, for nodes and browsers. */
+/** Finds problems with nodes, links and disks, and reports each once. Pure, so it runs on nodes and in browsers. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { cutsOf, isAway, slackMs, unknown } from './causes.ts';
 import { isHeard, overlap, type Span } from './reigns.ts';
 import type { Incident, NodePast } from './view.ts';
 
-/** Slow answers that are no further apart are one time. */
+/** Slow responses within this time of each other count as one incident. */
 const oneTimeMs = 2000;
-/** A connection that is made anew at once is nothing. */
+/** A connection that is restored within this time is not an incident. */
 const shortMs = 100;
 
 export function troublesIn(nodes: readonly NodePast[], until: number): readonly Incident[] {
@@ -38,7 +38,7 @@ function absencesOf(nodes: readonly NodePast[], node: NodePast, until: number): 
   });
 }
 
-/** The last that it wrote may be older than its end: its peers saw that by their connections. */
+/** A node may have died well after its last history entry. Its peers saw more exactly when their connections to it ended. */
 function diedAt(nodes: readonly NodePast[], id: NodeId, from: number, to: number): number {
   const seen = nodes.flatMap((other) =>
     other.events.filter(({ kind, peer, at }) => kind === 'link_down' && peer === id && at >= from && at <= to),
@@ -46,12 +46,12 @@ function diedAt(nodes: readonly NodePast[], id: NodeId, from: number, to: number
   return seen.length === 0 ? from : Math.max(from, Math.min(...seen.map(({ at, ms = 0 }) => at - ms)));
 }
 
-/** Between two that both ran. */
+/** Finds links that were down while both nodes were running. */
 function lostLinks(nodes: readonly NodePast[], until: number): readonly Incident[] {
   return pairsOf(nodes).flatMap(([a, b]) => {
     const cuts = [...(isHeard(a) ? cutsOf(a, b.id, until) : []), ...(isHeard(b) ? cutsOf(b, a.id, until) : [])];
     return merged(cuts, slackMs).flatMap((cut): Incident[] => {
-      // Before its record began one may not have run.
+      // A node may not have been running before its history starts.
       const isUnknown = (node: NodePast): boolean =>
         isHeard(node) ? (node.since ?? 0) > cut.from : isAway(nodes, node.id, { from: cut.to, to: cut.to });
       const awayMs = [...a.absences, ...b.absences].reduce((sum, one) => sum + Math.max(0, overlap(one, cut)), 0);

@@ -1,78 +1,78 @@
 /**
- * What `GET /incidents` answers: what each node kept of some time, and what follows from it. Types alone.
+ * The types of the `GET /incidents` response: each node's history for a period, and the conclusions drawn from them.
  *
- * All times (`from`, `to`, `at`, `until`) are milliseconds since 1970 by the clock of the node that answers: what its peers told is
- * put on that clock. Durations end with `_ms`. What nobody knows is absent, null or `unknown`, never guessed.
+ * All times (`from`, `to`, `at`, `until`) are Unix milliseconds on the responding node's clock, to which its peers' times are
+ * converted. The names of durations end in `_ms`. Unknown values are absent, null or `unknown`, and are never guessed.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 
 export interface IncidentsView extends Judgement {
-  /** Who answers. */
+  /** The responding node. */
   readonly node: NodeId;
-  /** The time asked for; `to` is never later than now. */
+  /** The requested period. `to` is never later than now. */
   readonly from: number;
   readonly to: number;
-  /** One for each node of the cluster, ascending by id. */
+  /** One history per node, sorted by id. */
   readonly nodes: readonly NodePast[];
 }
 
-// ------------------------------------------------------------------------------------------------- what a node kept
+// ------------------------------------------------------------------------------------------------- a node's history
 
 export interface NodePast {
   readonly id: NodeId;
-  /** `itself`: it is the one asked. `unreachable`: it did not answer in time. `too_old`: its release keeps nothing. */
+  /** `itself`: the responding node. `unreachable`: it did not answer in time. `too_old`: its release keeps no history. */
   readonly heard: 'itself' | 'answered' | 'unreachable' | 'too_old';
-  /** How far its clock is ahead of the answering node's, and by how much that may be wrong. Null unless it answered. */
+  /** How far its clock is ahead of the responding node's, and the margin of error. Null unless it answered. */
   readonly clock: { readonly ahead_ms: number; readonly within_ms: number } | null;
-  /** Since when it keeps a record, at most 7 days back; null unless it answered. */
+  /** The start of its history, at most 7 days ago. Null unless it answered. */
   readonly since: number | null;
   /**
-   * Ascending; of very many the newest. Some may be older than `from`: the last ones that say how things stood then, such as who
-   * led.
+   * Sorted by time, and limited to the newest if there are very many. Events older than `from` are included if they describe the
+   * state at that time, such as who led.
    */
   readonly events: readonly PastEvent[];
-  /** Ascending, not overlapping; a time without any request has none. The older, the longer: 1 s, 10 s, a minute or more. */
+  /** Sorted and non-overlapping. Periods without requests have no slice. Older slices are longer: 1 s, 10 s, a minute or more. */
   readonly slices: readonly Slice[];
-  /** Ascending. By its own word: so one that is still away does not say it yet. */
+  /** Sorted by time. The node records these itself, so an absence appears only after it has returned. */
   readonly absences: readonly Absence[];
 }
 
-/** When a node did not run. */
+/** A period in which a node did not run. */
 export interface Absence {
   readonly from: number;
   readonly to: number;
   /**
-   * `stopped`: somebody had asked it to stop. `died`: its process ended otherwise; `from` is then the last that it wrote, which may
-   * be some seconds too early. `paused`: its process stood still, or was too busy for anything else.
+   * `stopped`: it was asked to stop. `died`: its process ended in another way, and `from` is its last history entry, which may be
+   * a few seconds too early. `paused`: its process was suspended, or its event loop was blocked.
    */
   readonly kind: 'stopped' | 'died' | 'paused';
 }
 
-/** What the clients of one node had, in `ms` from `from` on. */
+/** The request latencies at one node during the `ms` milliseconds that start at `from`. */
 export interface Slice {
   readonly from: number;
   readonly ms: number;
   readonly writes: Waits;
-  /** Linearizable ones alone. */
+  /** Only linearizable reads are counted. */
   readonly reads: Waits;
 }
 /**
- * The requests that ended in this time, failed ones too, and those that still waited at its end, with what they had waited until
- * then: so who waits for 15 s is seen while it waits. A time is null where there was no request.
+ * Covers the requests that ended in the slice, including failures, and those still in flight at its end, with their wait so far.
+ * So a 15 s wait is visible while it lasts. Latencies are null if there were no requests.
  */
 export interface Waits {
-  /** Answered as asked. */
+  /** Requests that succeeded. */
   readonly done: number;
-  /** Refused, or of unknown outcome, for a reason that is not the client's; or the client gave up. */
+  /** Requests that the client gave up on, or that were refused or had an unknown outcome through no fault of the client. */
   readonly failed: number;
   readonly waiting: number;
-  /** These two within a tenth, and never above `max_ms`. */
+  /** Both percentiles are accurate to about 10%, and never exceed `max_ms`. */
   readonly p50_ms: number | null;
   readonly p99_ms: number | null;
   readonly max_ms: number | null;
 }
 
-/** What happened to one node, as that node saw it. The fields of each kind stand behind it; others are absent. */
+/** An event as one node saw it. `EventKind` lists the fields of each kind. The other fields are absent. */
 export interface PastEvent {
   readonly at: number;
   readonly kind: EventKind;
@@ -89,24 +89,24 @@ export interface PastEvent {
 }
 export type EventKind =
   | 'started' // release
-  | 'stopping' // somebody asked it to
-  | 'failed' // it ended itself
+  | 'stopping' // it was asked to stop
+  | 'failed' // it exited because of an error
   | 'campaigns' // epoch
   | 'leads' // epoch, leader: itself
   | 'follows' // epoch, leader
-  | 'lost_leader' // epoch, leader, why, ms: how long it had not heard it
+  | 'lost_leader' // epoch, leader, why, ms: time since it last heard the leader
   | 'steps_down' // epoch, why
-  | 'hands_over' // epoch, peer: to whom
+  | 'hands_over' // epoch, peer: the target of the leadership transfer
   | 'handover_failed' // peer
   | 'link_up' // peer
-  | 'link_down' // peer, ms: how long it had not heard it
+  | 'link_down' // peer, ms: time since it last heard the peer
   | 'link_slow' // peer, until, ms: the longest round trip
   | 'disk_slow' // until, ms: the longest write
   | 'disk_full'
   | 'disk_has_room'
   | 'voters' // voters
-  | 'format' // format: that of the log, which all agreed on
-  | 'trimmed' // first_id, until: several in a row count as one
+  | 'format' // format: the log format that the cluster agreed on
+  | 'trimmed' // first_id, until: consecutive trims count as one
   | 'damaged'
   | 'healed'
   | 'log_lost';
@@ -115,26 +115,26 @@ export type Why =
   | 'closed' // the connection was closed
   | 'silent'
   | 'handed_over'
-  | 'stepped_down' // the node itself had led
-  | 'renewed' // it goes on in a higher epoch
-  // Why one stepped down, beside `handed_over`:
-  | 'no_majority' // answered it
-  | 'stuck' // its disk, or its log, did not move
-  | 'superseded'; // a newer leader was there
+  | 'stepped_down' // this node was the leader
+  | 'renewed' // the leader continues in a higher epoch
+  // Why a leader stepped down, besides `handed_over`:
+  | 'no_majority' // no majority answered it (check quorum)
+  | 'stuck' // its disk or its log made no progress
+  | 'superseded'; // it learned of a newer leader
 
-// ------------------------------------------------------------------------------------------------- what follows
+// -------------------------------------------------------------------------------------------------- conclusions
 
-/** Made of `nodes` by judge.ts. */
+/** What judge.ts derives from `nodes`. */
 export interface Judgement {
-  /** Nothing newer is judged: that a leader is silent, nobody can know at once. */
+  /** Later times are not judged yet, because it takes a while to notice a silent leader. */
   readonly known_until: number;
-  /** Ascending, not overlapping. A time of which nobody here knows is in none. */
+  /** Sorted and non-overlapping. Periods that the reachable nodes know nothing about are left out. */
   readonly leaders: readonly Reign[];
-  /** Ascending by `from`. */
+  /** Sorted by `from`. */
   readonly incidents: readonly Incident[];
 }
 
-/** Who led, from when to when: as long as a majority heard it. `leader` null: nobody did. */
+/** A leader term, which lasts while a majority hears the leader. If `leader` is null, it is a period without a leader. */
 export interface Reign {
   readonly from: number;
   readonly to: number;
@@ -144,21 +144,21 @@ export interface Reign {
 
 export interface Lasting {
   readonly from: number;
-  /** What goes on ends with `known_until`. */
+  /** For an ongoing incident, this is `known_until`. */
   readonly to: number;
   readonly goes_on: boolean;
   readonly cause: Cause;
-  /** Whose view it is, ascending. */
+  /** The nodes that observed it, sorted by id. */
   readonly seen_by: readonly NodeId[];
 }
 export type Incident = Lasting & Matter;
 export type Matter =
   | {
       readonly kind: 'no_leader';
-      /** Who led before and after. */
+      /** The leaders before and after the gap. */
       readonly lost: NodeId | null;
       readonly next: NodeId | null;
-      /** Of the whole time: until the loss was noticed, and from there until the next one led. Null where nobody says. */
+      /** The two parts of the gap: until the loss was noticed, and from then until the next leader. Null if unknown. */
       readonly unnoticed_ms: number | null;
       readonly election_ms: number | null;
     }
@@ -166,45 +166,45 @@ export type Matter =
   | { readonly kind: 'writes' | 'reads'; readonly node: NodeId; readonly max_ms: number; readonly failed: number }
   /** `node_away`: it did not run, or no peer heard it. */
   | { readonly kind: 'node_away' | 'node_paused' | 'disk_full'; readonly node: NodeId }
-  /** `max_ms`: the longest write, or round trip. */
+  /** `max_ms` is the longest write, or for a link the longest round trip. */
   | { readonly kind: 'disk_slow'; readonly node: NodeId; readonly max_ms: number }
-  /** Between two that both ran; `node` is the lower id. */
+  /** Both nodes were running. `node` is the lower id. */
   | { readonly kind: 'link_slow'; readonly node: NodeId; readonly peer: NodeId; readonly max_ms: number }
   | { readonly kind: 'link_lost'; readonly node: NodeId; readonly peer: NodeId }
-  // What people did; these last no time. `cause` is unknown.
+  // Operator actions. They have no duration, and their `cause` is unknown.
   | { readonly kind: 'voters_changed'; readonly voters: readonly NodeId[] }
-  /** The node came back with another release. */
+  /** The node restarted with a different release. */
   | { readonly kind: 'upgraded'; readonly node: NodeId; readonly release: string }
   | { readonly kind: 'format_agreed'; readonly format: number }
-  /** Messages before this id went. */
+  /** Messages before this id were removed. */
   | { readonly kind: 'trimmed'; readonly first_id: number };
 
-/** Why, as a kind with its parameters: words.ts makes a sentence of it. */
+/** The cause of an incident, as a kind with parameters. words.ts turns it into a sentence. */
 export type Cause =
   | { readonly kind: 'unknown' }
-  /** Its process ended though nobody had asked it to: killed, crashed, or without power. */
+  /** The node's process ended without a stop request: it was killed, crashed or lost power. */
   | { readonly kind: 'died'; readonly node: NodeId }
-  /** It was asked to stop, as for an upgrade. */
+  /** The node was asked to stop, for example for an upgrade. */
   | { readonly kind: 'stopped'; readonly node: NodeId }
-  /** Its process stood still for so long. */
+  /** The node's process was paused for `ms`. */
   | { readonly kind: 'paused'; readonly node: NodeId; readonly ms: number }
-  /** It ran, and had no connection to these. */
+  /** The node was running, but had no connection to `peers`. */
   | { readonly kind: 'cut_off'; readonly node: NodeId; readonly peers: readonly NodeId[] }
-  /** These did not hear it any more; whether it, its machine or the network was the matter, nobody has said yet. */
+  /** The nodes in `by` stopped hearing it. It is not known yet whether its process, its machine or the network failed. */
   | { readonly kind: 'not_heard'; readonly node: NodeId; readonly by: readonly NodeId[] }
   | { readonly kind: 'link_slow'; readonly node: NodeId; readonly peer: NodeId; readonly ms: number }
   | { readonly kind: 'disk_slow'; readonly node: NodeId; readonly ms: number }
   | { readonly kind: 'disk_full'; readonly nodes: readonly NodeId[] }
-  /** Too few could talk to each other to elect anybody: these were away. */
+  /** The nodes in `away` were down, which left too few to elect a leader. */
   | { readonly kind: 'no_majority'; readonly away: readonly NodeId[] }
-  /** To one that should lead rather. */
+  /** The leader transferred leadership to the preferred node. */
   | { readonly kind: 'handed_over'; readonly node: NodeId; readonly to: NodeId }
-  /** It went on in a higher epoch. */
+  /** The leader continued in a higher epoch. */
   | { readonly kind: 'renewed'; readonly node: NodeId }
   | { readonly kind: 'voters_changed'; readonly voters: readonly NodeId[] }
   /** The node had only just started. */
   | { readonly kind: 'started'; readonly node: NodeId }
-  /** Of clients that waited: nobody led for so long, and why. */
+  /** Clients waited because there was no leader for `ms`. `because` says why there was none. */
   | { readonly kind: 'no_leader'; readonly ms: number; readonly because: Cause };
 
 /** The member of a union with this kind. */

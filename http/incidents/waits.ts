@@ -1,7 +1,8 @@
 /**
- * Why clients waited: of all that happened meanwhile, what explains most of the longest wait. Pure, for nodes and browsers.
+ * Finds out why clients waited. Of everything that happened at the time, it picks what explains most of the longest wait. Pure,
+ * so it runs on nodes and in browsers.
  *
- * What explains less than half of it explains nothing: then the cause is unknown.
+ * If the known reasons together explain less than half of the wait, the cause is unknown.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { cutsOf, lasting, unknown } from './causes.ts';
@@ -10,29 +11,29 @@ import type { Cause, Incident, NodePast, Reign, Slice, Waits } from './view.ts';
 
 export type Calls = 'writes' | 'reads';
 
-/** Shorter waits nobody asks about; longer than the other ones always. */
+/** A wait of up to `longMs` is never an incident. A wait above `tooLongMs` always is. */
 const longMs = 100;
 const tooLongMs = 1000;
 const timesUsual = 3;
-/** So few may all be of one trouble: there a long wait with a known cause counts, however usual it seems. */
+/** A history this short may consist of a single incident, so a long wait with a known cause counts even if it looks usual. */
 const fewSlices = 300;
 const enough = 0.5;
-/** A write waits for the one before it, and for its own. */
+/** A write waits for the disk writes ahead of it as well as for its own. */
 const writesInTurn = 3;
 const stoppingMs = 3000;
 
-/** What makes a node refuse at once, rather than wait. */
+/** The causes that make a node refuse requests at once instead of holding them. */
 const refuses: ReadonlySet<Cause['kind']> = new Set<Cause['kind']>([
   ...(['started', 'stopped', 'disk_full', 'no_leader', 'cut_off'] as const),
 ]);
 
 interface Reason {
   readonly cause: Cause;
-  /** Of the longest wait. */
+  /** How much of the longest wait it explains. */
   readonly explainsMs: number;
 }
 
-/** The p99 of this node's better times: a long trouble must not pass for usual. 0 while it had no requests. */
+/** The node's usual p99, or 0 without requests. It is the lower quartile, so that a long incident does not pass for usual. */
 function usualOf(slices: readonly Slice[], calls: Calls): number {
   const all = slices.flatMap((slice) => slice[calls].p99_ms ?? []).sort((a, b) => a - b);
   return all[Math.floor(all.length / 4)] ?? 0;
@@ -40,7 +41,7 @@ function usualOf(slices: readonly Slice[], calls: Calls): number {
 const isUnusual = ({ max_ms, failed }: Waits, usualMs: number): boolean =>
   failed > 0 || (max_ms ?? 0) > Math.max(longMs, Math.min(tooLongMs, timesUsual * usualMs));
 
-/** What the nodes say, and what follows from it already. */
+/** The nodes' histories, and the conclusions drawn from them so far. */
 export interface Known {
   readonly nodes: readonly NodePast[];
   readonly leaders: readonly Reign[];
@@ -55,7 +56,7 @@ export function whyWaited(known: Known, node: NodePast, slice: Slice, calls: Cal
   const reasons = reasonsFor(known, node, during).filter(({ cause }) => !isRefused || refuses.has(cause.kind));
   const best = reasons.sort((a, b) => b.explainsMs - a.explainsMs)[0];
   if (!best) return unknown;
-  // One trouble may have brought the next: then all of them explain it, and the greatest is named.
+  // One problem may have led to the next. Then they explain the wait together, and the largest is reported.
   const allMs = reasons.reduce((sum, { explainsMs }) => sum + explainsMs, 0);
   const isExplained = allMs >= enough * longestMs && best.explainsMs >= (enough / 2) * longestMs;
   return isRefused || isExplained ? best.cause : unknown;
@@ -69,7 +70,7 @@ function reasonsFor({ nodes, leaders, vacancies }: Known, node: NodePast, during
   for (const absence of node.absences) {
     const ms = Math.round(absence.to - absence.from);
     if (absence.kind === 'paused') add({ kind: 'paused', node: node.id, ms }, overlap(absence, during));
-    // It answers already, while it still reads its log.
+    // A starting node already accepts requests while it is still reading its log.
     else add({ kind: 'started', node: node.id }, overlap(absence, during));
   }
   for (const { at, kind } of node.events) {
@@ -79,7 +80,7 @@ function reasonsFor({ nodes, leaders, vacancies }: Known, node: NodePast, during
       add({ kind: 'stopped', node: node.id }, overlap({ from: at, to: stoppedBy(node, at) }, during));
   }
   for (const { from, to, cause } of vacancies) {
-    const own = cause.kind === 'paused' && cause.node === node.id; // It stood still itself, and says so above.
+    const own = cause.kind === 'paused' && cause.node === node.id; // The node's own pause was already added above.
     if (!own) add({ kind: 'no_leader', ms: Math.round(to - from), because: cause }, overlap({ from, to }, during));
   }
   for (const reign of leaders) {
@@ -94,7 +95,7 @@ function reasonsFor({ nodes, leaders, vacancies }: Known, node: NodePast, during
   return reasons;
 }
 
-/** Whoever is cut off from so many has no leader, whether others have one or not. */
+/** A node that is cut off from most other voters has no leader, even if they have one. */
 function isolationOf(
   nodes: readonly NodePast[],
   node: NodePast,
@@ -105,7 +106,7 @@ function isolationOf(
     const [longest] = [...cutsOf(node, id, during.to)].sort((a, b) => overlap(b, during) - overlap(a, during));
     return longest && overlap(longest, during) > 0 ? [{ id, ...longest }] : [];
   });
-  // At the same time: one after the other is a rolling restart.
+  // The cuts must overlap. One cut after another is just a rolling restart.
   const from = Math.max(during.from, ...cuts.map((cut) => cut.from));
   const to = Math.min(during.to, ...cuts.map((cut) => cut.to));
   return { peers: cuts.map(({ id }) => id), ms: 2 * cuts.length > voters.length ? to - from : 0 };
@@ -115,11 +116,11 @@ function isolationOf(
 const stoppedBy = ({ events }: NodePast, askedAt: number): number =>
   Math.min(askedAt + stoppingMs, events.find(({ kind, at }) => kind === 'started' && at > askedAt)?.at ?? Infinity);
 
-/** After a start a node meets its peers first, and who leads them. */
+/** When the node first knew a leader after its start. Until then it is still connecting to its peers. */
 const metLeader = ({ events }: NodePast, startedAt: number): number =>
   events.find(({ kind, at }) => at >= startedAt && (kind === 'follows' || kind === 'leads'))?.at ?? startedAt;
 
-/** A write goes to the leader, onto disks, and back. */
+/** The reasons for a wait while there was a leader. They lie on the write's path: to the leader, onto the disks, and back. */
 function underLeader(nodes: readonly NodePast[], node: NodePast, leader: NodeId, time: Span): Reason[] {
   const reasons: Reason[] = [];
   const leading = pastOf(nodes, leader);
@@ -141,13 +142,15 @@ function underLeader(nodes: readonly NodePast[], node: NodePast, leader: NodeId,
     reasons.push({ cause: { kind: 'disk_slow', node: one.id, ms }, explainsMs: writesInTurn * ms });
   }
   const { peer, ms } = slowLink(nodes, node, leader, time);
-  // What waited in a broken connection comes late when it is whole again: that is no slow link.
+  // Frames that were stuck in a broken connection arrive late once it recovers. That is not a slow link.
   if (!cutsOf(node, peer, time.to).some((cut) => overlap(cut, time) > 0))
     reasons.push({ cause: { kind: 'link_slow', node: node.id, peer, ms }, explainsMs: writesInTurn * ms });
   return reasons;
 }
 
-/** To its leader; a leader waits for the quickest peers that make a majority with it. */
+/**
+ * The link that delays a write. For a follower it leads to the leader, and for a leader to the peer that completes a majority.
+ */
 function slowLink(
   nodes: readonly NodePast[],
   node: NodePast,
@@ -178,7 +181,7 @@ function isFull({ events }: NodePast, during: Span): boolean {
   );
 }
 
-/** Times in which clients of a node waited longer than usual; what follows on each other for one cause is one. */
+/** The periods in which a node's clients waited longer than usual. Consecutive slices with the same cause are merged. */
 export function waitsAt(known: Known, node: NodePast, calls: Calls, until: number): readonly Incident[] {
   const usualMs = usualOf(node.slices, calls);
   const leastMs = node.slices.length <= fewSlices ? 0 : usualMs;
@@ -209,7 +212,7 @@ export function waitsAt(known: Known, node: NodePast, calls: Calls, until: numbe
 }
 
 const sizeOf = (cause: Cause): number => ('ms' in cause ? cause.ms : 0);
-/** Of one kind, about the same nodes. */
+/** Whether two causes have the same kind and concern the same node. */
 function isSame(a: Cause, b: Cause): boolean {
   if (a.kind !== b.kind) return false;
   if (a.kind === 'no_leader' && b.kind === 'no_leader') return a.ms === b.ms;

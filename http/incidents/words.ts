@@ -1,15 +1,15 @@
-/** What judge.ts found, as a sentence. Pure, for nodes and browsers; another language is another `Words`. */
+/** Turns the incidents from judge.ts into sentences, on nodes and in browsers. To add a language, add another `Words`. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Cause, Incident, OfKind } from './view.ts';
 
 type Sayings<Kinds extends { readonly kind: string }> = {
-  /** `say` puts a cause into the words of the same language. */
+  /** `say` describes a nested cause in the same language. */
   readonly [K in Kinds['kind']]: (one: OfKind<Kinds, K>, say: (cause: Cause) => string) => string;
 };
 export interface Words {
   readonly what: Sayings<Incident>;
   readonly why: Sayings<Cause>;
-  /** Puts the one before the other. */
+  /** Joins an incident's description with its cause. */
   readonly because: (what: string, why: string) => string;
 }
 
@@ -71,7 +71,7 @@ export const english: Words = {
 const waited = ({ max_ms, failed, goes_on }: Extract<Incident, { failed: number }>): string =>
   `took up to ${duration(max_ms)}${goes_on ? ' so far' : ''}${failed > 0 ? `, and ${failed} failed` : ''}`;
 
-/** Of these nobody asks why unless somebody knows it. */
+/** These incidents are plain facts, so their sentence mentions a cause only if one is known. */
 const facts: ReadonlySet<Incident['kind']> = new Set<Incident['kind']>([
   ...(['node_paused', 'disk_full', 'disk_slow', 'link_slow', 'link_lost'] as const),
   ...(['voters_changed', 'upgraded', 'format_agreed', 'trimmed'] as const),
