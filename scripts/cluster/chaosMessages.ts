@@ -1,8 +1,9 @@
 /**
- * What a node and the cluster script say to each other about faults, over the IPC channel. Nobody else can write there.
+ * The fault injection messages between a node and the cluster script. They use the IPC channel, which no other process can write
+ * to.
  *
  *   node --order--> cluster script --answer--> that node
- *                   cluster script --active, cut, mend--> every node that it is about
+ *                   cluster script --active, cut, mend--> every affected node
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ChaosOrder } from '../../http/chaos.ts';

@@ -1,14 +1,14 @@
 /**
- * The nodes of a cluster on this machine, one process each, from their start to their end.
+ * Supervises a local cluster, with one process per node, from start to shutdown.
  *
- *   start > ready > (a node ends, the leader changes) > stop
+ *   start > ready > (a node exits, the leader changes) > stop
  *
- * L2. Nodes are told to stop once; only a second Ctrl-C of a person, or the stop's deadline, ends them harder. npm passes
- *     the terminal's SIGINT on a second time: signals within `sameSignalMs` are one.
- * L3. A node that ended is not started again by this script: the person gets the command for it. Only with --chaos a page
- *     may have it started, and one that was killed by a page comes back after its time.
- * L4. Before the nodes are stopped, those that were paused go on: a paused process hears nothing. Should this script be
- *     killed meanwhile, a paused node goes on after its time all the same (waking.ts), finds it gone, and ends.
+ * - Nodes are asked to stop once. Only a second Ctrl-C or the stop deadline kills them. npm forwards the terminal's SIGINT a
+ *   second time, so signals within `sameSignalMs` count as one.
+ * - The script does not restart a node that exited, but prints the command to do so. With --chaos, the dashboard can restart a
+ *   node, and a node that it killed comes back when the fault expires.
+ * - Paused nodes are resumed before shutdown, because a paused process cannot react. If this script is killed first, a paused
+ *   node still resumes on time (waking.ts), notices that its parent is gone, and exits.
  */
 import { constants } from 'node:os';
 import type { ToCluster } from './chaosMessages.ts';
@@ -32,9 +32,9 @@ import { wakeAfter } from './waking.ts';
 const readyPollMs = 25;
 const awayPollMs = 500;
 const sameSignalMs = 500;
-/** How long a node that was started alone may look for the others before that is worth a line. */
+/** How long a node that was started alone may wait for the others before we print a hint. */
 const aloneMs = 3_000;
-/** A little more than a node gives itself (serve.ts). */
+/** Slightly longer than a node's own shutdown deadline (serve.ts). */
 const stopDeadlineMs = 12_000;
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -45,15 +45,15 @@ export class Cluster {
   readonly #say: Say;
   readonly #processes = new Map<number, NodeProcess>();
   readonly #reports = new Map<number, NodeReport>();
-  /** Nodes that ended here; true when one answers again, started elsewhere. */
+  /** The nodes that exited. The value is true if the node was restarted elsewhere and answers again. */
   readonly #away = new Map<number, boolean>();
   readonly #faults: Faults;
-  /** Of paused nodes: calls off their waking. */
+  /** For each paused node, a function that cancels its backup wake-up. */
   readonly #wakers = new Map<number, () => void>();
   #startedAt = performance.now();
-  /** Null until it is ready. */
+  /** Null until the cluster is ready. */
   #news: LeaderNews | null = null;
-  /** It has been told what a node alone waits for. */
+  /** Whether we have already printed what a lone node is waiting for. */
   #waitTold = false;
   #stoppingSince: number | null = null;
   #killed = false;
@@ -94,7 +94,7 @@ export class Cluster {
     void this.#untilReady();
   }
 
-  /** L2. */
+  /** Asks the nodes to stop. A second call kills them, unless it is only a duplicate of the same signal. */
   stop(): void {
     if (this.#stoppingSince !== null) {
       if (performance.now() - this.#stoppingSince < sameSignalMs || this.#killed) return;
@@ -104,7 +104,7 @@ export class Cluster {
     }
     this.#stoppingSince = performance.now();
     this.#say('stopping …', 'stopping');
-    this.#faults.resumeAll(); // L4.
+    this.#faults.resumeAll(); // A paused process cannot shut down.
     for (const node of this.#running()) node.stop();
     setTimeout(() => {
       const late = this.#running().map(({ node }) => node.id);
@@ -143,7 +143,7 @@ export class Cluster {
     });
     this.#processes.set(node.id, started);
     if (!this.#options.chaos) return;
-    // It may come in the middle of faults; they wait in the channel until it listens.
+    // The node may start while faults are active. These messages wait in the channel until it listens.
     started.send({ type: 'chaos.active', active: this.#faults.active });
     for (const cut of this.#faults.cutsOf(node.id)) this.#cutAt(node.id, cut);
   }
@@ -199,7 +199,7 @@ export class Cluster {
     this.#wakers.delete(id);
   }
 
-  /** Tells one end of a cut what it has to do. */
+  /** Tells one end of a cut link which traffic to drop. */
   #cutAt(end: number, { node, peer, oneWay }: { node: number; peer: number; oneWay: boolean }): void {
     const process = this.#processes.get(end);
     if (!oneWay) process?.send({ type: 'chaos.cut', peer: end === node ? peer : node, cut: 'both ways' });
@@ -217,8 +217,8 @@ export class Cluster {
 
   async #untilReady(): Promise<void> {
     for (const { id, port } of this.#plan.started) {
-      // Over IPC it says that it knows a leader; over HTTP, that clients are served. Asking earlier would only be refused.
-      // One that cannot vote will not come to know a leader: it has been told of, and the others are ready without it.
+      // IPC tells us that the node knows a leader, and HTTP that it serves clients. An earlier request would only be refused. A
+      // node that cannot vote will never know a leader. It has already been reported, and the others are ready without it.
       const serves = async (): Promise<boolean> =>
         this.#cannotVote(id) ||
         (typeof this.#reports.get(id)?.leaderId === 'number' && (await healthOf(port, 1_000))?.status === 200);
@@ -248,7 +248,7 @@ export class Cluster {
 
   #cannotVote(id: number): boolean {
     const trouble = this.#reports.get(id)?.trouble ?? null;
-    return trouble !== null && trouble !== 'DAMAGED'; // That heals by itself.
+    return trouble !== null && trouble !== 'DAMAGED'; // A damaged node repairs itself.
   }
 
   #leaderNow(): number | null {
@@ -265,7 +265,7 @@ export class Cluster {
     if (line) this.#say(line, 'leader_changed', { leader });
   }
 
-  /** Every now and then: is one that ended back, and does anybody lead? */
+  /** Runs periodically, to check whether an exited node is back and whether there is a leader. */
   #watch(): void {
     if (this.#stoppingSince !== null) return;
     const line = this.#news?.leaderless(this.#plan.nodes.length, performance.now());
@@ -287,7 +287,7 @@ export class Cluster {
     }
   }
 
-  /** Why a node that was started alone is not ready, and what helps: once. */
+  /** Prints once why a node that was started alone is not ready, and what to do about it. */
   async #tellWaiting(): Promise<void> {
     const { nodes, started, launcher } = this.#plan;
     const others = nodes.filter((node) => !started.includes(node));

@@ -1,17 +1,16 @@
 /**
- * Faults on purpose, and their healing. What a fault does to a process is done by `FaultHands`; here is only what is
- * broken now and until when.
+ * Fault injection: tracks which faults are active and when they heal. `FaultHands` applies them to the processes.
  *
- * F1. Every fault has an end, and heals then; a node that nobody here has killed waits for whoever revives it.
- * F2. At most one fault of a kind for a node, and for a pair of nodes: a new one takes the place of the old one.
+ * - Every injected fault heals after its duration. A node that exited for another reason stays down until it is revived.
+ * - A node, or a pair of nodes, has at most one fault of each kind. A new fault replaces the old one.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ChaosOrder } from '../../http/chaos.ts';
 import type { ActiveFault } from '../../http/live/protocol.ts';
 
-/** Each returns why it cannot be done now, or undefined. */
+/** Applies faults. A method that can fail returns the reason, or undefined on success. */
 export interface FaultHands {
-  /** Whether somebody is there who can revive what is killed. */
+  /** Whether there is a supervisor that can restart a killed node. */
   readonly revives: boolean;
   kill(node: NodeId): string | undefined;
   revive(node: NodeId): string | undefined;
@@ -20,7 +19,7 @@ export interface FaultHands {
   cut(node: NodeId, peer: NodeId, oneWay: boolean): string | undefined;
   mend(node: NodeId, peer: NodeId): void;
   changed(active: readonly ActiveFault[]): void;
-  /** A line for people. */
+  /** Prints a human-readable line. */
   say(line: string): void;
 }
 
@@ -42,12 +41,12 @@ export class Faults {
     return [...this.#faults.values()].map(({ fault }) => fault);
   }
 
-  /** Whether a node that is not there will come back by itself. */
+  /** Whether a killed node is scheduled to restart. */
   get willRevive(): boolean {
     return this.active.some(({ what, healsAtWallMs }) => what === 'killed' && healsAtWallMs !== null);
   }
 
-  /** Cuts that this node must know of when it starts. */
+  /** The cuts that this node must be told about when it starts. */
   cutsOf(node: NodeId): readonly { readonly node: NodeId; readonly peer: NodeId; readonly oneWay: boolean }[] {
     return [...this.#faults.values()].flatMap(({ fault: { what, node: end, peer }, oneWay }) =>
       what === 'cut' && peer !== undefined && (end === node || peer === node) ? [{ node: end, peer, oneWay }] : [],
@@ -69,23 +68,23 @@ export class Faults {
     }
   }
 
-  /** Of itself, or by somebody else: whoever is not there cannot be paused, and can be revived. */
+  /** Records that a node exited, for whatever reason. It is no longer paused, and it can be revived. */
   ended(node: NodeId): void {
     this.#drop(`pause:${node}`);
     const id = `killed:${node}`;
     const killed = this.#faults.get(id)?.fault;
     if (killed === undefined) this.#add({ id, what: 'killed', node, healsAtWallMs: null });
-    // On a busy machine its time to come back may be over before its end is noticed; then it still ran, and comes now.
+    // On a busy machine, the restart may fall due before the exit is noticed. That attempt found the node running, so try again.
     else if (killed.healsAtWallMs !== null && killed.healsAtWallMs <= Date.now()) this.#add(killed);
     this.#tell();
   }
 
-  /** It runs (again), started here or elsewhere. */
+  /** Records that a node is running again, whether it was started here or elsewhere. */
   started(node: NodeId): void {
     if (this.#drop(`killed:${node}`)) this.#tell();
   }
 
-  /** All that keeps a process from hearing a signal. */
+  /** Resumes all paused nodes, so that they can shut down, and forgets all faults. */
   resumeAll(): void {
     for (const { fault, timer } of this.#faults.values()) {
       clearTimeout(timer);
@@ -124,7 +123,7 @@ export class Faults {
   }
 
   #cut({ node, peer, ms, oneWay }: Extract<ChaosOrder, { what: 'cut' }>): string | undefined {
-    // Both ways it is the same cut from either end.
+    // A two-way cut has the same id from either end.
     const [from, to] = oneWay || node < peer ? [node, peer] : [peer, node];
     const id = oneWay ? `cut:${from}->${to}` : `cut:${from}-${to}`;
     this.#heal(`cut:${Math.min(node, peer)}-${Math.max(node, peer)}`);
@@ -160,7 +159,7 @@ export class Faults {
   }
 
   #add(fault: ActiveFault, oneWay = false): void {
-    this.#drop(fault.id); // F2.
+    this.#drop(fault.id); // A new fault replaces the old one.
     const { id, healsAtWallMs } = fault;
     const heal = (): void => {
       const why = this.#heal(id);

@@ -1,8 +1,8 @@
 /**
- * What a local cluster keeps on disk beside the nodes' own files: its secret, and a record of which nodes have their
- * folders here and whether their log is on disk at all.
+ * Manages what a local cluster stores besides the nodes' own files: its secret, and a record of which nodes live here and whether
+ * their log is on disk or in memory.
  *
- * K1. Only folders that hold nothing but a node's files are ever removed.
+ * A directory is only ever removed if it contains nothing but a node's files.
  */
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,10 +22,10 @@ export type Preparation =
   | { readonly kind: 'ready'; readonly said: readonly string[] }
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** Names that a node gives to its files (actors/log/segmentFiles.ts, identityFile.ts, storage/). */
+/** The names of a node's files (actors/log/segmentFiles.ts, identityFile.ts, storage/). */
 const ownName = /^(?:identity|reserve|(?:quarantined-\d+-)?segment-\d+|\.new-.*|\.?lock.*)$/;
 
-/** Names in a folder that no node has put there; undefined when there is no such folder. */
+/** The entries of a directory that no node created, or undefined if the directory does not exist. */
 function strangersIn(folder: string): readonly string[] | undefined {
   if (!existsSync(folder)) return undefined;
   return readdirSync(folder, { withFileTypes: true })
@@ -33,7 +33,7 @@ function strangersIn(folder: string): readonly string[] | undefined {
     .map((entry) => entry.name);
 }
 
-/** Makes the folder ready for a start, or says why not. Does nothing to a node's folder that it was not asked to do. */
+/** Prepares the data directory for a start, or says why it cannot. A log on disk is removed only on request. */
 export function prepareFolder(plan: Plan, options: ClusterOptions): Preparation {
   try {
     return prepare(plan, options);
@@ -96,7 +96,7 @@ function prepare(plan: Plan, options: ClusterOptions): Preparation {
   }
 
   const isNew = mkdirSync(dirname(plan.secretFile), { recursive: true }) !== undefined;
-  // Not where somebody else keeps things, too: git would forget those.
+  // Only in a directory that we created. In an existing one, git would ignore the user's own files too.
   if (isNew && plan.launcher.ignoredByGit) writeFileSync(join(options.dataDir, '.gitignore'), '*\n');
   if (!existsSync(plan.secretFile)) {
     writeFileSync(plan.secretFile, `${randomBytes(32).toString('base64url')}\n`, { mode: 0o600, flag: 'wx' });
@@ -106,7 +106,7 @@ function prepare(plan: Plan, options: ClusterOptions): Preparation {
   return { kind: 'ready', said };
 }
 
-/** K1: all are looked at before the first is removed. */
+/** Checks all directories for foreign files before it removes the first one. */
 function removeFolders(folders: readonly string[]): string | undefined {
   for (const folder of folders) {
     const strangers = strangersIn(folder) ?? [];

@@ -1,26 +1,26 @@
-/** Who leads a cluster on this machine, judged from what its nodes say, and when that is worth a line for people. */
+/** Determines the leader of a local cluster from its nodes' reports, and decides when a change is worth printing. */
 
-/** How long nobody may lead before that is worth a line. */
+/** How long the cluster may be without a leader before we print a message. */
 const leaderlessMs = 1_000;
 
 export const seconds = (ms: number): string => `${(ms / 1000).toFixed(ms < 995 ? 2 : 1)} s`;
 
-/** What a running node has told last. */
+/** The latest status that a running node has reported. */
 export interface NodeReport {
   readonly type: 'status';
   readonly nodeId: number;
   readonly role: string;
   readonly leaderId: number | null;
   readonly epoch: number;
-  /** It belongs to a cluster: the nodes have all met once. */
+  /** Whether the cluster has formed, which happens once all of its nodes have met. */
   readonly formed: boolean;
-  /** Why it cannot vote, else null. */
+  /** Why the node cannot vote, or null if it can. */
   readonly trouble: string | null;
 }
 
 /**
- * Who leads, judged from what the nodes say. A node of ours leads only when it says so itself: others may not have
- * noticed yet that it ended. The newest epoch wins.
+ * The current leader according to the reports. A node that we started counts only if it says itself that it leads, because the
+ * others may not have noticed yet that it exited. The newest epoch wins.
  */
 export function leaderOf(reports: readonly NodeReport[], ours: ReadonlySet<number>): number | null {
   let newest: NodeReport | undefined;
@@ -32,13 +32,13 @@ export function leaderOf(reports: readonly NodeReport[], ours: ReadonlySet<numbe
   return newest?.leaderId ?? null;
 }
 
-/** Whom the newest epoch names, whether it leads already, or still: who led when a node ended. */
+/** The leader of the newest epoch, even if it is not leading yet or any more. Shows whether a node that exited was the leader. */
 export function lastLeaderOf(reports: readonly NodeReport[]): number | null {
   const named = reports.filter(({ leaderId }) => leaderId !== null);
   return named.sort((one, other) => other.epoch - one.epoch)[0]?.leaderId ?? null;
 }
 
-/** What a node that was started alone waits for; `absent` are the others that do not run, `all` the nodes of its cluster. */
+/** Describes what a lone node is waiting for. `absent` lists the nodes that are not running, and `all` the whole cluster. */
 export function waitingFor(report: NodeReport, absent: readonly number[], all: readonly number[]): string {
   const { nodeId, formed } = report;
   const others = `${absent.join(', ')} ${absent.length === 1 ? 'does' : 'do'} not run`;
@@ -47,7 +47,7 @@ export function waitingFor(report: NodeReport, absent: readonly number[], all: r
     : `${nodeId} waits for the others: they become a cluster when ${all.join(', ')} have all met once, and ${others}`;
 }
 
-/** The times are those of one clock, in ms. */
+/** Decides which leader changes to print. All times are milliseconds on the same clock. */
 export class LeaderNews {
   #leader: number | null;
   #leaderlessSince: number | null = null;
@@ -57,7 +57,7 @@ export class LeaderNews {
     this.#leader = leader;
   }
 
-  /** Who leads now. What to say: that it is another one, or that the one before leads again. */
+  /** Records the current leader. Returns a line to print if it has changed, or if it is back after a gap that we reported. */
   note(leader: number | null, now: number): string | null {
     if (leader === null) {
       this.#leaderlessSince ??= now;
@@ -72,7 +72,7 @@ export class LeaderNews {
     return isNews ? line : null;
   }
 
-  /** That nobody leads among so many nodes: once, when it has lasted. */
+  /** Returns a line, once, when a cluster of `nodes` nodes has been without a leader for too long. */
   leaderless(nodes: number, now: number): string | null {
     if (this.#leaderlessSince === null || this.#leaderlessTold || now - this.#leaderlessSince <= leaderlessMs)
       return null;

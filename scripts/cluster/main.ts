@@ -1,9 +1,9 @@
 /**
- * `npm start`: a whole cluster on this machine, told in a few human lines.
+ * `npm start`: runs a whole cluster on this machine, and reports on it in a few readable lines.
  *
  *   check the arguments and ports > prepare the folder > run the nodes (cluster.ts)
  *
- * L1. Nothing is started or removed before the arguments are valid and all ports are free.
+ * Nothing is started or removed until the arguments are valid and all ports are free.
  */
 import { isMain } from '../main.ts';
 import { neverWaitFor } from '../standardOutput.ts';
@@ -13,7 +13,7 @@ import { argumentsOf, type ClusterOptions, help, type Plan, planOf } from './pla
 import { takenPorts } from './ports.ts';
 import { toPeople } from './say.ts';
 
-/** What a person asked for; ends the process when that was wrong, or when it was help. */
+/** Returns the parsed options. Exits the process if they are invalid, or after printing the help. */
 export function understood<T extends { readonly help: boolean }>(
   command: string,
   parsed: { readonly ok: T } | { readonly faults: readonly string[] },
@@ -30,16 +30,16 @@ export function understood<T extends { readonly help: boolean }>(
   return parsed.ok;
 }
 
-/** What the nodes need beside themselves: proxies on their links. */
+/** What has to run alongside the nodes, such as proxies on their links. */
 export interface Surroundings {
   readonly ports: readonly number[];
   open(): Promise<void>;
 }
 
-/** Until it is stopped: then the process ends. */
+/** Starts the cluster. The process exits when the cluster has stopped. */
 export async function runCluster(plan: Plan, options: ClusterOptions, around?: Surroundings): Promise<void> {
   neverWaitFor(process.stdout, process.stderr);
-  const taken = await takenPorts(plan, options, around?.ports ?? []); // L1.
+  const taken = await takenPorts(plan, options, around?.ports ?? []);
   if (taken.length > 0) {
     process.stderr.write(`${taken.join('\n')}\n`);
     process.exit(1);
@@ -51,7 +51,7 @@ export async function runCluster(plan: Plan, options: ClusterOptions, around?: S
   }
   const { say } = plan.launcher;
   for (const line of [...prepared.said, ...warningsOf(plan, options)]) say(line, 'notice', { text: line });
-  process.stdout.on('error', () => {}); // The terminal may be gone; the nodes are ended all the same.
+  process.stdout.on('error', () => {}); // The nodes must be stopped even if the terminal is gone.
   await around?.open();
   const cluster = new Cluster(plan, options);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => cluster.stop());

@@ -1,9 +1,9 @@
 /**
  * One node as a child process of the cluster script.
  *
- * The child is a process group of its own: Ctrl-C in the terminal reaches the cluster script alone, which then ends the
- * nodes in good order. The IPC channel tells who leads. When it closes the node ends in good order (main.ts), whether the
- * cluster script stops the node or has been killed itself: this holds on Windows, too, where no signal can be heard.
+ * The child has its own process group, so Ctrl-C reaches only the cluster script, which then stops the nodes gracefully. The node
+ * reports the leader over the IPC channel, and shuts down gracefully when that channel closes (main.ts). This works whether the
+ * script stops the node or is killed itself, and also on Windows, where a process cannot catch a termination signal.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -15,7 +15,7 @@ import type { PlannedNode } from './plan.ts';
 export interface NodeEnd {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** The last lines that it said on stderr. */
+  /** The last lines that the node wrote to stderr. */
   readonly lastWords: string;
 }
 
@@ -23,10 +23,10 @@ export interface NodeProcess {
   readonly node: PlannedNode;
   readonly pid: number | undefined;
   readonly running: () => boolean;
-  /** Lets it hand over, finish and end. */
+  /** Asks the node to transfer leadership, finish its requests and exit. */
   stop(): void;
   kill(signal: NodeJS.Signals): void;
-  /** Lost when it has ended. */
+  /** The message is dropped if the node has exited. */
   send(message: ToNode): void;
 }
 
@@ -44,7 +44,7 @@ export function startNode(node: PlannedNode, env: Environment, listener: NodeLis
   const child: ChildProcess = spawn(process.execPath, [fileURLToPath(new URL('../node/main.js', import.meta.url))], {
     env: { ...env },
     detached: true,
-    // The JSON lines are in the node's log file; the terminal stays for people.
+    // The JSON lines go to the node's log file, which keeps the terminal readable.
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   });
   child.stderr?.setEncoding('utf8').on('data', (text: string) => {
@@ -60,7 +60,7 @@ export function startNode(node: PlannedNode, env: Environment, listener: NodeLis
     running = false;
     listener.ended({ code, signal, lastWords: lastWords.trim() });
   };
-  // Not 'close': node forgets that one where this side has closed the channel. Its last words come before it has ended.
+  // Node.js does not emit 'close' if the parent closed the IPC channel. So use 'exit', and wait for the rest of stderr.
   child.on('exit', (code, signal) => {
     if (child.stderr?.closed !== false) ended(code, signal);
     else child.stderr.once('close', () => ended(code, signal));
@@ -80,7 +80,7 @@ export function startNode(node: PlannedNode, env: Environment, listener: NodeLis
       if (running) child.kill(signal);
     },
     send: (message) => {
-      if (running && child.connected) child.send(message, () => {}); // It may end just now.
+      if (running && child.connected) child.send(message, () => {}); // The node may be exiting right now.
     },
   };
 }

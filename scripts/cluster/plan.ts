@@ -1,10 +1,10 @@
 /**
- * What `npm start` is asked to do, and what follows from it: pure.
+ * Parses the arguments of `npm start` and plans the cluster. Pure.
  *
  *   argumentsOf(['--nodes', '5'])  ->  { ok: options } | { faults: [...] }
  *   planOf(options)                ->  which node runs where
  *
- * The restart command of a node is made here too, so that a test can feed it back into `argumentsOf`.
+ * A node's restart command is also built here, so that a test can feed it back into `argumentsOf`.
  */
 import { join } from 'node:path';
 import type { Environment } from '../node/config.ts';
@@ -13,16 +13,16 @@ import { quoted } from './shell.ts';
 
 export interface ClusterOptions {
   readonly nodes: number;
-  /** Id and HTTP port of the first node; the others follow. */
+  /** The id and HTTP port of the first node. The other nodes count up from it. */
   readonly firstPort: number;
   readonly dataDir: string;
   readonly fresh: boolean;
   readonly memory: boolean;
   readonly chaos: boolean;
   readonly inspect: boolean;
-  /** The node that leads while it can; null: the one with the highest id. */
+  /** The preferred leader. If null, the node with the highest id is preferred. */
   readonly leader: number | null;
-  /** Start this one node alone, beside others that run already. */
+  /** Start only this node, next to others that are already running. */
   readonly only: number | null;
   readonly help: boolean;
 }
@@ -40,18 +40,18 @@ export const defaultOptions: ClusterOptions = {
   help: false,
 };
 
-/** The command that starts a cluster: `npm start`, or another one that plans it in its own way. */
+/** The command that starts a cluster: `npm start`, or another command with its own plan. */
 export interface Launcher {
   readonly command: string;
-  /** npm keeps options for itself unless `--` stands before them. */
+  /** npm consumes options itself unless `--` comes before them. */
   readonly byNpm: boolean;
   readonly defaults: ClusterOptions;
-  /** Options of its own, as they were given. */
+  /** The launcher's own options, as the user gave them. */
   readonly words: readonly string[];
-  /** What is said after `--leader`. */
+  /** The value of `--leader` that selects this node. */
   leaderWord(id: number): string;
   readonly say: Say;
-  /** Its data stand in the folder of somebody's project: git is told to leave them alone. */
+  /** True if the data directory is inside the user's project, and so needs a .gitignore. */
   readonly ignoredByGit: boolean;
 }
 export const npmStart: Launcher = {
@@ -68,7 +68,7 @@ const peerPortOffset = 1000;
 const portMin = 1024;
 const portMax = 65_535;
 
-/** As a person types it. */
+/** The command line as a user would type it. */
 export const commandLine = ({ command, byNpm }: Launcher, words: readonly string[]): string =>
   words.length === 0 ? command : [command, ...(byNpm ? ['--'] : []), ...words].join(' ');
 
@@ -101,7 +101,7 @@ export const optionNames =
 
 export type Arguments = { readonly ok: ClusterOptions } | { readonly faults: readonly string[] };
 
-/** All faults at once. Takes `--name value` and `--name=value`. */
+/** Parses the arguments and reports all errors together. Accepts `--name value` and `--name=value`. */
 export function argumentsOf(given: readonly string[], defaults = defaultOptions, names = optionNames): Arguments {
   const faults: string[] = [];
   const options: { -readonly [Name in keyof ClusterOptions]: ClusterOptions[Name] } = { ...defaults };
@@ -175,22 +175,22 @@ export interface PlannedNode {
   readonly port: number;
   readonly peerPort: number;
   readonly dataDir: string;
-  /** A word for people on where it is; may be empty. */
+  /** A label for the node's location. May be empty. */
   readonly place: string;
-  /** On which port it finds each node, itself included. */
+  /** The peer port on which this node reaches each node, including itself. */
   readonly finds: ReadonlyMap<number, number>;
 }
 
 export interface Plan {
   readonly launcher: Launcher;
-  /** What people are told beside the nodes, a line each. */
+  /** Extra lines to print after the list of nodes. */
   readonly about: readonly string[];
-  /** All nodes of the cluster, ascending. */
+  /** All nodes of the cluster, sorted by id. */
   readonly nodes: readonly PlannedNode[];
-  /** Those that are to be started here. */
+  /** The nodes that this process starts. */
   readonly started: readonly PlannedNode[];
   readonly secretFile: string;
-  /** Remembers which nodes have their folders here. */
+  /** The file that records which nodes have their data here. */
   readonly recordFile: string;
   readonly logDir: string;
 }
@@ -217,11 +217,11 @@ export function planOf(options: ClusterOptions, logDir: string, launcher: Launch
   };
 }
 
-/** Where people reach a node; its certificate has names, hardly ever an address. */
+/** A node's URL. With TLS it uses a host name, because certificates rarely list IP addresses. */
 export const urlOf = (port: number, env: Environment): string =>
   env.TLS_CERT?.trim() ? `https://localhost:${port}` : `http://127.0.0.1:${port}`;
 
-/** Variables that the plan decides; whatever the caller's environment says about them is not meant for these nodes. */
+/** The variables that the plan sets. The nodes do not inherit them from the caller's environment. */
 const planned = new Set(
   ['NODE_ID', 'PORT', 'HOST', 'PEER_PORT', 'PEER_HOST', 'PEERS', 'DATA_DIR', 'LOG_DIR', 'MEMORY', 'CHAOS'].concat(
     'NODE_URLS',
@@ -252,11 +252,11 @@ export function environmentOf(plan: Plan, node: PlannedNode, options: ClusterOpt
   };
 }
 
-/** To be typed into another terminal while the other nodes run on. */
+/** The command that restarts one node from another terminal while the others keep running. */
 export const restartCommand = (options: ClusterOptions, id: number, launcher?: Launcher): string =>
   startCommand({ ...options, only: id }, launcher);
 
-/** Starts the same again. */
+/** The command that starts the same cluster again. */
 export function startCommand(options: ClusterOptions, launcher = npmStart): string {
   const { defaults } = launcher;
   const words: string[] = [];

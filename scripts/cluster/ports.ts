@@ -1,10 +1,10 @@
-/** The ports of a cluster on this machine: which are taken, and by what; and whether a node answers on one. */
+/** Checks the ports of a local cluster: which are taken and by what, and whether a node answers on one. */
 import { request } from 'node:http';
 import { createServer } from 'node:net';
 import { reserved } from '../node/portAdvice.ts';
 import { type ClusterOptions, commandLine, type Plan } from './plan.ts';
 
-/** Why no server of this machine can use it; null when one can. */
+/** Why a server cannot listen on the port, or null if it can. */
 const troubleWith = (port: number): Promise<string | null> =>
   new Promise((resolve) => {
     const server = createServer();
@@ -19,7 +19,7 @@ interface Health {
   readonly nodeId: number | null;
 }
 
-/** What answers /health there; null when nothing does. */
+/** The response to /health on this port, or null if nothing answers. */
 export const healthOf = (port: number, timeoutMs: number): Promise<Health | null> =>
   new Promise((resolve) => {
     const call = request({ host: '127.0.0.1', port, path: '/health', timeout: timeoutMs, agent: false }, (response) => {
@@ -46,7 +46,7 @@ function nodeIdIn(body: string): number | null {
   }
 }
 
-/** Which ports are taken, and what to do: nothing when all are free. */
+/** Lines that say which ports are taken and what to do about it. Empty if all are free. */
 export async function takenPorts(
   plan: Plan,
   options: ClusterOptions,

@@ -1,12 +1,12 @@
-/** What a person types, in the shell that they have. */
+/** Formats commands for the user's shell. */
 
-/** A word as it is typed. */
+/** Quotes an argument if it needs quoting. */
 export function quoted(text: string, platform: NodeJS.Platform = process.platform): string {
   if (/^[\w.,=/-]+$/.test(text)) return text;
-  // Both shells of Windows know these quotes alone, and take a backslash before the last one for its guard.
+  // Only double quotes work in both Windows shells, and a backslash before the closing quote would escape it.
   if (platform === 'win32') return /^[\w.,=/:\\-]+$/.test(text) ? text : `"${text.replace(/\\+$/, '$&$&')}"`;
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** In PowerShell the bare name is another command. */
+/** In PowerShell, `curl` is an alias for a different command. */
 export const curl = process.platform === 'win32' ? 'curl.exe' : 'curl';
