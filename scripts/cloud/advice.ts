@@ -1,4 +1,4 @@
-/** What to do about a command that failed, by what it said. Pure. */
+/** Maps the error output of a failed gcloud command to advice. Pure. */
 import { shellLine } from './step.ts';
 
 const advices: readonly (readonly [said: RegExp, advice: string])[] = [
@@ -40,15 +40,15 @@ const advices: readonly (readonly [said: RegExp, advice: string])[] = [
 
 export const adviceFor = (said: string): string | undefined => advices.find(([pattern]) => pattern.test(said))?.[1];
 
-/** Of a question that must be answered: the command, its words, and what can be done. */
+/** The error message for a failed command: the command, its output, and what to do about it. */
 export const failureText = (argv: readonly string[], said: string): string =>
   [`failed: ${shellLine({ argv })}`, said.trim(), adviceFor(said) ?? ''].join('\n').trim();
 
-/** gcloud ends with 1 whatever happened: only its words tell a thing that is missing from a question that failed. */
+/** gcloud exits with 1 on every error, so only its output distinguishes a missing resource from a failed query. */
 export const isMissing = (stderr: string): boolean =>
   /\bNOT_FOUND\b|was not found|[Cc]ould not fetch resource[\s\S]*not found|HTTPError 404|does not exist/.test(stderr) &&
   !/PERMISSION_DENIED|SERVICE_DISABLED/.test(stderr);
-/** No API, nothing made by it. */
+/** Whether the API is disabled, in which case none of its resources exist. */
 export const isDisabled = (stderr: string): boolean =>
   /SERVICE_DISABLED|has not been used in project|API \[[^\]]+\] not enabled/.test(stderr);
 export const isThereAlready = (stderr: string): boolean => /already exists|ALREADY_EXISTS/.test(stderr);

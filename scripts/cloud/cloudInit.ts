@@ -1,26 +1,26 @@
 /**
- * What a VM is told at its birth: the cloud-init of a node, from the files in gcp/ and its settings. Pure, but for the
- * reading of those files.
+ * Builds the cloud-init configuration of a node's VM from the files in gcp/ and the node's settings. Pure, except that it reads
+ * those files.
  *
- * U1. Nothing in it is secret: whoever may look at a VM can read it. It names the secrets, which the VM fetches itself.
- * U2. It does not name the image: that is metadata of its own, so another image is one word to change.
+ * - It contains no secrets, because anyone who can view the VM can read it. It only names them, and the VM fetches them itself.
+ * - It does not name the image. That is a separate metadata key, so changing the image changes a single value.
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { YAML } from 'zx';
 import { folders, memoryOf, names, type Place, ports, range } from './layout.ts';
 
-/** Where the built file is: dist/scripts/cloud. */
+/** Relative to the compiled file in dist/scripts/cloud. */
 const sourceFolder = fileURLToPath(new URL('../../../gcp/', import.meta.url));
 
 const collectorImage =
   'us-docker.pkg.dev/cloud-ops-agents-artifacts/google-cloud-opentelemetry-collector/otelcol-google:0.143.0';
 
-/** Google's health checks and its load balancers come from these. */
+/** The source addresses of Google's health checks and load balancers. */
 export const balancerRanges = ['130.211.0.0/22', '35.191.0.0/16'] as const;
 export const iapRange = '35.235.240.0/20';
 
-/** Its types leave the options out. Without folding, scripts stay readable. */
+/** The library's types omit the options. We need them to turn off line folding, which keeps the scripts readable. */
 const stringify = YAML.stringify as (value: unknown, options: { lineWidth: number }) => string;
 
 const node = ['mount-data.sh', 'open-ports.sh', 'fetch-secrets.sh', 'pull-image.sh', 'run-node.sh', 'ask-node.sh'];
@@ -36,17 +36,17 @@ export interface NodeSettings {
   readonly project: string;
   readonly places: readonly Place[];
   readonly place: Place;
-  /** Its id, or null for whoever has the highest. */
+  /** The id of the preferred leader, or null to prefer the highest id. */
   readonly leader: number | null;
   readonly token: boolean;
-  /** The file of named tokens. It has digests only, so whoever sees the VM's metadata may read it. */
+  /** The contents of the named tokens file. It holds only digests, so it is safe to put in the VM's metadata. */
   readonly tokens?: string | null;
   readonly machineType: string;
   readonly collector: boolean;
   readonly set: Readonly<Record<string, string>>;
 }
 
-/** The variables of a node: those of `npm run node`. */
+/** A node's environment variables, as `npm run node` reads them. */
 export function nodeEnvironment({
   places,
   place,
@@ -72,7 +72,7 @@ export function nodeEnvironment({
     DATA_DIR: '/data/node',
     DATA_MARKER: '.data-disk',
     LOG_FORMAT: 'gcp',
-    // Google's load balancers keep idle connections for 600 s, and would be surprised by one that was closed before.
+    // Google's load balancers keep idle connections for 600 s. If we closed one earlier, they might still try to use it.
     KEEP_ALIVE_MS: '620000',
     STABLE_MS: '10000',
     ...(heapMb !== null && { NODE_OPTIONS: `--max-old-space-size=${heapMb}` }),
@@ -80,7 +80,7 @@ export function nodeEnvironment({
   };
 }
 
-/** For `.` in a shell; the values here need no quotes but the lists. */
+/** The variables that the VM's shell scripts source. Only the lists among them need quoting. */
 function shellSettings({ project, place, token, machineType }: NodeSettings): Readonly<Record<string, string>> {
   const clients = [...balancerRanges, iapRange].map((from) => `${from}:${ports.node}`);
   return {
@@ -111,7 +111,7 @@ const lines = (values: Readonly<Record<string, string>>, quote = ''): string =>
 export type ReadSource = (name: string) => string;
 const readSource: ReadSource = (name) => readFileSync(`${sourceFolder}${name}`, 'utf8');
 
-/** Where no token is, none can be read. */
+/** Removes the collector's authorization setting, because without a token there is no file for it to read. */
 const withoutToken = (yaml: string): string => yaml.replace(/^ *authorization:\n.*credentials_file.*\n/m, '');
 
 export function cloudInitOf(settings: NodeSettings, read: ReadSource = readSource): string {
@@ -134,7 +134,7 @@ export function cloudInitOf(settings: NodeSettings, read: ReadSource = readSourc
   const started = systemd.filter((name) => name !== 'distributed-log-metrics.service');
   const config = {
     write_files: files.map(({ path, content }) => ({ path, permissions: '0644', owner: 'root:root', content })),
-    // Container-Optimized OS forgets /etc at a boot and does this each time; nothing is enabled, everything is started.
+    // Container-Optimized OS resets /etc and reruns this on every boot, so the units are started rather than enabled.
     runcmd: [['systemctl', 'daemon-reload'], ...started.map((name) => ['systemctl', 'start', '--no-block', name])],
   };
   return `#cloud-config\n${stringify(config, { lineWidth: 0 })}`;

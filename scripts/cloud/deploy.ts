@@ -1,4 +1,4 @@
-/** `deploy`: from checks to a load balancer that finds all nodes alive. */
+/** The `deploy` command: runs the checks, creates the resources, and waits until the load balancer finds all nodes healthy. */
 import { balancerHealth, deployedZones, machinesOf, publicAddress } from './discover.ts';
 import { imageByDigest, imageForDryRun, imageLines, needsBuilder } from './image.ts';
 import { names } from './layout.ts';
@@ -13,9 +13,9 @@ import { shellLine } from './step.ts';
 import { Stop, type World } from './world.ts';
 
 const healthPollMs = 10_000;
-/** A new load balancer takes some minutes until it has asked everybody … */
+/** A new load balancer takes a few minutes to check all nodes. */
 const healthWaitMs = 12 * 60_000;
-/** … and some more until all of Google knows its address. */
+/** It takes a few more minutes until its address works across Google's network. */
 const addressWaitMs = 5 * 60_000;
 
 export function writeFiles(world: World, plan: Plan): void {
@@ -66,7 +66,7 @@ export async function deploy(world: World, asked: Options): Promise<number> {
   }
 }
 
-/** A node's data is in its zone, so a cluster stays where it is. */
+/** The zones to deploy to. An existing cluster cannot move, because its data disks are tied to their zones. */
 async function zonesFor(world: World, { project, zones }: Options): Promise<readonly string[] | null> {
   const deployed = await deployedZones(world, project);
   if (deployed === null || zones === null || deployed.join() === zones.join()) return zones ?? deployed;
@@ -102,7 +102,7 @@ async function waitForHealth(world: World, project: string, wanted: number): Pro
   }
 }
 
-/** Until then Google itself says 404 or 502. A redirect to HTTPS comes from it too, and a 403 for who is not among --allow-cidr. */
+/** Google answers 404 or 502 until the address works. A redirect to HTTPS, or a 403 due to --allow-cidr, shows that it does. */
 async function waitForAddress(world: World, address: string): Promise<void> {
   const begun = world.now();
   world.say(`waiting until http://${address} answers …`);

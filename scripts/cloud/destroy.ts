@@ -1,4 +1,6 @@
-/** `destroy`: the plan of `deploy` backwards. Data disks and secrets stay unless --delete-data says otherwise. */
+/**
+ * The `destroy` command: undoes the plan of `deploy` in reverse order. Data disks and secrets stay unless --delete-data is given.
+ */
 import { deployedZones } from './discover.ts';
 import type { Options } from './options.ts';
 import { removals } from './plan.ts';

@@ -1,7 +1,7 @@
 /**
- * What is deployed, asked of Google: data disks and instance groups say where nodes belong, VMs what runs.
+ * Asks Google what is deployed. Data disks and instance groups show where the nodes belong, and VMs show what is running.
  *
- * A disk can be lost. Its node's group is still there: it runs nothing and costs nothing.
+ * If a disk is lost, its node's instance group still exists. An empty group runs nothing and costs nothing.
  */
 import { failureText, isDisabled } from './advice.ts';
 import { names, type Place, placesOf } from './layout.ts';
@@ -13,13 +13,13 @@ export interface Machine {
   readonly place: Place;
   readonly status: string;
   readonly internal: string;
-  /** Null: it has none, as planned. */
+  /** The external IP address. Normally null, because the plan assigns none. */
   readonly external: string | null;
   readonly image: string | null;
   readonly machineType: string;
-  /** Its settings (cloudInit.ts). */
+  /** The VM's cloud-init settings (cloudInit.ts). */
   readonly userData: string | null;
-  /** Of the data disk that it needs, where its own is lost. */
+  /** The size and type of the replacement disk, if the node's data disk is lost. */
   readonly newDisk?: { readonly gb: number; readonly type: string };
 }
 
@@ -35,7 +35,7 @@ async function list(world: World, project: string, ...words: readonly string[]):
 const numberOf = (found: Json): number => Number(/^log-(?:node|group)-(\d+)/.exec(String(found.name))?.[1] ?? 0);
 const zoneOf = (found: Json): string => String(lastPart(found.zone));
 
-/** The zones of a cluster in the order of its nodes; null where there is none, or not all of it. */
+/** The cluster's zones in node order, or null if there is no cluster or it is incomplete. */
 export async function deployedZones(world: World, project: string): Promise<readonly string[] | null> {
   return zonesOf(await dataDisks(world, project), await groups(world, project));
 }
@@ -56,7 +56,7 @@ export async function machinesOf(world: World, project: string): Promise<readonl
   const found = await list(world, project, 'instances', 'list', byLabel);
   const places = new Map<string, Place>();
   for (const one of found) {
-    // A node's place follows from its number and its zone; of the others nothing is needed.
+    // A node's place depends only on its number and its zone, so the other nodes' zones do not matter here.
     const all = placesOf(Array.from({ length: numberOf(one) }, () => zoneOf(one)));
     const place = all.at(-1);
     if (place) places.set(String(one.name), place);
@@ -86,7 +86,7 @@ export async function machinesOf(world: World, project: string): Promise<readonl
     .sort((a, b) => a.place.id - b.place.id);
 }
 
-/** Nodes without a VM: an update that was broken off has removed it, or it is lost, perhaps with its disk. */
+/** The nodes without a VM. Either an interrupted update removed the VM, or it was lost, possibly with its disk. */
 export async function lostMachines(
   world: World,
   project: string,
@@ -120,7 +120,7 @@ export async function someMachines(world: World, project: string): Promise<reado
   throw new Stop(`nothing is deployed in ${project}. To deploy: npm run cloud -- deploy`);
 }
 
-/** By name, id, or the beginning of the zone. */
+/** Finds a machine by name, id or zone prefix. */
 export function machineNamed(machines: readonly Machine[], who: string): Machine {
   const fitting = machines.filter(
     ({ place: { name, id, zone } }) => name === who || `${id}` === who || zone.startsWith(who),
@@ -131,7 +131,7 @@ export function machineNamed(machines: readonly Machine[], who: string): Machine
   throw new Stop(`${who}: ${fitting.length === 0 ? 'no such node' : 'several nodes'}; there are ${known}`);
 }
 
-/** Of the load balancer; null before it has one. */
+/** The load balancer's address, or null if it has none yet. */
 export async function publicAddress(world: World, project: string): Promise<string | null> {
   const { code, stdout } = await world.run(
     gcloudOf(project).ask('compute', 'addresses', 'describe', names.address, '--global'),
@@ -140,7 +140,7 @@ export async function publicAddress(world: World, project: string): Promise<stri
   return typeof address === 'string' ? address : null;
 }
 
-/** `HEALTHY`, `UNHEALTHY` … of each VM, as the load balancer sees it. */
+/** The state of each VM (`HEALTHY`, `UNHEALTHY` …) as the load balancer sees it. */
 export async function balancerHealth(world: World, project: string): Promise<ReadonlyMap<string, string>> {
   const argv = gcloudOf(project).ask('compute', 'backend-services', 'get-health', names.backend, '--global');
   const { stdout } = await world.run(argv);

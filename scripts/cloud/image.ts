@@ -1,4 +1,4 @@
-/** Which image the nodes run, by digest: given, or built and pushed. A tag may mean another image tomorrow; a digest cannot. */
+/** Resolves the nodes' image to a digest, building and pushing it if none was given. Unlike a tag, a digest never changes. */
 import { adviceFor } from './advice.ts';
 import { names } from './layout.ts';
 import type { Options } from './options.ts';
@@ -6,13 +6,13 @@ import { gcloudOf, repositoryOf } from './planProject.ts';
 import { asArray, lastPart, shellLine } from './step.ts';
 import { jsonOf, Stop, type World } from './world.ts';
 
-/** `v2` -> `gcr.io/p/distributed-log:v2`; what has a slash is whole already. */
+/** `v2` -> `gcr.io/p/distributed-log:v2`. A name with a slash is already complete. */
 function imageNamed(registry: string, image: string): string {
   if (image.includes('/')) return image;
   return `${registry}/${names.app}${image.startsWith('sha256:') ? '@' : ':'}${image}`;
 }
 
-/** Of this very source. The project's own command knows how (scripts/image). */
+/** Builds the image from this source tree, with the project's own command (scripts/image). */
 const build: readonly string[] = ['npm', 'run', '--silent', 'image', '--', 'build'];
 const pushTo = (registry: string): readonly string[] => [
   ...['npm', 'run', '--silent', 'image', '--', 'push'],
@@ -21,7 +21,7 @@ const pushTo = (registry: string): readonly string[] => [
 export const imageLines = (registry: string): readonly string[] =>
   [build, pushTo(registry)].map((argv) => shellLine({ argv }));
 
-/** What a dry run names: nothing is looked up for it. */
+/** The image name that a dry run prints, without looking up its digest. */
 export const imageForDryRun = ({ registry, image }: Options): string => imageNamed(registry, image ?? 'latest');
 
 export async function needsBuilder(world: World, { image }: Options): Promise<void> {
@@ -41,15 +41,15 @@ export async function imageByDigest(world: World, { registry, image }: Options):
   if ((await world.attach(build)) !== 0) throw new Stop(`failed: ${buildLine}\nIts words are above.`);
   world.say(`  $ ${pushLine}`);
   const { code, stdout } = await world.follow(pushTo(registry));
-  // Its last word is the image by its digest.
+  // The last line of output is the image name with its digest.
   const pushed = stdout.trim().split('\n').at(-1) ?? '';
   if (code === 0 && /@sha256:[0-9a-f]{64}$/.test(pushed)) return pushed;
   throw new Stop(`failed: ${pushLine}\nIts words are above.`);
 }
 
 /**
- * By the tags of the repository: of a description gcloud wants to know more, and by the old names (gcr.io) it gives none in a
- * project that never had Container Registry.
+ * Finds the digest by listing the repository's tags. Describing the image makes gcloud ask for more than we need, and it fails
+ * for gcr.io names in a project that never used Container Registry.
  */
 async function lookUp(world: World, image: string): Promise<string> {
   if (image.includes('@')) return image;

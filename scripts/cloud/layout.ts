@@ -1,7 +1,7 @@
 /**
- * Where everything is and what it is called: from the zones to the nodes, their addresses, disks and groups. Pure.
+ * The names and locations of all resources: derives the nodes, addresses, disks and instance groups from the zones. Pure.
  *
- * L1. Names, ids and addresses follow from a node's place in the list of zones alone: the same list gives the same cluster.
+ * Names, ids and addresses depend only on a node's position in the list of zones, so the same list gives the same cluster.
  */
 export const zonesByDefault: readonly string[] = ['us-central1-a', 'europe-west1-b', 'asia-east1-a'];
 const firstId = 8001;
@@ -13,7 +13,7 @@ export const folders = {
   data: '/mnt/disks/data',
 } as const;
 
-/** All of them in one project; a second cluster needs a project of its own. */
+/** Resource names are fixed, so a second cluster needs its own project. */
 export const names = {
   app: 'distributed-log',
   network: 'distributed-log',
@@ -35,12 +35,12 @@ export const names = {
   rule: 'distributed-log-http',
   ruleTls: 'distributed-log-https',
 } as const;
-/** Of the VMs: the newest image of this family. */
+/** The VMs' operating system: the newest image of this family. */
 export const system = { family: 'cos-129-lts', project: 'cos-cloud' } as const;
-/** What the VMs are called by firewall rules. */
+/** The network tag by which firewall rules select the VMs. */
 export const tag = 'distributed-log';
 export const tags: readonly string[] = [tag, 'http-server'];
-/** Every address of every subnet is in it. */
+/** The range that contains all subnets. */
 export const range = '10.80.0.0/16';
 
 export interface Place {
@@ -58,11 +58,11 @@ export interface Place {
 
 export const regionOf = (zone: string): string => zone.replace(/-[a-z]$/, '');
 
-/** Every region has a zone b; us-central1 and asia-east1 have an a too, which others do not. */
+/** Picks a zone in the region. Every region has a zone b, but only some, such as us-central1 and asia-east1, have a zone a. */
 export const zoneIn = (region: string): string =>
   zonesByDefault.find((zone) => regionOf(zone) === region) ?? `${region}-b`;
 
-/** L1. */
+/** Places one node in each zone. */
 export const placesOf = (zones: readonly string[]): readonly Place[] =>
   zones.map((zone, i) => {
     const name = `log-node-${i + 1}`;
@@ -82,7 +82,7 @@ export const placesOf = (zones: readonly string[]): readonly Place[] =>
 
 export const accountOf = (project: string): string => `${names.account}@${project}.iam.gserviceaccount.com`;
 
-/** Of a machine with little memory the container gets what the system leaves, and the heap a part of that. */
+/** Memory limits for small machines: the container gets what the system leaves free, and the heap gets a part of that. */
 export function memoryOf(machineType: string): { readonly limit: string; readonly heapMb: number | null } {
   if (/^(e2|f1)-micro$/.test(machineType)) return { limit: '700m', heapMb: 384 };
   if (/^(e2|g1)-small$/.test(machineType)) return { limit: '1500m', heapMb: 1024 };

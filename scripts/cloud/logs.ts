@@ -1,4 +1,4 @@
-/** What the nodes logged: by Cloud Logging, or of one node as it comes, by ssh. */
+/** The `logs` command: reads the nodes' logs from Cloud Logging, or follows one node's log over ssh. */
 import { failureText } from './advice.ts';
 import { machineNamed, someMachines } from './discover.ts';
 import { names } from './layout.ts';
@@ -11,10 +11,10 @@ import { jsonOf, Stop, type World } from './world.ts';
 const linesMax = 1000;
 
 const secondsIn: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 };
-/** `2d` -> 172800; checked with the options. */
+/** `2d` -> 172800. The format has already been validated with the options. */
 export const secondsOf = (since: string): number => Number.parseInt(since, 10) * (secondsIn[since.slice(-1)] ?? 1);
 
-/** For what the containers say. The time is in it because gcloud's --freshness holds for some orders only. Pure. */
+/** The filter for the containers' logs. It includes the time because gcloud's --freshness only works with some sort orders. */
 export const logFilter = (severity: string, node: string | null, from: Date): string =>
   [
     'logName:"logs/cos_containers"',
@@ -35,13 +35,13 @@ export async function logs(world: World, options: Options): Promise<number> {
   const machine = node === null ? null : machineNamed(await someMachines(world, project), node);
   const seconds = secondsOf(since);
   if (follow && machine) {
-    // docker knows no days.
+    // docker has no unit for days.
     return world.attach(
       sshCommand(project, machine.place, `sudo docker logs --follow --since=${seconds}s ${names.app}`),
     );
   }
   const filter = logFilter(severity, machine && `${machine.place.id}`, new Date(world.now() - seconds * 1000));
-  // Of more lines than fit the newest are wanted; people read them in the order in which they came.
+  // Fetch the newest lines in case they exceed the limit, then print them in chronological order.
   const argv = gcloudOf(project).ask('logging', 'read', filter, '--order=desc', `--limit=${linesMax}`);
   const { code, stdout, stderr } = await world.run(argv);
   if (code !== 0) throw new Stop(failureText(argv, stderr));

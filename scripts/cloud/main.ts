@@ -1,7 +1,7 @@
 /**
- * `npm run cloud -- COMMAND`: the nodes on Google Cloud, by gcloud.
+ * `npm run cloud -- COMMAND`: manages the nodes on Google Cloud, using gcloud.
  *
- * Exit code 2 for options that are not understood, 1 for what failed.
+ * Exits with 2 for invalid options, and with 1 for any other failure.
  */
 import { isMain } from '../main.ts';
 import { deploy } from './deploy.ts';
@@ -23,7 +23,7 @@ async function status(world: World, { project }: Options): Promise<number> {
   return seen.every(({ words }) => typeof words !== 'string' && words.health === 'healthy') ? 0 : 1;
 }
 
-/** Those that ask Google at once are checked first. */
+/** Adds the preflight checks to a command that does not run them itself. */
 const checked =
   (act: (world: World, options: Options) => Promise<number>) =>
   async (world: World, options: Options): Promise<number> => {

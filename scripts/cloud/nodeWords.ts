@@ -1,13 +1,13 @@
 /**
- * What a node says of itself through ssh (gcp/ask-node.sh): from its text to figures. Pure.
+ * Parses the status that a node reports over ssh (gcp/ask-node.sh). Pure. The format is:
  *
- *   boot <id of the VM's boot>
- *   image <what runs>
+ *   boot <the VM's boot id>
+ *   image <the running image>
  *   {"status":"healthy", …}
  *   cluster {"revision":3, …}
  *   # HELP dlog_… and the other metrics
  *
- * or, instead of the last three, what a node that is silent or does not start said last:
+ * If the node does not answer or does not start, its most recent output replaces the last three:
  *
  *   said the data disk /dev/disk/by-id/google-data is not attached
  */
@@ -25,15 +25,15 @@ export interface NodeWords {
   readonly lastIndex: number | null;
   readonly commitIndex: number | null;
   readonly lastMessageId: number | null;
-  /** Of each peer that it hears, in ms. */
+  /** The round trip time to each connected peer, in ms. */
   readonly rtts: ReadonlyMap<number, number>;
-  /** Null of a release that does not tell it. */
+  /** Null if the node's release does not report it. */
   readonly cluster: ClusterView | null;
 }
 
 const line = /^([a-z_]+)(?:\{([^}]*)\})? (\S+)/;
 
-/** Undefined where these are no words of a node: it does not answer. */
+/** Returns undefined if the text has no status, which means that the node did not answer. */
 export function nodeWordsOf(text: string): NodeWords | undefined {
   const lines = text.split('\n');
   const after = (word: string): string =>

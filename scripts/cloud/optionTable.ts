@@ -1,4 +1,4 @@
-/** The commands and options of `npm run cloud`, and the help made of them. */
+/** The commands and options of `npm run cloud`, and the help text generated from them. */
 import { zonesByDefault } from './layout.ts';
 
 export const commands = ['deploy', 'status', 'logs', 'ssh', 'update', 'tunnel', 'destroy'] as const;

@@ -1,7 +1,7 @@
 /**
- * What `npm run cloud` is asked to do. Pure: arguments and environment in, options or all faults out.
+ * Parses the arguments and environment of `npm run cloud` into options, or into a list of all errors. Pure.
  *
- * O1. Nobody unknown gets in by mistake: `deploy` wants --api-token, --allow-cidr or an explicit --open.
+ * A cluster is never public by accident: `deploy` requires --api-token, --allow-cidr or an explicit --open.
  */
 import { isIP } from 'node:net';
 import { type Environment, faultLines, readConfig } from '../node/config.ts';
@@ -10,13 +10,13 @@ import { placesOf, zoneIn, zonesByDefault } from './layout.ts';
 import { type CommandName, commands, type OptionRow, rows } from './optionTable.ts';
 
 export interface Access {
-  /** Every call but health needs the API token. */
+  /** Whether every request except health checks needs the API token. */
   readonly token: boolean;
-  /** The token is in this file; null = asked for, or made. */
+  /** The file that holds the token. If null, the token is prompted for or generated. */
   readonly tokenFile: string | null;
-  /** A file of named tokens, beside it. */
+  /** A file with additional named tokens. */
   readonly tokensFile: string | null;
-  /** Only these addresses come through the load balancer; none = all. */
+  /** The addresses that the load balancer admits. If empty, it admits all. */
   readonly cidrs: readonly string[];
   readonly domain: string | null;
 }
@@ -24,36 +24,36 @@ export interface Access {
 export interface Options {
   readonly command: CommandName;
   readonly project: string;
-  /** Null = as deployed, else the default. */
+  /** If null, the deployed zones are used, or the default ones for a new cluster. */
   readonly zones: readonly string[] | null;
   readonly machineType: string;
   readonly diskGb: number;
   readonly diskType: string;
   readonly registry: string;
-  /** Null = it is built and pushed. */
+  /** If null, an image is built and pushed. */
   readonly image: string | null;
   readonly access: Access;
-  /** A node's name, id, or the beginning of its zone; null = the first node; 'highest' = the highest id. */
+  /** The preferred leader: a name, an id or a zone prefix. Null means the first node, and 'highest' the highest id. */
   readonly leader: string | null;
-  /** More variables of the nodes. */
+  /** Additional environment variables for the nodes. */
   readonly set: Readonly<Record<string, string>>;
   readonly collector: boolean;
   readonly dryRun: boolean;
   readonly yes: boolean;
   readonly deleteData: boolean;
   readonly force: boolean;
-  /** Of update: VMs are restarted, and not made anew for a newer system. */
+  /** For `update`: only restart the VMs, even if there is a newer operating system. */
   readonly keepSystem: boolean;
   readonly wait: boolean;
-  /** Of logs, ssh and tunnel: which node. */
+  /** For `logs`, `ssh` and `tunnel`: the node to use. */
   readonly node: string | null;
   readonly follow: boolean;
   readonly since: string;
   readonly severity: string;
   readonly port: number;
-  /** Of tunnel: to the VM's own loopback. */
+  /** For `tunnel`: use ssh, so that the tunnel ends on the VM's loopback interface. */
   readonly bySsh: boolean;
-  /** Behind `--`: a command for ssh. */
+  /** The arguments after `--`, which are a command for ssh. */
   readonly rest: readonly string[];
 }
 
@@ -63,11 +63,11 @@ const projectPattern = /^[a-z][a-z0-9-]{4,28}[a-z0-9]$/;
 const zonePattern = /^[a-z]+-[a-z]+\d+-[a-z]$/;
 const regionPattern = /^[a-z]+-[a-z]+\d+$/;
 const domainPattern = /^(?=.{4,63}$)(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)+[a-z]{2,}$/;
-/** Images reach a VM without an external address only from Google's own registries. */
+/** A VM without an external address can only pull images from Google's own registries. */
 const registryPattern =
   /^(?:(?:us|eu|asia)\.)?gcr\.io\/[a-z0-9-]+$|^[a-z0-9-]+-docker\.pkg\.dev\/[a-z0-9-]+\/[a-z0-9-]+$/;
 const isRegistry = (text: string): boolean => registryPattern.test(text);
-/** Zones that one would guess and that do not exist. */
+/** Zones that look plausible but do not exist. */
 const noZones: readonly string[] = ['europe-west1-a', 'us-east1-a'];
 
 function isCidr(text: string): boolean {
@@ -77,7 +77,7 @@ function isCidr(text: string): boolean {
   return bits === undefined || (/^\d{1,3}$/.test(bits) && Number(bits) <= (version === 4 ? 32 : 128));
 }
 
-/** `--name value`, `--name=value`, flags, one bare word (a node), and what stands behind `--`. */
+/** Splits the arguments into `--name value`, `--name=value`, flags, positional arguments (a node), and everything after `--`. */
 class Words {
   readonly faults: string[] = [];
   readonly rest: readonly string[];
@@ -183,7 +183,7 @@ function setFrom(words: Words, zones: readonly string[]): Readonly<Record<string
   const planned = nodeEnvironment({ places, place: first, leader: null, token: false, heapMb: null, set: {} });
   for (const name of Object.keys(set))
     if (name in planned) words.faults.push(`--set: ${name} is for this script to say`);
-  // As the node itself will read it.
+  // Validate the variables as the node itself will.
   const outcome = readConfig({ ...planned, ...set }, () => 'x'.repeat(32));
   if ('faults' in outcome) for (const line of faultLines(outcome.faults)) words.faults.push(`--set: ${line}`);
   return set;
@@ -264,7 +264,7 @@ export function parseOptions(given: readonly string[], env: Environment): Parsed
   return words.faults.length > 0 ? { faults: words.faults } : { ok: options };
 }
 
-/** Its id; null for nobody in particular, undefined where `who` fits no node or several. */
+/** The preferred leader's id. Returns null for no preference, and undefined if `who` matches no node or several. */
 export function leaderOf(who: string | null, zones: readonly string[]): number | null | undefined {
   const places = placesOf(zones);
   if (who === 'highest') return null;

@@ -1,11 +1,11 @@
-/** What `deploy` and `status` print: addresses, nodes, figures, commands. Pure. */
+/** Formats the output of `deploy` and `status`: addresses, nodes, metrics and commands. Pure. */
 import { reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
 import { commitLatencies, type RoundTrips } from '../wan/commitLatency.ts';
 import type { Machine } from './discover.ts';
 import { names } from './layout.ts';
 import type { NodeWords } from './nodeWords.ts';
 
-/** Columns as wide as their widest cell. */
+/** Pads each column to its widest cell. */
 export function table(rows: readonly (readonly string[])[]): readonly string[] {
   const widths = rows[0]?.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0))) ?? [];
   return rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  ')}`.trimEnd());
@@ -71,13 +71,13 @@ export function outputLines({ project, address, domain, token, machines }: Deplo
 
 export interface Seen {
   readonly machine: Machine;
-  /** As the load balancer sees it. */
+  /** The node's health as the load balancer sees it. */
   readonly balancer: string;
-  /** Its words, or why there are none. */
+  /** The node's status, or the reason why there is none. */
   readonly words: NodeWords | string;
 }
 
-/** What leads by its own word; with several, as for a moment after a change, the one that most name. */
+/** The leader that most nodes report. They may disagree for a moment after a leader change. */
 export function leaderAmong(seen: readonly Seen[]): number | null {
   const votes = new Map<number, number>();
   for (const { words } of seen)
@@ -86,7 +86,7 @@ export function leaderAmong(seen: readonly Seen[]): number | null {
   return [...votes].sort(([, a], [, b]) => b - a)[0]?.[0] ?? null;
 }
 
-/** Entries behind what the leader has committed; null where either is not known. */
+/** How many entries a node is behind the leader's commit index, or null if either index is unknown. */
 export function lagOf(seen: readonly Seen[], words: NodeWords): number | null {
   const leader = leaderAmong(seen);
   const of = seen.find(({ machine }) => machine.place.id === leader)?.words;
@@ -94,7 +94,7 @@ export function lagOf(seen: readonly Seen[], words: NodeWords): number | null {
   return Math.max(0, of.commitIndex - words.lastIndex);
 }
 
-/** What waits for a person, as the leader sees it, by the log's own command. */
+/** The steps that an operator still has to take according to the leader, as `distributed-log` commands. */
 export function stepLines(seen: readonly Seen[]): readonly string[] {
   const leader = leaderAmong(seen);
   const words = seen.find(({ machine }) => machine.place.id === leader)?.words;

@@ -1,10 +1,10 @@
 /**
- * The whole plan: from options to steps in their order, and the files that commands read. Pure.
+ * Builds the deployment plan from the options: the steps in order, and the files that their commands read. Pure.
  *
  *   project > secrets > disks > network > VMs > load balancer
  *
- * P1. What a step needs is made by steps before it; `destroy` goes the same list backwards, so it mirrors `deploy`.
- * P2. The same options give the same plan, word for word.
+ * - A step depends only on earlier steps. `destroy` walks the same list backwards, so it mirrors `deploy`.
+ * - The same options always give exactly the same plan.
  */
 import { cloudInitOf } from './cloudInit.ts';
 import { type Place, placesOf, zonesByDefault } from './layout.ts';
@@ -18,17 +18,17 @@ import type { Step } from './step.ts';
 
 export interface Plan {
   readonly places: readonly Place[];
-  /** APIs and the image repository: what an image needs to be pushed. */
+  /** The steps that must run before an image can be pushed: the APIs and the image repository. */
   readonly ground: readonly Step[];
   readonly steps: readonly Step[];
-  /** Path (from the project's folder) and content; nothing in them is secret. */
+  /** File contents by path, relative to the project root. They contain no secrets. */
   readonly files: ReadonlyMap<string, string>;
 }
 
-/** Where the settings of a VM are written to. */
+/** The file that a VM's settings are written to. */
 export const userDataFile = (project: string, { name }: Place): string => `results/cloud/${project}/${name}.yaml`;
 
-/** `image` by digest, or as it was named where nobody has looked it up. `tokens`: the text of their file. */
+/** `image` includes its digest, unless that has not been looked up. `tokens` is the contents of the named tokens file. */
 export function planOf(options: Options, image: string, tokens: string | null = null): Plan {
   const { project, access, registry } = options;
   const zones = options.zones ?? zonesByDefault;
@@ -64,7 +64,7 @@ export function planOf(options: Options, image: string, tokens: string | null = 
   };
 }
 
-/** Whatever any deploy may have made. */
+/** Access options that cover every resource that any deploy may have created. */
 const everything = {
   token: true,
   tokenFile: null,
@@ -73,7 +73,7 @@ const everything = {
   domain: 'log.example.org',
 } as const;
 
-/** P1. What is kept is left out. */
+/** The steps to undo, in reverse order of creation. Resources that are kept are left out. */
 export function removals(options: Options): readonly Step[] {
   const { steps } = planOf({ ...options, access: everything }, '');
   return steps.toReversed().filter(({ keep, remove }) => {

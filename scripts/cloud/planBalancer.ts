@@ -1,7 +1,8 @@
 /**
- * Steps for the one address in front: the global load balancer, who may come through it, and HTTPS. Pure.
+ * The steps for the cluster's public address: the global load balancer, its access policy, and HTTPS. Pure.
  *
- * B1. Nobody comes through before it is decided who may: the rule for port 80 or 443 is made last, and removed first.
+ * No traffic gets in before the access policy is in place: the forwarding rules for ports 80 and 443 are created last and removed
+ * first.
  */
 import { names, type Place, ports } from './layout.ts';
 import { frontSteps } from './planFront.ts';
@@ -17,7 +18,7 @@ export interface Balancer {
   readonly files: { readonly policy: string; readonly redirect: string };
 }
 
-/** Of the whole request or stream. Longer ones end at Google's own pleasure; clients of streams take up again where they were. */
+/** The timeout for a whole request or stream. Google may end longer ones at any time, and streaming clients resume anyway. */
 const timeoutSeconds = 3600;
 
 const groupTitle = ({ group, zone }: Place): string => `instance group ${group} in ${zone}`;
@@ -66,7 +67,7 @@ function groupSteps({ project, places }: Balancer): readonly Step[] {
   });
 }
 
-/** Whether a node gets requests. One that is alone always does: Google refuses 0 there. */
+/** Turns traffic to a node on (1) or off (0). Google refuses 0 if it is the only node. */
 export const requestsTo = (project: string, { group, zone }: Place, share: 0 | 1): Command =>
   gcloudOf(project).run(
     ...['compute', 'backend-services', 'update-backend', names.backend, '--global'],
@@ -115,7 +116,7 @@ function backendSteps(balancer: Balancer): readonly Step[] {
           '--global-health-checks',
           `--timeout=${timeoutSeconds}s`,
           '--connection-draining-timeout=30s',
-          // A line a request would hold the messages of `POST /?message=`.
+          // Request logs would contain the messages sent with `POST /?message=`.
           '--no-enable-logging',
         ),
       ],
@@ -143,7 +144,7 @@ function backendSteps(balancer: Balancer): readonly Step[] {
               what: 'share of requests',
               wanted: 1,
               of: (found) => backendIn(found)?.capacityScaler ?? 1,
-              // An update that was broken off has left it without.
+              // An interrupted update may have left the node drained.
               fix: requestsTo(project, place, 1),
             },
           ],

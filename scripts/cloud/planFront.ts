@@ -1,4 +1,4 @@
-/** Steps for what clients meet: URL map, certificate, proxies, and the ports of the address. Pure. */
+/** The steps for the load balancer's front end: URL map, certificate, proxies and forwarding rules. Pure. */
 import { names, ports } from './layout.ts';
 import { gcloudOf } from './planProject.ts';
 import { asObject, lastOf, type Step } from './step.ts';

@@ -14,13 +14,13 @@ export interface Machines {
   readonly machineType: string;
   readonly diskGb: number;
   readonly diskType: string;
-  /** By digest. */
+  /** The image name with its digest. */
   readonly image: string;
   /** Path and content of each VM's cloud-init. */
   readonly userData: (place: Place) => { readonly path: string; readonly content: string };
 }
 
-/** They outlive VMs, and are made first and removed last: where they are says where the nodes belong. */
+/** Data disks outlive the VMs. They are created first and removed last, because their zones record where the nodes belong. */
 export function diskSteps({
   project,
   places,
@@ -132,7 +132,7 @@ export function networkSteps({ project, places }: Machines): readonly Step[] {
             network,
             `--region=${region}`,
             `--range=${subnetRange}`,
-            // To Google's APIs and registry without an address on the internet.
+            // Lets the VMs reach Google's APIs and registry without a public address.
             '--enable-private-ip-google-access',
           ),
         ],
@@ -175,7 +175,7 @@ const ruleText = (allowed: string): string => {
     .join(',');
 };
 
-/** Back again, however Google has joined them. */
+/** Converts Google's rules back to the form of `ruleText`, however it has grouped the ports. */
 const rulesOf = (rules: unknown): readonly string[] =>
   asArray(rules).flatMap(({ IPProtocol, ports: list }) =>
     Array.isArray(list) ? list.map((port) => `${IPProtocol}:${port}`) : [`${IPProtocol}`],
@@ -239,7 +239,7 @@ export function machineSteps(machines: Omit<Machines, 'diskGb' | 'diskType'>): r
             '--shielded-integrity-monitoring',
             `--labels=app=${names.app},node-id=${id}`,
           ),
-          // Those it was just given take a moment to be known everywhere.
+          // Resources that were just created take a moment to become visible everywhere.
           retryOn: /service ?account.*(?:does not exist|was not found)|resourceNotReady|is not ready/i,
         },
       ],

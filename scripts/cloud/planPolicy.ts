@@ -1,17 +1,17 @@
 /**
- * Who may come through the load balancer, by address: a security policy of Cloud Armor. Pure.
+ * The Cloud Armor security policy that limits which client addresses the load balancer admits. Pure.
  *
- * A firewall rule cannot say it: behind the load balancer every client has an address of Google's.
+ * A firewall rule cannot do this, because behind the load balancer all requests come from Google's addresses.
  *
- * Y1. A policy that is there is changed rule by rule: Google takes no others for all at once. Whoever may come before and
- *     after the change may come meanwhile.
+ * An existing policy is changed rule by rule, because Google cannot replace all rules at once. An address that is allowed both
+ * before and after the change stays allowed throughout.
  */
 import { isIP } from 'node:net';
 import { names } from './layout.ts';
 import { gcloudOf } from './planProject.ts';
 import { asArray, asObject, type Command, type Step } from './step.ts';
 
-/** Of one rule. */
+/** The most ranges in one rule. */
 const rangesMax = 10;
 const firstPriority = 1000;
 const lastPriority = 2_147_483_647;
@@ -22,7 +22,7 @@ interface PolicyRule {
   readonly ranges: readonly string[];
 }
 
-/** `203.0.113.7` and `203.0.113.7/32` are one; so are the long and the short form of an IPv6 address. */
+/** Normalizes a range, so that `203.0.113.7` equals `203.0.113.7/32`, and the long and short forms of IPv6 are equal. */
 function sameFor(range: string): string {
   const [address = '', bits] = range.split('/');
   if (isIP(address) === 0) return range;
@@ -36,7 +36,7 @@ const inRules = (ranges: readonly string[]): readonly (readonly string[])[] =>
     ranges.slice(i * rangesMax, (i + 1) * rangesMax),
   );
 
-/** As `gcloud compute security-policies create` reads it; JSON is YAML. */
+/** The file for `gcloud compute security-policies create`. It expects YAML, of which JSON is a subset. */
 export function policyFile(cidrs: readonly string[]): string {
   const rules: readonly PolicyRule[] = [
     ...inRules(distinct(cidrs)).map((ranges, i) => ({ priority: firstPriority + i, action: 'allow', ranges })),
@@ -56,17 +56,17 @@ export function policyFile(cidrs: readonly string[]): string {
   return `${JSON.stringify(policy, null, 2)}\n`;
 }
 
-/** What counts of a policy: whom it lets in, whether it refuses all others, and the rules that let somebody in. */
+/** The relevant parts of a policy: the allowed ranges, whether it denies all others, and its allow rules. */
 interface Admission {
   readonly allowed: readonly string[];
   readonly refusesOthers: boolean;
   readonly allowing: readonly PolicyRule[];
-  /** Priorities of all rules, also of those that somebody else has added. */
+  /** The priorities of all rules, including those added outside this script. */
   readonly taken: readonly number[];
 }
 
 function admissionOf(found: unknown): Admission {
-  // gcloud gives a list of one. A rule that is only tried out lets nobody in.
+  // gcloud returns a list with one policy. A rule in preview mode allows nothing.
   const rules = asArray(asObject(asArray(found)[0] ?? found).rules).map(({ priority, action, preview, match }) => {
     const { srcIpRanges } = asObject(asObject(match).config);
     const ranges = Array.isArray(srcIpRanges) ? (srcIpRanges as string[]).map(sameFor) : [];
@@ -81,7 +81,7 @@ function admissionOf(found: unknown): Admission {
   };
 }
 
-/** Y1. Each rule keeps whom it may keep, and takes newcomers in while it has room. */
+/** Each rule keeps the ranges that are still wanted, so they never lose access, and takes new ones while it has room. */
 function changesOf(project: string, found: Admission, wanted: readonly string[]): readonly Command[] {
   const { allowed, refusesOthers, allowing, taken } = found;
   const change = (verb: 'create' | 'update' | 'delete', priority: number, ...flags: readonly string[]): Command =>

@@ -1,4 +1,4 @@
-/** Steps for what belongs to the project: APIs, the image repository, the identity of the VMs and the secrets. Pure. */
+/** The steps for project-wide resources: APIs, the image repository, the VMs' service account and the secrets. Pure. */
 import { type GoogleRepository, googleRepository } from '../image/plan.ts';
 import { accountOf, names } from './layout.ts';
 import { asArray, asObject, type Command, type Step } from './step.ts';
@@ -14,7 +14,7 @@ const apis = [
   'iap',
 ].map((name) => `${name}.googleapis.com`);
 
-/** A word list of gcloud for this project: what asks, and what changes. */
+/** Builds gcloud command lines for a project: `ask` for queries, and `run` for changes. */
 export interface Gcloud {
   readonly ask: (...words: readonly string[]) => readonly string[];
   readonly run: (...words: readonly string[]) => Command;
@@ -24,14 +24,14 @@ export const gcloudOf = (project: string): Gcloud => ({
   run: (...words) => ({ argv: ['gcloud', ...words, `--project=${project}`, '--quiet'] }),
 });
 
-/** Checked with the options (options.ts). */
+/** The registry has already been validated with the options (options.ts). */
 export function repositoryOf(registry: string): GoogleRepository {
   const repository = googleRepository(registry);
   if (repository === undefined) throw new Error(`${registry} is none of Google's registries`);
   return repository;
 }
 
-/** Before an image can be pushed. */
+/** The steps that must run before an image can be pushed. */
 export function groundSteps(project: string, registry: string): readonly Step[] {
   const { ask, run } = gcloudOf(project);
   const repository = repositoryOf(registry);
@@ -68,7 +68,7 @@ export function groundSteps(project: string, registry: string): readonly Step[] 
   ];
 }
 
-/** The service account is new: others hear of it some seconds later. Two changes of one policy at once also pass. */
+/** Transient errors: a new service account takes a few seconds to propagate, and concurrent policy changes conflict. */
 const notYet = /does not exist|concurrent policy changes|ABORTED|HTTPError 409|HttpError 409/i;
 
 function binding(

@@ -1,4 +1,4 @@
-/** What must be so before anything happens: gcloud is there, somebody is logged in, the project can be seen. */
+/** Checks up front that gcloud is installed, that the user is logged in, and that the project is accessible. */
 import { adviceFor } from './advice.ts';
 import type { Options } from './options.ts';
 import { Stop, type World } from './world.ts';

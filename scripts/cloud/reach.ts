@@ -1,4 +1,4 @@
-/** Ways to a VM that has no address on the internet: ssh and tunnels through Identity-Aware Proxy. */
+/** Reaches VMs that have no public address, with ssh and tunnels through Identity-Aware Proxy. */
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { machineNamed, someMachines } from './discover.ts';
@@ -8,7 +8,7 @@ import type { Options } from './options.ts';
 import { shellLine } from './step.ts';
 import { Stop, type World } from './world.ts';
 
-/** `command` as one word for the shell there; none = a shell for a person. */
+/** `command` is passed to the remote shell as one string. Without it, ssh opens an interactive shell. */
 export const sshCommand = (project: string, { name, zone }: Place, command?: string): readonly string[] => [
   ...['gcloud', 'compute', 'ssh', name, `--zone=${zone}`, '--tunnel-through-iap'],
   ...(command === undefined ? [] : [`--command=${command}`]),
@@ -20,13 +20,13 @@ export const tunnelCommand = (project: string, { name, zone }: Place, port: numb
   ...[`--zone=${zone}`, `--local-host-port=localhost:${port}`, `--project=${project}`],
 ];
 
-/** Ends on the VM's own loopback: faults are only taken from there. */
+/** A tunnel that ends on the VM's loopback interface. A node accepts fault injection only from there. */
 export const loopbackCommand = (project: string, place: Place, port: number): readonly string[] => [
   ...sshCommand(project, place),
   ...['--ssh-flag=-N', `--ssh-flag=-L ${port}:127.0.0.1:${ports.node}`],
 ];
 
-/** gcloud makes it at the first ssh from a machine; several at once would each make one, and all but the last be refused. */
+/** gcloud creates this key on the first ssh. Concurrent first calls would each create one, and only the last would work. */
 export const sshKey = join(homedir(), '.ssh', 'google_compute_engine.pub');
 export async function ensureKey(world: World, project: string, place: Place): Promise<void> {
   try {
@@ -38,7 +38,7 @@ export async function ensureKey(world: World, project: string, place: Place): Pr
 
 const askNode = 'sudo /bin/bash /etc/distributed-log/ask-node.sh';
 
-/** What the node says; or why nothing was heard, in words: a line, and what was said last. */
+/** Returns the node's status. If there is none, returns a line with the reason, followed by the node's last output. */
 export async function hear(world: World, project: string, place: Place): Promise<NodeWords | string> {
   const { code, stdout, stderr } = await world.run(sshCommand(project, place, askNode));
   const words = nodeWordsOf(stdout);
@@ -55,7 +55,7 @@ export async function ssh(world: World, { project, node, rest }: Options): Promi
 
 // ---------------------------------------------------------------------------------------------------------- tunnel
 
-/** All of them until one ends or the person has enough. */
+/** Keeps the tunnels open until one of them ends or the user presses Ctrl-C. */
 export async function tunnel(world: World, { project, node, port, bySsh }: Options): Promise<number> {
   const all = await someMachines(world, project);
   const chosen = node === null ? all : [machineNamed(all, node)];
@@ -70,7 +70,7 @@ export async function tunnel(world: World, { project, node, port, bySsh }: Optio
     world.say(`  ${one.place.id}  ${one.place.zone.padEnd(16)}  http://localhost:${one.port}/dashboard`);
   const ended = tunnels.map(async ({ argv }) => ({ argv, code: await world.attach(argv) }));
   const { argv, code } = await Promise.race(ended);
-  // Ctrl-C reaches all of them; one that ended by itself takes the others along when this process exits.
+  // Ctrl-C reaches all tunnels. If one ends by itself, the others end when this process exits.
   if (code !== 0 && code !== 130) throw new Stop(`a tunnel ended (${code}): ${shellLine({ argv })}`);
   return code;
 }

@@ -1,12 +1,13 @@
 /**
- * How a node gets another image, other settings and a newer system: its VM is restarted, or made anew.
+ * Gives a node a new image, new settings or a newer operating system, by restarting or recreating its VM.
  *
- * Container-Optimized OS does not update itself: not by default, and never with Secure Boot. So a VM whose system is not the
- * newest is removed and made again; the data disk, the address and all names stay.
+ * Container-Optimized OS does not update itself by default, and never with Secure Boot. So a VM with an outdated system is
+ * deleted and created again. Its data disk, its address and all names stay the same.
  *
- * A lost disk is made anew, too, empty and as large as the others. Its node copies the log, and a person gives it a vote.
+ * A lost disk is also recreated, empty and as large as the others. Its node catches up as a learner until an operator makes it a
+ * voter.
  *
- * W1. The settings of a VM are in a file before it is removed: an update that broke off there is mended by the next.
+ * A VM's settings are saved to a file before it is deleted, so the next update can finish one that was interrupted there.
  */
 import { failureText } from './advice.ts';
 import { isLost, type Machine } from './discover.ts';
@@ -20,7 +21,7 @@ import { dryRunLines, Runner } from './run.ts';
 import { asObject, type Command, lastOf, type Step, shellLine } from './step.ts';
 import { jsonOf, Stop, type World } from './world.ts';
 
-/** Of those VMs whose system is not the newest, the names. */
+/** The names of the VMs whose operating system is outdated. */
 export async function outdatedAmong(
   world: World,
   project: string,
@@ -29,7 +30,7 @@ export async function outdatedAmong(
   const newestArgv = gcloudOf(system.project).ask('compute', 'images', 'describe-from-family', system.family);
   const [newest, ...disks] = await Promise.all([
     world.run(newestArgv),
-    // The disk that a VM starts from is called as the VM is.
+    // A VM's boot disk has the same name as the VM.
     ...machines.map(({ place: { name, zone } }) =>
       world.run(gcloudOf(project).ask('compute', 'disks', 'describe', name, `--zone=${zone}`)),
     ),
@@ -46,7 +47,7 @@ export async function outdatedAmong(
   return new Set(typeof name === 'string' ? old.map(({ place }) => place.name) : []);
 }
 
-/** W1. */
+/** The steps that recreate a VM. Saves its settings first, so that they survive an interrupted update. */
 function stepsFor(world: World, project: string, machine: Machine, image: string) {
   const { place, machineType, newDisk } = machine;
   const path = userDataFile(project, place);
@@ -80,7 +81,7 @@ const noSecrets = (): never => {
   throw new Error('a VM is made without a secret');
 };
 
-/** Begun, not awaited: how the node comes back is seen from outside. */
+/** Starts the restart or replacement. The caller waits for the node to come back. */
 export async function renew(
   world: World,
   project: string,
@@ -98,11 +99,11 @@ export async function renew(
   const [set, reboot] = restartsWith(project, machine, image);
   const { code, stderr } = await world.run(set.argv);
   if (code !== 0) throw new Stop(failureText(set.argv, stderr));
-  // It takes the connection along, so how ssh ended says nothing.
+  // The reboot drops the connection, so the exit code of ssh means nothing.
   await world.run(reboot.argv);
 }
 
-/** What `renew` runs. */
+/** The commands that `renew` would run. */
 export function renewalLines(
   world: World,
   project: string,

@@ -1,17 +1,18 @@
 /**
- * The order of a rolling restart, and when a node is done. Pure; update.ts does it.
+ * Decides the order of a rolling restart, and when a node is done. Pure: update.ts carries it out.
  *
- * R1. The leader is last: else each step would move the lead, and writes would wait each time. A node without a VM is first.
- * R2. A node is done when it has started anew, is healthy, holds all that the leader had committed when it was asked, and gets
- *     requests again.
- * R3. Nothing begins while a node is missing: with one more away there might be no majority.
- * R4. On an empty disk a node copies the log and has no vote, which only a person gives it. Until then it counts as missing.
+ * - The leader goes last. Otherwise leadership could move at every step, and writes would wait each time. A node without a VM
+ *   goes first.
+ * - A node is done when it has restarted, is healthy, has everything that the leader had committed when we asked, and receives
+ *   requests again.
+ * - No restart begins while a node is missing, because with one more node down there might be no majority.
+ * - A node with an empty disk is a learner, and counts as missing until an operator makes it a voter.
  */
 import { isLost } from './discover.ts';
 import type { NodeWords } from './nodeWords.ts';
 import { lagOf, leaderAmong, type Seen } from './outputs.ts';
 
-/** R1: of the followers the lowest id. */
+/** The next node to restart: one without a VM, then the follower with the lowest id, and finally the leader. */
 export function nextOf(seen: readonly Seen[], done: ReadonlySet<number>): number | undefined {
   const left = seen.map(({ machine }) => machine).filter(({ place }) => !done.has(place.id));
   const leader = leaderAmong(seen);
@@ -19,11 +20,11 @@ export function nextOf(seen: readonly Seen[], done: ReadonlySet<number>): number
   return next?.place.id;
 }
 
-/** R4. */
+/** Whether the node is a learner. */
 const hasNoVote = ({ nodeId, cluster }: NodeWords): boolean =>
   cluster?.nodes.some(({ id, role, is_up }) => id === nodeId && role === 'copies' && is_up) ?? false;
 
-/** Why this node is not done; undefined when it is. `bootBefore` null = it need not start anew. */
+/** Why the node is not done, or undefined if it is. If `bootBefore` is null, the node does not need to have restarted. */
 export function unfinished(seen: readonly Seen[], id: number, bootBefore: string | null): string | undefined {
   const words = seen.find(({ machine }) => machine.place.id === id)?.words;
   if (words === undefined || typeof words === 'string') return words ?? 'it is not there';
@@ -34,15 +35,15 @@ export function unfinished(seen: readonly Seen[], id: number, bootBefore: string
   return lag > 0 ? `it is ${lag} entries behind` : undefined;
 }
 
-/** The same of the load balancer, which takes half a minute to believe that a node is back. */
+/** Why the load balancer is not using the node yet. It takes half a minute to notice that a node is back. */
 export function unserved(seen: readonly Seen[], id: number): string | undefined {
   const balancer = seen.find(({ machine }) => machine.place.id === id)?.balancer;
   return balancer === 'HEALTHY' ? undefined : `the load balancer finds it ${balancer?.toLowerCase()}`;
 }
-/** One that finds nobody alive, or that is not there, has no say. */
+/** A load balancer that does not exist, or finds no node healthy, is ignored. */
 export const isBalanced = (seen: readonly Seen[]): boolean => seen.some(({ balancer }) => balancer === 'HEALTHY');
 
-/** R3. `except` is whose turn it is. What has no VM is made first. */
+/** The reasons not to restart another node. Skips `except`, whose turn it is, and nodes without a VM, which are created first. */
 export const obstacles = (seen: readonly Seen[], except?: number): readonly string[] =>
   seen
     .filter(({ machine }) => !isLost(machine) && machine.place.id !== except)

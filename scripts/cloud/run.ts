@@ -1,22 +1,21 @@
 /**
- * Carries a plan out: looks what is there, makes what is missing, corrects what differs; or removes, in the same way.
+ * Applies a plan: checks what exists, creates what is missing and corrects what differs. Removal works the same way.
  *
- * X1. Nothing is made before it was looked for, and nothing is removed that was not found: so a run that broke off is
- *     mended by running it again.
- * X2. What is there and different is corrected where that is safe; else the run stops and says what differs.
- * X3. A command that failed is shown whole, with what it said and what to do; secrets are not shown.
+ * - Every resource is looked up before it is created or removed, so an interrupted run can simply be repeated.
+ * - An existing resource that differs is corrected if that is safe. Otherwise the run stops and reports the difference.
+ * - A failed command is shown in full, with its output and what to do next. Secrets are never shown.
  */
 import { adviceFor, isDisabled, isMissing, isThereAlready } from './advice.ts';
 import { type Command, type Difference, differencesOf, fixesOf, type Step, shellLine } from './step.ts';
 import { jsonOf, type Outcome, Stop, type World } from './world.ts';
 
-/** A look takes about a second, nearly all of it the start of gcloud. */
+/** A lookup takes about a second, nearly all of which is gcloud's startup time. */
 const looksAtOnce = 4;
 const retryMs = 10_000;
-/** Five minutes: so long an API that was just switched on may take to be known everywhere. */
+/** Five minutes in total, which is how long a newly enabled API may take to propagate. */
 const retriesMax = 30;
 
-/** Gives the values of secrets when they are needed. */
+/** Provides the value of a secret when it is needed. */
 export type Secrets = (which: 'cluster' | 'token') => Promise<string>;
 
 export type Finding =
@@ -46,7 +45,7 @@ const again = 'Then run the same command again: what is there already is kept.';
 export class Runner {
   readonly #world: World;
   readonly #secrets: Secrets;
-  /** Answers of one round of looks: several steps ask the same. */
+  /** Caches the results of one round of lookups, because several steps run the same query. */
   #asked = new Map<string, Promise<Outcome>>();
 
   constructor(world: World, secrets: Secrets) {
@@ -63,7 +62,7 @@ export class Runner {
     }
     const outcome = await asked;
     if (outcome.code !== 0) {
-      // Of an API that is not on nothing is there; one that was just switched on wakes within some minutes (#run).
+      // A disabled API has no resources. Once enabled it needs a few minutes, for which #run retries.
       if (isMissing(outcome.stderr) || isDisabled(outcome.stderr)) return { kind: 'absent' };
       throw failed(`to look at ${step.title}`, line, outcome, again);
     }
@@ -73,7 +72,7 @@ export class Runner {
     return differences.length === 0 ? { kind: 'there' } : { kind: 'differs', differences };
   }
 
-  /** All steps, some at a time. */
+  /** Looks up all steps, a few at a time. */
   async look(steps: readonly Step[]): Promise<ReadonlyMap<Step, Finding>> {
     this.#asked = new Map();
     const found = new Map<Step, Finding>();
@@ -99,7 +98,7 @@ export class Runner {
     }
   }
 
-  /** Makes and corrects; returns what a person should still do. */
+  /** Creates and corrects resources. Returns notes on what the user still has to do. */
   async make(steps: readonly Step[]): Promise<readonly string[]> {
     const { say, now } = this.#world;
     say(`looking at ${steps.length} things …`);
@@ -120,7 +119,7 @@ export class Runner {
     return [...notes];
   }
 
-  /** X2. */
+  /** Corrects the differences, or stops the run if one of them has no safe fix. */
   async #correct(step: Step, differences: readonly Difference[], notes: Set<string>): Promise<void> {
     const stuck = differences.filter(({ expectation }) => expectation.fix === undefined);
     if (stuck.length > 0) throw new Stop(stuckText(step, stuck));
@@ -133,7 +132,7 @@ export class Runner {
     for (const fix of fixes.values()) await this.#run(step.title, fix, () => false);
   }
 
-  /** In the order given; what is not there is passed over. */
+  /** Removes resources in the given order, and skips those that do not exist. */
   async remove(steps: readonly Step[]): Promise<number> {
     const { say, now } = this.#world;
     say(`looking at ${steps.length} things …`);

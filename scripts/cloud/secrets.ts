@@ -1,4 +1,4 @@
-/** Values of secrets, at the moment when they are put into Secret Manager: made here, read from a file, or typed in. */
+/** Provides the values of secrets just as they are stored in Secret Manager. They are generated, read from a file or typed in. */
 import { randomBytes } from 'node:crypto';
 import { tokensIn } from '../../http/door/tokenFile.ts';
 import type { Options } from './options.ts';
@@ -6,7 +6,7 @@ import type { Secrets } from './run.ts';
 import { Stop, type World } from './world.ts';
 
 const made = (): string => randomBytes(32).toString('hex');
-/** As the node accepts it (scripts/node/config.ts); shorter ones can be guessed. */
+/** The tokens that a node accepts (scripts/node/config.ts). Shorter ones could be guessed. */
 const tokenPattern = /^[\x21-\x7e]{16,512}$/;
 
 function checked(token: string, from: string): string {
@@ -23,7 +23,7 @@ export const secretsOf = (world: World, { access }: Options): Secrets => {
   };
 };
 
-/** Before anything is made. */
+/** Reads and validates the token file. `deploy` calls this before it creates anything. */
 export function tokenIn(world: World, path: string): string {
   try {
     return checked(world.read(path).trim(), `the token in ${path}`);
@@ -33,7 +33,7 @@ export function tokenIn(world: World, path: string): string {
   }
 }
 
-/** The text of a file of named tokens that the nodes will take. */
+/** Reads a named tokens file, and checks that the nodes will accept it. */
 export function namedTokensIn(world: World, path: string): string {
   try {
     const text = world.read(path).replace(/^\ufeff/, '');

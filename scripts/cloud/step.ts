@@ -1,18 +1,18 @@
 /**
- * A step of the plan: one thing in the cloud, how to see whether it is there, and the commands that make, correct and
- * remove it. Data and pure functions; run.ts carries it out.
+ * A step of the plan: one cloud resource, the query that finds it, and the commands that create, correct and remove it. This file
+ * has only data and pure functions, and run.ts executes the steps.
  *
- * T1. A secret is never a word of a command, nor in a file: it goes to a command's stdin.
+ * A secret never appears in a command line or a file. It is passed on the command's stdin.
  */
 export type Json = { readonly [name: string]: unknown };
 
-/** `secret`: its value is asked for when the command runs; `shown` is what a person would type in its place. */
+/** The value of `secret` is fetched when the command runs. `shown` is the shell command that is printed in its place. */
 export type Stdin = { readonly text: string } | { readonly secret: 'cluster' | 'token'; readonly shown: string };
 
 export interface Command {
   readonly argv: readonly string[];
   readonly stdin?: Stdin;
-  /** Failures that pass by themselves: then it is tried again for some minutes. */
+  /** Matches transient errors, after which the command is retried for a few minutes. */
   readonly retryOn?: RegExp;
 }
 
@@ -20,15 +20,17 @@ export interface Expectation {
   readonly what: string;
   readonly wanted: unknown;
   readonly of: (found: unknown) => unknown;
-  /** Corrects it; a function where that depends on what was found. Without one the thing must be made anew. */
+  /**
+   * The command that corrects it, or a function if that depends on what was found. Without it, the resource must be recreated.
+   */
   readonly fix?: Command | ((found: unknown) => readonly Command[]);
-  /** What else to do then. */
+  /** What the user still has to do after the fix. */
   readonly note?: string;
 }
 
 export interface Look {
   readonly argv: readonly string[];
-  /** The thing is a part of what was found: whether it is in there. By default finding is enough. */
+  /** For a resource that is only part of the query's result: whether it is there. By default, a successful query is enough. */
   readonly isThere?: (found: unknown) => boolean;
   readonly expects?: readonly Expectation[];
 }
@@ -37,10 +39,10 @@ export interface Step {
   readonly title: string;
   readonly look: Look;
   readonly make: readonly Command[];
-  /** Absent where the removal of another step's thing takes this along; `gone` names that step. */
+  /** Absent if removing another step's resource also removes this one. `goesWith` names that step. */
   readonly remove?: readonly Command[];
   readonly goesWith?: string;
-  /** What `destroy` leaves: data unless told otherwise, and what others in the project may use too. */
+  /** What `destroy` keeps: 'data' unless told otherwise, and 'always' for what others in the project may also use. */
   readonly keep?: 'data' | 'always';
 }
 
@@ -49,7 +51,7 @@ export interface Difference {
   readonly found: unknown;
 }
 
-/** Order counts for nothing, nor does what somebody else has added to an object. */
+/** Compares values, ignoring the order of arrays and any extra properties in `found`. */
 export function isAsWanted(found: unknown, wanted: unknown): boolean {
   if (Array.isArray(wanted)) {
     if (!Array.isArray(found) || found.length !== wanted.length) return false;
@@ -59,7 +61,7 @@ export function isAsWanted(found: unknown, wanted: unknown): boolean {
     if (typeof found !== 'object' || found === null) return false;
     return Object.entries(wanted).every(([name, value]) => isAsWanted((found as Json)[name], value));
   }
-  // Google's JSON has some numbers as text.
+  // Google's JSON encodes some numbers as strings.
   return typeof wanted === 'number' ? Number(found) === wanted : (found ?? null) === wanted;
 }
 
@@ -74,17 +76,17 @@ export function fixesOf({ expectation: { fix }, found }: Difference): readonly C
   return fix === undefined ? [] : [fix];
 }
 
-/** `https://…/zones/us-central1-a` -> `us-central1-a`; what is not there stays so. */
+/** `https://…/zones/us-central1-a` -> `us-central1-a`. Other values are returned unchanged. */
 export const lastPart = (url: unknown): unknown =>
   typeof url === 'string' ? url.slice(url.lastIndexOf('/') + 1) : url;
-/** Of a member that is such an address; null where it is not there. */
+/** `lastPart` of a property that holds such a URL, or null if the property is missing. */
 export const lastOf = (name: string) => (found: unknown) => lastPart(asObject(found)[name]) ?? null;
 
 export const asArray = (value: unknown): readonly Json[] => (Array.isArray(value) ? (value as Json[]) : []);
 export const asObject = (value: unknown): Json => (typeof value === 'object' && value !== null ? (value as Json) : {});
 
 const plain = /^[\w@%+=:,./-]+$/;
-/** For a POSIX shell, to be copied; of a flag only the value is quoted. */
+/** Quotes an argument for pasting into a POSIX shell. In `--flag=value`, only the value is quoted. */
 export function quoted(word: string): string {
   if (plain.test(word)) return word;
   const [, flag = '', value = word] = /^(--[\w-]+=)(.*)$/s.exec(word) ?? [];

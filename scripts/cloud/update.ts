@@ -1,9 +1,10 @@
 /**
- * `update`: another image, or changed settings, and a newer system where there is one: one node at a time (rolling.ts).
+ * The `update` command: rolls out a new image, changed settings and, if there is one, a newer operating system, one node at a
+ * time (rolling.ts).
  *
- * U1. A node that is about to start anew gets no requests: the load balancer would go on for half a minute, and does not repeat
- *     a write that failed.
- * U2. Whatever becomes of a node, it is given back: requests keep away from a dead one by themselves.
+ * - A node is drained before it restarts. Otherwise the load balancer would keep sending it requests for half a minute, and it
+ *   does not retry a failed write.
+ * - Traffic is turned back on whatever happens to the node. The health checks keep requests away from a dead node anyway.
  */
 import { balancerHealth, isLost, lostMachines, type Machine, someMachines } from './discover.ts';
 import { imageByDigest, imageForDryRun, imageLines, needsBuilder } from './image.ts';
@@ -19,10 +20,10 @@ import { Stop, type World } from './world.ts';
 
 const pollMs = 10_000;
 const waitMs = 15 * 60_000;
-/** Until all of Google has heard that a node gets no more requests, and those under way are done. */
+/** Long enough for the drain to propagate through Google's network, and for requests in flight to finish. */
 const drainMs = 60_000;
 
-/** All of them at once: ssh takes some seconds. */
+/** Queries all nodes in parallel, because ssh takes a few seconds. */
 export async function seeAll(world: World, project: string, machines: readonly Machine[]): Promise<readonly Seen[]> {
   const running = machines.filter(({ status }) => status === 'RUNNING');
   if (running[0]) await ensureKey(world, project, running[0].place);
@@ -71,7 +72,7 @@ export async function update(world: World, options: Options): Promise<number> {
   return 0;
 }
 
-/** R3. `except` is whose turn it is. */
+/** Stops the update if another node is unhealthy, because a restart could cost the majority. `except` is the node in turn. */
 function refuseTroubles(seen: readonly Seen[], except?: number): void {
   const troubles = obstacles(seen, except);
   if (troubles.length === 0) return;
@@ -83,7 +84,7 @@ function refuseTroubles(seen: readonly Seen[], except?: number): void {
   );
 }
 
-/** R2. `machines` as they are once it has begun. */
+/** Restarts one node and waits until it is done. `machines` describes the VMs as they will be after `begin`. */
 async function takeTurn(
   world: World,
   { project, force }: Options,
@@ -106,7 +107,7 @@ async function takeTurn(
     if (hasSay && hasOthers && !isLost(machine)) {
       await share(world, project, machine, 0);
       await world.sleep(drainMs);
-      // A minute has gone by.
+      // Check again, because a minute has passed.
       if (!force) refuseTroubles(await seeAll(world, project, machines), id);
     }
     await begin();
@@ -127,7 +128,7 @@ async function takeTurn(
   world.say(`  ${said}; --force goes on`);
 }
 
-/** U1 and U2. An update goes on without it: some requests fail, no more. */
+/** Drains a node (0) or restores its traffic (1). If that fails the update continues, at the cost of a few failed requests. */
 async function share(world: World, project: string, { place }: Machine, part: 0 | 1): Promise<void> {
   const command = requestsTo(project, place, part);
   const { code, stderr } = await world.run(command.argv);
@@ -135,7 +136,7 @@ async function share(world: World, project: string, { place }: Machine, part: 0 
   world.say(`  the load balancer was not told: ${stderr.trim().split('\n').at(-1)}\n    ${shellLine(command)}`);
 }
 
-/** Asks until nothing is missing; what still is when the time is over. */
+/** Polls until nothing is missing. On timeout, returns what is still missing. */
 async function waitUntil(world: World, missing: () => Promise<string | undefined>): Promise<string | undefined> {
   const begun = world.now();
   for (let last = ''; ; ) {

@@ -1,4 +1,4 @@
-/** What the cloud commands need from outside, as ports: other programs, the terminal, files, time. The real ones are here. */
+/** The ports that the cloud commands use (other programs, the terminal, files and time), and their real implementations. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { $ } from 'zx';
 import { textIn } from '../node/textFile.ts';
 
-/** Where the built file is: dist/scripts/cloud. */
+/** Relative to the compiled file in dist/scripts/cloud. */
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 export interface Outcome {
@@ -17,16 +17,16 @@ export interface Outcome {
 }
 
 export interface World {
-  /** Runs to its end; never rejects. A program that is not there ends with 127. */
+  /** Runs a program to completion and never rejects. A missing program gives exit code 127. */
   run(argv: readonly string[], stdin?: string): Promise<Outcome>;
-  /** The same with the terminal of the person. */
+  /** Like `run`, but attached to the user's terminal. */
   attach(argv: readonly string[]): Promise<number>;
-  /** The person sees its progress (standard error); its answer comes back. */
+  /** Like `run`, but shows the program's progress (stderr) to the user and captures only stdout. */
   follow(argv: readonly string[]): Promise<Outcome>;
-  /** The status of an answer from the internet; 0 where nobody answers. */
+  /** Returns the HTTP status of a GET request, or 0 if there is no response. */
   visit(url: string): Promise<number>;
   say(line: string): void;
-  /** Undefined where nobody can be asked. `hidden`: what is typed is not shown. */
+  /** Prompts the user, or returns undefined without a terminal. With `hidden`, the input is not echoed. */
   ask(question: string, hidden?: boolean): Promise<string | undefined>;
   write(path: string, content: string): void;
   read(path: string): string;
@@ -34,7 +34,7 @@ export interface World {
   now(): number;
 }
 
-/** The standard error of a program that zx could not even start holds its words. */
+/** If zx cannot even start a program, the reason is in `stderr`. */
 export const realWorld: World = {
   run: async (argv, stdin) => {
     const shell = $({ cwd: root, nothrow: true, quiet: true, input: stdin ?? '' });
@@ -84,10 +84,10 @@ export const realWorld: World = {
   now: () => Date.now(),
 };
 
-/** An end that is no bug: its message is all that a person needs. */
+/** An expected failure rather than a bug. The user only needs its message. */
 export class Stop extends Error {}
 
-/** The value in gcloud's JSON; what has none is null. */
+/** Parses gcloud's JSON output. Returns null if it is not JSON. */
 export function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text);
