@@ -1,7 +1,6 @@
 /**
- * `npm run image -- build|push`: builds the container image of a node, and pushes it to a registry. Options and plan are
- * pure (scripts/image/options.ts, scripts/image/plan.ts); here it is seen what the machine has, and the plan is carried
- * out.
+ * `npm run image -- build|push`: builds a node's container image and pushes it to a registry. The options and the plan are pure
+ * (scripts/image/options.ts, scripts/image/plan.ts). This file finds out which tools are installed and runs the plan.
  */
 import { spawnSync } from 'node:child_process';
 import { accessSync } from 'node:fs';
@@ -12,7 +11,7 @@ import { type Engine, engines, help, type ImageOptions, optionsOf } from './opti
 import { buildSteps, type Facts, localName, pushedName, pushSteps, toolsOf } from './plan.ts';
 import { pathOf, runSteps, script, ToolFault } from './step.ts';
 
-/** Where the Containerfile is; the built script stands in dist/scripts/image/. */
+/** The directory of the Containerfile, relative to the compiled script in dist/scripts/image/. */
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 const install = {
@@ -21,7 +20,7 @@ const install = {
   gcloud: 'gcloud is not installed, which logs in at the registry: https://cloud.google.com/sdk/docs/install',
 };
 
-/** The engine that was asked for, or the first that is there. A dry run needs none that was named. */
+/** The requested engine, or else the first one installed. For a dry run, a requested engine need not be installed. */
 function engineOf({ engine, dryRun }: ImageOptions): Engine {
   const found = engine === null ? engines.find((name) => pathOf(name) !== undefined) : engine;
   if (found === undefined) throw new ToolFault(install.engine);
@@ -29,7 +28,7 @@ function engineOf({ engine, dryRun }: ImageOptions): Engine {
   return found;
 }
 
-/** docker may be told by a context of its configuration where its engine is. */
+/** The address of docker's engine, which may come from a context in its configuration. */
 function dockerHost(): string | undefined {
   if (process.env.DOCKER_HOST) return process.env.DOCKER_HOST;
   const told = spawnSync('docker', ['context', 'inspect', '--format={{.Endpoints.docker.Host}}'], { encoding: 'utf8' });
@@ -42,7 +41,7 @@ function factsOf(options: ImageOptions): Facts {
   return { engine, ...(host !== undefined && { dockerHost: host }) };
 }
 
-/** Before anything happens: what cannot work is told now. */
+/** Checks up front for anything that would make the run fail later. */
 function checkTools(options: ImageOptions): void {
   if (options.dryRun) return;
   if (toolsOf(options).some((tool) => pathOf(tool) === undefined)) throw new ToolFault(install.gcloud);
@@ -62,7 +61,7 @@ const answer = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
-/** Carries it out; resolves with what is to be told. */
+/** Runs the plan, and resolves with the line to print. */
 async function perform(options: ImageOptions, facts: Facts): Promise<string> {
   if (options.command === 'build') {
     const bytes = Number(await runSteps(buildSteps(options, facts), root, say));
@@ -84,7 +83,7 @@ async function main(): Promise<number> {
     answer(help);
     return 0;
   }
-  // npm says where its user is, and runs the script elsewhere.
+  // npm runs scripts in the package root, and passes the user's working directory in INIT_CWD.
   const { npmrc } = outcome.ok;
   const options = { ...outcome.ok, npmrc: npmrc && resolve(process.env.INIT_CWD ?? '.', npmrc) };
   try {

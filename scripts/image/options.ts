@@ -1,5 +1,5 @@
 /**
- * What `npm run image` is asked to do: pure.
+ * Parses the arguments of `npm run image`. Pure.
  *
  *   optionsOf(['push', '--tag', 'v2'], env)  ->  { ok: options } | { faults: [...] }
  */
@@ -8,13 +8,13 @@ export type Engine = (typeof engines)[number];
 
 export interface ImageOptions {
   readonly command: 'build' | 'push' | 'help';
-  /** Null = the first of `engines` that is installed. */
+  /** If null, the first of `engines` that is installed is used. */
   readonly engine: Engine | null;
-  /** Null = what the Containerfile says. */
+  /** The base image. If null, the Containerfile's default is used. */
   readonly base: string | null;
   readonly platform: string;
   readonly tag: string;
-  /** Where it is pushed to, without a tag; null where only building is asked for and none is known. */
+  /** The name to push to, without a tag. Null only for a build when no registry is known. */
   readonly registry: string | null;
   /** An .npmrc for the build, kept out of the image. */
   readonly npmrc: string | null;
@@ -59,7 +59,7 @@ interface Given {
   readonly faults: readonly string[];
 }
 
-/** The words of the command line, told apart. */
+/** Splits the command line into commands, option values and flags. */
 function wordsOf(given: readonly string[]): Given {
   const faults: string[] = [];
   const values: Partial<Record<Name, string>> = {};
@@ -82,7 +82,7 @@ function wordsOf(given: readonly string[]): Given {
   return { values, commands, dryRun, faults };
 }
 
-/** What is wrong with the project's id where it is needed. */
+/** Why the project id is invalid, or undefined if it is valid. */
 function projectFault(project: string): string | undefined {
   if (project === '') {
     return 'GCP_PROJECT_ID: (not set); accepted: the id of your Google Cloud project (or --registry, for another registry)';
@@ -91,7 +91,7 @@ function projectFault(project: string): string | undefined {
   return `GCP_PROJECT_ID: ${project}; accepted: an id such as my-project-123, not a name or a number`;
 }
 
-/** All faults at once. Takes `--name value` and `--name=value`. */
+/** Parses the arguments and reports all errors together. Accepts `--name value` and `--name=value`. */
 export function optionsOf(given: readonly string[], env: Readonly<Record<string, string | undefined>>): Outcome {
   const { values, commands, dryRun, faults: wrong } = wordsOf(given);
   const command = commands[0];

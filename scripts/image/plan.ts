@@ -1,21 +1,21 @@
 /**
- * Which commands build and push the image: pure, so that `--dry-run` and the tests see what is run.
+ * The commands that build and push the image. Pure, so that `--dry-run` and the tests see exactly what would run.
  *
- *   build   engine there? > build > size
- *   push    engine there? > built? > repository (made when missing) > log in > name > push > digest
+ *   build   engine running? > build > size
+ *   push    engine running? > built? > repository (created if missing) > log in > tag > push > digest
  *
- * N1. The user's own log-ins are not touched: the token goes by stdin into a file of this run's folder, which is removed.
- * N2. Deployed is by digest, so a push ends with it.
+ * - The user's own logins are not touched. The token is passed on stdin and stored in a temporary directory that is then removed.
+ * - Deployments refer to an image by digest, so a push ends by printing it.
  */
 import type { Engine, ImageOptions } from './options.ts';
 import { type Command, type Step, scratch } from './step.ts';
 
 export const localName = 'distributed-log';
 
-/** What the machine says, beside the options. */
+/** What we found out about this machine. */
 export interface Facts {
   readonly engine: Engine;
-  /** Where docker's engine listens: its own configuration, which says so, is not read while pushing (N1). */
+  /** The address of docker's engine. A push uses a temporary configuration, so docker cannot read it from the user's. */
   readonly dockerHost?: string;
 }
 
@@ -34,7 +34,7 @@ export function buildSteps({ base, platform, tag, npmrc }: Parts, { engine }: Fa
     argv: [
       engine,
       'build',
-      // Only this format has a health check.
+      // Only this format supports a health check.
       ...(engine === 'podman' ? ['--format=docker'] : []),
       `--platform=${platform}`,
       '--file=Containerfile',
@@ -43,7 +43,7 @@ export function buildSteps({ base, platform, tag, npmrc }: Parts, { engine }: Fa
       ...(npmrc === null ? [] : [`--secret=id=npmrc,src=${npmrc}`]),
       '.',
     ],
-    // The builder of older versions knows no secrets.
+    // The legacy builder does not support secrets.
     ...(engine === 'docker' && { env: { DOCKER_BUILDKIT: '1' } }),
     shown: true,
   };
@@ -62,7 +62,7 @@ export function buildSteps({ base, platform, tag, npmrc }: Parts, { engine }: Fa
   ];
 }
 
-/** Of Google's registry a name tells whose it is: both kinds are served by the same product. */
+/** A repository in Artifact Registry, which serves both gcr.io and pkg.dev names. All fields follow from the image name. */
 export interface GoogleRepository {
   readonly host: string;
   readonly project: string;
@@ -100,7 +100,7 @@ function repositoryStep({ project, repository, location }: GoogleRepository): St
   };
 }
 
-/** N1. Commands of this engine that read and write this run's log-ins only. */
+/** Builds engine commands that use only this run's temporary login file, and never the user's. */
 function apart({ engine, dockerHost }: Facts): {
   argv(verb: string, ...words: string[]): string[];
   env?: Command['env'];
@@ -126,7 +126,7 @@ export function pushSteps(registry: string, tag: string, facts: Facts): readonly
     ...own('login', '--username=oauth2accesstoken', '--password-stdin', google?.host ?? ''),
     from: ['gcloud', 'auth', 'print-access-token'],
   };
-  // Into a folder without log-ins docker would put this one where the user has theirs: into the keychain of the machine.
+  // If the configuration had no `auths` entry, docker would store this login in the machine's keychain with the user's own.
   const seed: Command = {
     argv: ['tee', `${scratch}/config.json`],
     from: ['echo', JSON.stringify({ auths: { [google?.host ?? '']: {} } })],
@@ -159,7 +159,7 @@ export function pushSteps(registry: string, tag: string, facts: Facts): readonly
     },
     {
       title: 'reading its digest',
-      // N2. An image may have been pushed to several places.
+      // docker lists one digest for each registry that the image was pushed to.
       commands: only({
         argv:
           engine === 'podman'
@@ -171,7 +171,7 @@ export function pushSteps(registry: string, tag: string, facts: Facts): readonly
   ];
 }
 
-/** The image by digest, out of what the last step of a push said; undefined when it is not there. */
+/** Finds the digest in the output of a push's last step. Returns the image name with it, or undefined. */
 export function pushedName(registry: string, said: string): string | undefined {
   const digest = said
     .split('\n')
@@ -181,6 +181,6 @@ export function pushedName(registry: string, said: string): string | undefined {
   return digest === undefined ? undefined : `${registry}@${digest}`;
 }
 
-/** Tools that must be there before anything happens. */
+/** The tools that must be installed, besides the engine. */
 export const toolsOf = (options: Pick<ImageOptions, 'command' | 'registry'>): readonly string[] =>
   options.command === 'push' && googleRepository(options.registry ?? '') !== undefined ? ['gcloud'] : [];

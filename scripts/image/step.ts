@@ -1,10 +1,10 @@
 /**
- * Steps of a command-line tool: what is run, in which order, and what a person does when it fails. A plan is data, made
- * elsewhere by pure functions; here it is printed (`script`) or carried out (`runSteps`).
+ * The steps of a command-line tool: which commands run in which order, and what the user should do if one fails. A plan is data
+ * that pure functions build elsewhere. This file prints it (`script`) or executes it (`runSteps`).
  *
- * P1. A plan that is printed is the plan that is run: one shell script, quoted so that it can be pasted.
- * P2. A step that fails ends the run, and names its command and what to do next.
- * P3. Progress goes to stderr; stdout is left to the result.
+ * - The printed plan is exactly the plan that runs. It is one shell script, quoted so that it can be pasted.
+ * - A failed step ends the run, and reports its command and what to do next.
+ * - Progress goes to stderr, which leaves stdout for the result.
  */
 import { accessSync, constants, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,31 +15,31 @@ type Argv = readonly string[];
 
 export interface Command {
   readonly argv: Argv;
-  /** A command whose output this one reads: a secret that is to be in no argument. */
+  /** A command whose output is piped into this one. This keeps secrets out of the arguments. */
   readonly from?: Argv;
   readonly env?: Readonly<Record<string, string>>;
-  /** Its output is shown as it comes; else it is shown only when the step fails. */
+  /** Streams the command's output. By default, output is shown only if the step fails. */
   readonly shown?: true;
 }
 
 export interface Step {
   readonly title: string;
   readonly commands: readonly Command[];
-  /** Nothing to do when this succeeds. What it says when there is something to do; anything else is a failure. */
+  /** The step is skipped if `command` succeeds, and runs if its error matches `missing`. Any other error is a failure. */
   readonly unless?: { readonly command: Command; readonly missing: RegExp };
-  /** What a person does when it fails. */
+  /** What the user should do if the step fails. */
   readonly next: string;
 }
 
-/** In a plan: a folder for this run alone, removed after it. */
+/** A plan's placeholder for a temporary directory, which is removed after the run. */
 export const scratch = '$SCRATCH';
 
-/** What a person can do something about; its message says what. */
+/** An error that the user can fix. Its message says how. */
 export class ToolFault extends Error {
   override readonly name = 'ToolFault';
 }
 
-/** Where a command is found; undefined when it is not. */
+/** Finds a command on the PATH, or returns undefined. */
 export function pathOf(command: string, env: NodeJS.ProcessEnv = process.env): string | undefined {
   return (env.PATH ?? '')
     .split(delimiter)
@@ -63,13 +63,13 @@ function quoted(word: string): string {
 }
 const words = (argv: Argv): string => argv.map(quoted).join(' ');
 
-/** As it would be typed. */
+/** The command as it would be typed in a shell. */
 export function shellText({ argv, from, env = {} }: Command): string {
   const settings = Object.entries(env).map(([name, value]) => `${name}=${quoted(value)} `);
   return `${from === undefined ? '' : `${words(from)} | `}${settings.join('')}${words(argv)}`;
 }
 
-/** P1. */
+/** The plan as a shell script that does the same as `runSteps`. */
 export function script(steps: readonly Step[]): string {
   const text = steps.flatMap(({ title, commands, unless }) => {
     const lines = commands.map(shellText);
@@ -89,7 +89,7 @@ interface Ran {
   readonly stderr: string;
 }
 
-/** Where they are run, and the folder that stands for `scratch`. */
+/** The working directory, and the directory that replaces `scratch`. */
 interface Place {
   readonly cwd: string;
   readonly folder: string;
@@ -104,24 +104,24 @@ async function run(command: Command, { cwd, folder }: Place): Promise<Ran> {
   const told = await $({
     ...quiet,
     ...(from && { input: from.stdout }),
-    // P3: what an engine tells of its progress goes to the terminal itself, which may be one.
+    // The engine's progress goes straight to our stderr, so it can tell if that is a terminal, and stdout stays clean.
     stdio: [from ? 'pipe' : 'ignore', command.shown ? 2 : 'pipe', command.shown ? 2 : 'pipe'],
   })`${here(command.argv)}`;
   return { code: told.exitCode ?? 1, stdout: told.stdout, stderr: told.stderr };
 }
 
-/** P2. */
+/** The error for a failed command, with its output and what to do next. */
 function failure(command: Command, { code, stdout, stderr }: Ran, next: string): ToolFault {
   const said = `${stdout}${stderr}`.trim();
   const words = said === '' ? '' : `\n${said}\n`;
   return new ToolFault(`failed (exit code ${code})${words}\nThe command was: ${shellText(command)}\n${next}`);
 }
 
-/** Carries them out, one after the other; rejects with a `ToolFault`. What the last command said is returned. */
+/** Runs the steps in order and returns the last command's output. Rejects with a `ToolFault`. */
 export async function runSteps(steps: readonly Step[], cwd: string, say: (text: string) => void): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'distributed-log-'));
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
-  process.once('exit', remove); // Also when a signal ends this process: a token may be in it.
+  process.once('exit', remove); // Also after a signal, because the directory may hold a token.
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
   const end = (): never => process.exit(1);
   for (const signal of signals) process.on(signal, end);
