@@ -1,41 +1,41 @@
 /**
- * A cable between a node that dials and the peer port of another: a proxy in this process, so that to cut or to stretch it
- * needs no privileges. A TCP stream loses nothing by itself: what a silent cable holds back goes on when it is mended, as
- * TCP's own repetition does, or never, when a reset comes first; and a loss is a stall until what was lost has come again.
+ * A simulated network link between a dialling node and another node's peer port. It is a TCP proxy in this process, so cutting or
+ * delaying it needs no privileges. A TCP stream never loses data. What a silent link holds back is delivered when it heals, as by
+ * TCP retransmission, unless a reset comes first. Packet loss shows up as a stall until the retransmission.
  *
- * C1. Troubles add up: a cable is as bad as all that were imposed and not lifted yet, so that faults may overlap.
- * C2. Bytes stay in order, whatever changes on the way; so do the end of a stream and its reset, which take as long.
- * C3. Of each direction it holds a bounded number of bytes, and one timer; then the sender has to wait.
+ * - Faults may overlap. The link suffers from all faults that have been imposed and not yet lifted.
+ * - Bytes stay in order whatever changes. So do the end of a stream and a reset, which have the same delay.
+ * - Each direction holds one timer and a bounded number of bytes. Beyond that, the sender gets backpressure.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-/** Up is from the dialler. */
+/** 'up' is the direction away from the node that dialled. */
 export type Direction = 'up' | 'down';
 
 export interface Trouble {
-  /** Both ends hear of it at once, and nobody gets through. */
+  /** Resets both ends at once, and refuses new connections. */
   readonly cut?: boolean;
-  /** Neither end hears anything of what goes in these directions. */
+  /** Holds back all traffic in these directions, without either end being told. */
   readonly silent?: readonly Direction[];
-  /** Each chunk takes this long, one way. */
+  /** The one-way delay of each chunk. */
   readonly delayMs?: number;
-  /** And up to so much longer. */
+  /** The most random delay that is added to `delayMs`. */
   readonly jitterMs?: number;
-  /** So many of the chunks, 0 to 1, are lost: they and all behind them come 200 to 600 ms later. */
+  /** The fraction of chunks that are lost, from 0 to 1. A lost chunk and all after it arrive 200 to 600 ms late. */
   readonly lossPart?: number;
   readonly bytesPerSecond?: number;
-  /** After so many bytes both ends are reset, in the middle of whatever is under way; then again. */
+  /** Resets both ends each time this many bytes have passed, even in the middle of a frame. */
   readonly resetAfterBytes?: number;
 }
 
-/** What TCP waits before it sends again what nobody has acknowledged. */
+/** TCP's retransmission timeout. */
 const stallMs = { min: 200, max: 600 };
-/** What waits in front of a slow cable. */
+/** The size of the queue in front of a link with limited bandwidth. */
 const queueBytesMax = 256 * 1024;
-/** What is under way on a long one: as much as Linux lets a connection have, unless it is told otherwise. */
+/** The most bytes in flight on a link with unlimited bandwidth. This is Linux's default limit for a connection. */
 const underWayBytesMax = 4 * 1024 * 1024;
 
-/** Where its end is just being sent, Node would neither reset nor close it, and the process could never end. */
+/** Resets a socket. One that is sending its FIN is destroyed instead: Node would neither reset nor close it, and never exit. */
 export function reset(socket: Socket): void {
   if (socket.writableEnded && !socket.writableFinished) socket.destroy();
   else socket.resetAndDestroy();
@@ -55,7 +55,7 @@ class Flow {
   readonly #waiting: Waiting[] = [];
   #queuedBytes = 0;
   #dueAt = 0;
-  /** Nothing more is sent until then. */
+  /** The link is busy sending until this time. */
   #busyUntil = 0;
   #timer: NodeJS.Timeout | undefined;
 
@@ -64,7 +64,7 @@ class Flow {
     this.#direction = direction;
     this.#source = source;
     this.#target = target;
-    // Nothing goes up before TCP's own greeting has been there and back.
+    // No data flows until the TCP handshake has made its round trip.
     if (direction === 'up') this.#busyUntil = performance.now() + 2 * cable.delayMs;
     source.setNoDelay(true);
     source.on('data', (chunk) => this.#take(chunk));
@@ -75,14 +75,14 @@ class Flow {
     this.update();
   }
 
-  /** The cable has changed. */
+  /** Delivers what is due, and pauses or resumes the source. Also called when the link's faults change. */
   update(): void {
     this.#pass();
     const isFull = this.#queuedBytes > this.#cable.bytesMax;
     if (isFull || this.#cable.isSilent(this.#direction)) this.#source.pause();
     else this.#source.resume();
   }
-  /** Nobody is there any more to whom it could bring anything. */
+  /** Drops the queue, because the receiver is gone. */
   #stop(): void {
     clearTimeout(this.#timer);
     this.#waiting.length = 0;
@@ -93,7 +93,7 @@ class Flow {
     if (this.#target.destroyed) return;
     const now = performance.now();
     const bytes = typeof what === 'string' ? 0 : what.length;
-    // A slow cable is busy with one chunk after the other; a long one has many under way.
+    // Limited bandwidth makes chunks queue one after another. Latency does not, so many chunks can be in flight.
     this.#busyUntil = Math.max(this.#busyUntil, now) + this.#cable.sendingMs(bytes);
     this.#dueAt = Math.max(this.#dueAt, this.#busyUntil + this.#cable.delayOfChunk());
     this.#waiting.push({ dueAt: this.#dueAt, what });
@@ -146,14 +146,14 @@ export class Cable {
 
   #isClosed = false;
 
-  /** `chance` gives numbers in [0, 1): for jitter and losses. */
+  /** `chance` is the random source for jitter and loss. It returns numbers in [0, 1). */
   constructor(from: number, to: number, port: number, target: number, chance: () => number = Math.random) {
     this.from = from;
     this.to = to;
     this.port = port;
     this.#target = target;
     this.#chance = chance;
-    // Each direction ends by itself.
+    // Each direction is closed separately.
     this.#server = createServer({ pauseOnConnect: true, allowHalfOpen: true }, (near) => this.#accept(near));
   }
 
@@ -169,7 +169,7 @@ export class Cable {
     this.reset();
   }
 
-  /** Returns what lifts it again. */
+  /** Imposes a fault, and returns a function that lifts it. */
   impose(trouble: Trouble): () => void {
     this.#troubles.add(trouble);
     if (trouble.cut === true) this.reset();
@@ -179,12 +179,12 @@ export class Cable {
       this.#changed();
     };
   }
-  /** Lifts everything. */
+  /** Lifts all faults. */
   heal(): void {
     this.#troubles.clear();
     this.#changed();
   }
-  /** Breaks what is open; new connections get through. */
+  /** Resets the open connections. New connections still get through. */
   reset(): void {
     for (const { near, far } of this.#connections) {
       reset(near);
@@ -210,18 +210,18 @@ export class Cable {
   sendingMs(bytes: number): number {
     return this.#sum(({ bytesPerSecond }) => (bytesPerSecond ? (bytes * 1000) / bytesPerSecond : 0));
   }
-  /** C3: of a slow cable what is under way on it, and a queue in front of it. */
+  /** The buffer limit per direction. With limited bandwidth, it is the bytes in flight plus the queue in front of the link. */
   get bytesMax(): number {
     const msOfByte = this.sendingMs(1);
     return msOfByte === 0 ? underWayBytesMax : queueBytesMax + this.delayMs / msOfByte;
   }
-  /** True when the cable broke in this chunk: then a part of it went through before the reset. */
+  /** Returns true if the link breaks within this chunk. In that case, it has written the part before the reset. */
   breaksWithin(chunk: Buffer, target: Socket): boolean {
     this.#bytesUntilReset -= chunk.length;
     if (this.#bytesUntilReset >= 0) return false;
     const part = chunk.subarray(0, Math.max(0, chunk.length + this.#bytesUntilReset));
     this.#countDown();
-    // The part should arrive before the reset does: that discards what the other side has not read yet.
+    // Delay the reset so that the part arrives first. A reset discards whatever the receiver has not read yet.
     target.write(part, () => setTimeout(() => this.reset(), 2));
     return true;
   }
@@ -241,7 +241,7 @@ export class Cable {
   }
 
   #accept(near: Socket): void {
-    // What had been accepted when the server closed would stay for ever, on a silent cable unseen.
+    // A connection accepted just as the server closed would stay open forever, and a silent link would never notice.
     if (this.#isClosed || [...this.#troubles].some(({ cut }) => cut === true)) {
       reset(near);
       return;

@@ -1,4 +1,4 @@
-/** Numbers in [0, 1) that a seed repeats (mulberry32): good enough for jitter, not for secrets. */
+/** A seeded random source (mulberry32) for numbers in [0, 1). It is good enough for jitter, but not for secrets. */
 export function chanceOf(seed: string): () => number {
   let state = 0x9e3779b9;
   for (let i = 0; i < seed.length; i++) state = Math.imul(state ^ seed.charCodeAt(i), 0x01000193);

@@ -1,8 +1,8 @@
 /**
- * `npm run wan`: the three nodes of `npm start`, as far apart as three regions of the world. Their peer links run through
- * cables in this process, which take as long as the published round trips; clients are near.
+ * `npm run wan`: runs the three nodes of `npm start` as if they were in three regions of the world. Their peer connections go
+ * through simulated links in this process, which add the published round trip times. Client requests are not delayed.
  *
- * Everything else is as with `npm start`: dashboard, faults by --chaos, a node that is brought back by a command.
+ * Everything else works as with `npm start`: the dashboard, fault injection with --chaos, and restarting a single node.
  */
 import { runCluster, understood } from '../cluster/main.ts';
 import { isMain } from '../main.ts';
@@ -10,7 +10,7 @@ import { Cable } from './cable.ts';
 import { chanceOf } from './chance.ts';
 import { type WanOptions, type WanPlan, wanArgumentsOf, wanHelp, wanPlanOf } from './plan.ts';
 
-/** Each has dice of its own: how much one is used does not change the luck of another. */
+/** Each link has its own random source, so that traffic on one link does not change the random numbers of another. */
 export function cablesOf({ cables }: WanPlan, { jitterMs, lossPercent, seed }: WanOptions): readonly Cable[] {
   return cables.map(({ from, to, port, target, rttMs }) => {
     const cable = new Cable(from, to, port, target, chanceOf(`${seed} ${from} ${to}`));
@@ -22,7 +22,7 @@ export function cablesOf({ cables }: WanPlan, { jitterMs, lossPercent, seed }: W
 async function main(): Promise<void> {
   const options = understood('npm run wan', wanArgumentsOf(process.argv.slice(2)), wanHelp);
   const plan = wanPlanOf(options, process.env.LOG_DIR || 'logs');
-  // One node alone uses the cables of the others' process.
+  // A node started with --only uses the links of the process that runs the other nodes.
   const cables = options.cluster.only === null ? cablesOf(plan, options) : [];
   await runCluster(plan, options.cluster, {
     ports: cables.map(({ port }) => port),

@@ -1,10 +1,10 @@
 /**
- * What `npm run wan` is asked to do, and what follows from it: pure.
+ * Parses the arguments of `npm run wan` and plans the cluster. Pure.
  *
  *   wanArgumentsOf(['--leader', 'eu'])  ->  { ok: options } | { faults: [...] }
- *   wanPlanOf(options)                  ->  the nodes, and the cables between them
+ *   wanPlanOf(options)                  ->  the nodes, and the links between them
  *
- * W1. Of two nodes the one with the higher id dials, so there is one cable for each pair, on a port of its own.
+ * In each pair of nodes the higher id dials, so each pair has one link, on its own port.
  */
 import {
   argumentsOf,
@@ -25,7 +25,7 @@ export interface WanOptions {
   readonly jitterMs: number;
   readonly lossPercent: number;
   readonly seed: string;
-  /** Its own options as they were given, to be repeated. */
+  /** The WAN options as the user gave them, for use in restart commands. */
   readonly words: readonly string[];
 }
 
@@ -55,7 +55,7 @@ const ownNames = ['--leader', '--rtt', '--jitter', '--loss', '--seed'] as const;
 type OwnName = (typeof ownNames)[number];
 const isOwn = (name: string): name is OwnName => (ownNames as readonly string[]).includes(name);
 
-/** Its own options, and the words that are left for `npm start`'s. */
+/** Separates the WAN options from the arguments that are passed on to the parser of `npm start`. */
 function parted(given: readonly string[]) {
   const own = new Map<OwnName, string>();
   const rest: string[] = [];
@@ -71,7 +71,7 @@ function parted(given: readonly string[]) {
 
 export type WanArguments = { readonly ok: WanOptions } | { readonly faults: readonly string[] };
 
-/** All faults at once. */
+/** Parses the arguments and reports all errors together. */
 export function wanArgumentsOf(given: readonly string[]): WanArguments {
   const { own, rest } = parted(given);
   const parsed = argumentsOf(rest, defaults);
@@ -115,7 +115,7 @@ export function wanArgumentsOf(given: readonly string[]): WanArguments {
   };
 }
 
-/** The published ones, but for those that are given. */
+/** The published round trip times, overridden by those in `text`. Returns undefined if `text` is invalid. */
 function linksOf(text: string | undefined): readonly Link[] | undefined {
   if (text === undefined) return publishedLinks;
   const given = text.split(',').map((part) => /^(\w+)-(\w+)=(\d+(?:\.\d+)?)$/.exec(part.trim()));
@@ -135,7 +135,7 @@ function linksOf(text: string | undefined): readonly Link[] | undefined {
 export interface PlannedCable {
   readonly from: number;
   readonly to: number;
-  /** Where the dialler finds the other. */
+  /** The port that the dialling node connects to. */
   readonly port: number;
   readonly target: number;
   readonly rttMs: number;
@@ -151,7 +151,7 @@ export function wanPlanOf(options: WanOptions, logDir: string): WanPlan {
   const regionOf = (id: number): Region => regions[id - firstPort] as Region;
   const cables: PlannedCable[] = [];
   for (const { id: from } of plan.nodes)
-    for (const { id: to, peerPort } of plan.nodes.filter(({ id }) => id < from)) // W1.
+    for (const { id: to, peerPort } of plan.nodes.filter(({ id }) => id < from)) // The higher id dials.
       cables.push({
         from,
         to,

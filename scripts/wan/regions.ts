@@ -1,6 +1,6 @@
 /**
- * Three regions, and how far they are from each other: the round trips between virtual machines of Google Cloud in
- * us-central1, europe-west1 and asia-east1, as they were published (Aviatrix, 2018).
+ * The three regions and the round trip times between them. These are published measurements between Google Cloud VMs in
+ * us-central1, europe-west1 and asia-east1 (Aviatrix, 2018).
  */
 export const regions = ['us', 'eu', 'asia'] as const;
 export type Region = (typeof regions)[number];
