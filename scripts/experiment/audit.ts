@@ -1,7 +1,8 @@
 /**
- * What the logs of all nodes say of the writes that clients were told about. `auditOf` is pure.
+ * Checks the logs of all nodes against the responses that clients received. `auditOf` is pure.
  *
- * An acknowledged write must be in every log, once, under the id it was acknowledged with; a refused one nowhere.
+ * An acknowledged write must appear exactly once in every log, with the id in its acknowledgement. A refused write must appear in
+ * no log.
  */
 import type { Cluster } from './cluster.ts';
 import { soon } from './cluster.ts';
@@ -11,13 +12,13 @@ import type { Promised, WriteSample } from './results.ts';
 export interface Audit {
   readonly messages: number;
   readonly acknowledged: number;
-  /** Acknowledged and in no log; under another id; more than once in a log. */
+  /** Acknowledged writes that a log lacks (`lost`), has under another id (`moved`), or has more than once (`doubled`). */
   readonly lost: number;
   readonly moved: number;
   readonly doubled: number;
-  /** Refused as not done, and in a log all the same. */
+  /** Writes that were refused as not done, but are in a log anyway. */
   readonly refusedButThere: number;
-  /** Entries that differ between two nodes, ids left out, Lamport times that do not rise. */
+  /** Entries that differ between nodes (`differing`), and those that skip an id or whose Lamport time does not rise. */
   readonly differing: number;
   readonly disordered: number;
   /** Nodes whose log could not be read. */
@@ -29,7 +30,7 @@ export type Logs = ReadonlyMap<number, readonly Message[] | undefined>;
 const sameAs = (a: Message | undefined, b: Message | undefined): boolean =>
   a?.id === b?.id && a?.content === b?.content && a?.lamport === b?.lamport && a?.node === b?.node;
 
-/** `after` is the newest id from before the experiment; the logs begin behind it. */
+/** `after` is the newest id from before the experiment. The logs start after it. */
 export function auditOf(writes: readonly WriteSample[], logs: Logs, after: number): Audit {
   const read = [...logs.values()].filter((log) => log !== undefined);
   const acknowledged = writes.filter(({ outcome }) => outcome === 'acknowledged');
@@ -73,7 +74,7 @@ export function auditOf(writes: readonly WriteSample[], logs: Logs, after: numbe
 
 const readWithinMs = 30_000;
 
-/** All logs behind `after`, each by a read that shows whatever was acknowledged before. */
+/** Reads each node's messages after the id `after`. The reads are linearizable, so they include all acknowledged writes. */
 export async function logsOf(cluster: Cluster, after: number): Promise<Logs> {
   const logs = await Promise.all(
     cluster.nodes.map(async (node) => [node.id, await soon(() => node.messages(after), readWithinMs, 100)] as const),
@@ -92,7 +93,7 @@ export async function violationsOf({ nodes }: Cluster): Promise<number> {
   return metrics.reduce((sum, each) => sum + (each?.get('dlog_causality_violations_total') ?? 0), 0);
 }
 
-/** What every experiment with writes promises. */
+/** The guarantees that every experiment with writes checks. */
 export function promisesOf(audit: Audit, violations: number): readonly Promised[] {
   const { acknowledged, lost, moved, doubled, refusedButThere, differing, disordered, unread, messages } = audit;
   return [

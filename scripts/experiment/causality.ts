@@ -1,13 +1,13 @@
 /**
- * Conversations of three clients at three nodes, who read each other's messages and answer them, and sometimes write at the
- * same time without knowing of each other. Does the log tell which message could have caused which?
+ * The causality experiment. Three clients at three nodes read and answer each other's messages, and sometimes write concurrently.
+ * It checks that the log reports correctly which message could have caused which.
  *
- *   Ana   a1 ------------- reads c1 - a2      a1 and c1 are sent side by side, and so are a2 and b2
+ *   Ana   a1 ------------- reads c1 - a2      a1 and c1 are sent concurrently, and so are a2 and b2
  *   Ben      - reads a1 - b1 ------- b2
  *   Cleo  c1 ---------- reads b1 - c2
  *
- * A session is its token: the newest `Lamport-Time` that its client was shown, sent along with what it does next, at
- * another node each time.
+ * A session consists of a Lamport token: the newest `Lamport-Time` that the client has seen. The client sends it with every
+ * request, and sends each request to a different node.
  */
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { nodeOf, Unusable } from './cluster.ts';
@@ -21,7 +21,7 @@ class Client {
   readonly #context: Context;
   readonly #beganAt: number;
   readonly #text: string;
-  /** The nodes that it asks in turn. */
+  /** The nodes that the client uses in turn. */
   readonly #nodes: readonly number[];
   #at = 0;
   #token = 0;
@@ -39,7 +39,7 @@ class Client {
     return this.#nodes[this.#at++ % this.#nodes.length] ?? 0;
   }
 
-  /** Sees this message, and with it what its writer knew. */
+  /** Reads a message. The client then also depends on everything that its writer had seen. */
   async read(message: CausalMessage): Promise<void> {
     const node = nodeOf(this.#context.cluster, this.#node);
     const token = Math.max(this.#token, message.lamport);
@@ -65,7 +65,7 @@ class Client {
   }
 }
 
-/** What the clients know of the order: pairs that were read or written one after the other, and those sent side by side. */
+/** The order as the clients know it: the pairs in which one message preceded the other, and those sent concurrently. */
 export function happenedIn(
   messages: readonly CausalMessage[],
   sideBySide: readonly (readonly [string, string])[],
@@ -81,7 +81,7 @@ const turned: Readonly<Record<Relation, Relation>> = {
   same: 'same',
 };
 
-/** As all nodes tell it, asked both ways. */
+/** Asks every node for the relation in both directions, and counts the answers that disagree. */
 async function relationOf(
   { cluster }: Context,
   a: CausalMessage,
@@ -185,7 +185,7 @@ export async function causality(context: Context): Promise<Measured<'causality'>
         detail: `${contradictions} answers differ`,
       },
       {
-        // One of the two may have been committed where the other arrived a moment later: then it could have caused it.
+        // One of the two may already be committed at the node where the other arrives. Then it could have caused the other.
         promise: 'messages sent side by side are seen to be concurrent, unless a node had one before it took the other',
         held: figures.concurrentFound > 0,
         detail: `${figures.concurrentFound} of ${figures.sideBySide} pairs are concurrent`,

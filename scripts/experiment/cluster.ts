@@ -1,11 +1,10 @@
 /**
- * The cluster that is measured: one that runs already, known by its URLs, or one that is started for it in a folder of
- * its own, and ended. Both are spoken to in the same way: over HTTP.
+ * The cluster under test. It is either a running cluster, given by its URLs, or a temporary one that we start in its own
+ * directory. Both are accessed in the same way, over HTTP.
  *
- * C1. What cannot be measured is refused before anything is done to it, with what to do instead.
- * C2. A cluster that was started here is ended and its folder removed, whatever happens.
- * C3. A cluster that ran before goes on: what an experiment has broken there is mended, also when the experiment fails or
- *     is interrupted.
+ * - An unsuitable cluster is rejected before anything is done to it, with advice on what to do instead.
+ * - A cluster that we started is always stopped, and its directory is removed.
+ * - An existing cluster keeps running. Injected faults are healed, even if the experiment fails or is interrupted.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -19,7 +18,7 @@ import type { Label } from './results.ts';
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Asks until the answer is not undefined; undefined after `withinMs`. */
+/** Polls until the result is defined. Returns undefined after `withinMs`. */
 export async function soon<T>(
   look: () => T | undefined | Promise<T | undefined>,
   withinMs: number,
@@ -33,19 +32,19 @@ export async function soon<T>(
   }
 }
 
-/** The arguments or the cluster are wrong: a person has to do something. */
+/** The arguments or the cluster are unusable, and the user has to fix them. */
 export class Unusable extends Error {}
 
 export interface Cluster {
-  /** Ascending by id. */
+  /** Sorted by id. */
   readonly nodes: readonly LogNode[];
   readonly regions: ReadonlyMap<number, string>;
   readonly own: boolean;
-  /** Of a network that is made: what it is like, in words. */
+  /** A description of the simulated network, if there is one. */
   readonly links: string | null;
-  /** What an experiment has broken and not mended yet, by name: how that is done. */
+  /** The injected faults that are still active, by name, each with a function that heals it. */
   readonly broken: Map<string, () => Promise<unknown>>;
-  /** Ends it if it was started here (C2), else mends it (C3). */
+  /** Stops the cluster if we started it. Otherwise heals its faults. */
   end(): Promise<void>;
 }
 
@@ -57,7 +56,7 @@ export const nodeOf = ({ nodes }: Cluster, id: number): LogNode => {
   return found;
 };
 
-/** Whom at least a majority names as the leader; null when there is none. */
+/** The leader that a majority reports, or null if there is none. */
 export function leaderNamed(named: readonly (number | null | undefined)[], majority: number): number | null {
   const counts = new Map<number, number>();
   for (const id of named) if (typeof id === 'number') counts.set(id, (counts.get(id) ?? 0) + 1);
@@ -72,7 +71,7 @@ export async function leaderOf(cluster: Cluster): Promise<number | null> {
   );
 }
 
-/** Until all are healthy and name the same leader, for a while: one that came back may be about to take over. */
+/** Waits until all nodes are healthy and agree on a leader for `steadyMs`. A restarted node may be about to take over. */
 export async function settled(cluster: Cluster, withinMs: number, steadyMs = 500): Promise<number | null> {
   let leader: number | undefined;
   let since = 0;
@@ -93,7 +92,7 @@ export async function settled(cluster: Cluster, withinMs: number, steadyMs = 500
   return found ?? null;
 }
 
-// --------------------------------------------------------------------------------------------------- one that runs
+// --------------------------------------------------------------------------------------------- an existing cluster
 
 export async function clusterAt(urls: readonly string[], label: Label, token?: string): Promise<Cluster> {
   const found: LogNode[] = [];
@@ -132,23 +131,23 @@ export async function clusterAt(urls: readonly string[], label: Label, token?: s
   return { nodes: found, regions: regionsOf(label, ids), own: false, links: null, broken, end };
 }
 
-/** C1. Faults can be ordered only where the nodes allow it, and from their own machine or the end of a tunnel to it. */
+/** Checks up front that we may inject faults. Nodes must enable this, and accept it only locally or through a tunnel. */
 export async function checkChaos({ nodes }: Cluster): Promise<void> {
   const answers = await Promise.all(
     nodes.map((node) => node.ask('/chaos/heal', { body: JSON.stringify({ id: 'none' }), withinMs: 5_000 })),
   );
-  const off = nodes.filter((_, i) => answers[i]?.status !== 409); // There is no such fault to be healed.
+  const off = nodes.filter((_, i) => answers[i]?.status !== 409); // 409 means: allowed, but no such fault.
   if (off.length === 0) return;
   throw new Unusable(
     `${off.map(({ url }) => url).join(', ')}: chaos is off, or this machine may not order it. Start the cluster with npm start -- --chaos, or the nodes with CHAOS=1; for nodes in the cloud see gcp/README.md, Experiments`,
   );
 }
 
-// ---------------------------------------------------------------------------------------------- one that is started
+// ---------------------------------------------------------------------------------------------- a temporary cluster
 
 /**
- * Clients from this port on, peers and cables behind the next thousands. Of its own choice what `npm start` takes, if that
- * is free.
+ * Finds the first client port. Peers use the ports 1,000 higher, and simulated links those 2,000 higher. By default, we use the
+ * same ports as `npm start` if they are free.
  */
 async function firstPort(count: number, wanted: number | null): Promise<number> {
   const choice = wanted === null ? Array.from({ length: 9 }, (_, i) => 8_001 + 100 * i) : [wanted];
@@ -160,7 +159,7 @@ async function firstPort(count: number, wanted: number | null): Promise<number> 
   throw new Unusable(`ports are taken: ${choice.join(', ')} and those behind; choose others with --port`);
 }
 
-/** A token is for the clusters that others can reach; whoever starts one for a while gives none with its calls. */
+/** A temporary cluster does not inherit the API token: it is not reachable by others, and we send no token to it. */
 const ofOthers: ReadonlySet<string> = new Set(['API_TOKEN', 'API_TOKEN_FILE', 'API_TOKEN_FOR']);
 
 export const environmentOf = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
@@ -171,9 +170,9 @@ const stopWithinMs = 15_000;
 
 export interface Start {
   readonly nodes: number;
-  /** Null: any that is free. */
+  /** The first port, or null for any free one. */
   readonly port: number | null;
-  /** As three regions, with cables that take as long. */
+  /** Whether to simulate three regions, with delayed links between them. */
   readonly wan: boolean;
 }
 
@@ -222,7 +221,7 @@ export async function startCluster({ nodes: count, port, wan }: Start): Promise<
   throw new Unusable(`the cluster did not start:\n${output.trim()}`);
 }
 
-/** C2. */
+/** Stops the cluster script, and kills it if that takes too long. */
 async function stop(child: ChildProcess, ended: Promise<void>): Promise<void> {
   child.kill('SIGTERM');
   const late = setTimeout(() => child.kill('SIGKILL'), stopWithinMs);

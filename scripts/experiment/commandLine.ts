@@ -1,4 +1,4 @@
-/** What `npm run experiment` was asked for: pure, all faults of the arguments are told together. */
+/** Parses the arguments of `npm run experiment`, and reports all errors together. Pure. */
 import { parseArgs } from 'node:util';
 import { type ExperimentName, experimentNames, type Label, labels } from './results.ts';
 
@@ -6,21 +6,21 @@ export const languages = ['en', 'es'] as const;
 export type Language = (typeof languages)[number];
 
 export interface Settings {
-  /** Of `concurrency`: messages and clients together, and the node that all of them ask. */
+  /** For `concurrency`: the total number of messages, the number of clients, and the node that they all write to. */
   readonly messages: number;
   readonly clients: number;
   readonly node: 'follower' | 'leader' | number;
-  /** For how long the same clients write before they are measured. */
+  /** How long clients write before the measurement starts. */
   readonly warmUpMs: number;
-  /** Of `leader-failure`: leaders killed one after the other; of `causality`: conversations. */
+  /** For `leader-failure`, how many leaders are killed in turn. For `causality`, how many conversations are run. */
   readonly rounds: number;
   readonly conversations: number;
-  /** Of `latency`. */
+  /** For `latency`: the number of pings per pair, and the interval between them. */
   readonly samples: number;
   readonly everyMs: number;
-  /** Of `partition`: how long apart. */
+  /** For `partition`: how long the partition lasts. */
   readonly apartMs: number;
-  /** Of `durability`: how long all nodes stay dead. */
+  /** For `durability`: how long all nodes stay down. */
   readonly downMs: number;
 }
 
@@ -28,7 +28,7 @@ export interface Wanted {
   readonly experiments: readonly ExperimentName[];
   readonly urls: readonly string[];
   readonly nodes: number;
-  /** Of the first node that is started; null: one that is free. */
+  /** The port of the first node that we start, or null for any free one. */
   readonly port: number | null;
   readonly wan: boolean;
   readonly label: Label;
@@ -104,7 +104,7 @@ const parsed = (args: readonly string[]) => parseArgs({ args: [...args], options
 const isOneOf = <T extends string>(all: readonly T[], word: string): word is T =>
   (all as readonly string[]).includes(word);
 
-/** A base URL without its last slash; undefined when it is none. */
+/** Returns a base URL without its trailing slash, or undefined if the text is not a base URL. */
 function urlIn(text: string): string | undefined {
   if (!URL.canParse(text)) return undefined;
   const { protocol, pathname, search, hash } = new URL(text);

@@ -1,8 +1,9 @@
 /**
- * Many clients at once write to one node: how long each waits, how many a second, and that order and number are right.
+ * The concurrency experiment. Many clients write to one node at once. It measures latency and throughput, and checks the order
+ * and the number of messages.
  *
- * As many clients write everywhere for a while before: a cluster that has just started runs code that was never run, and may
- * still hand the lead to the node that is to have it.
+ * First, the same number of clients warm up all nodes. A cluster that has just started runs cold code, and may still transfer
+ * leadership to the preferred node.
  */
 
 import { type RoundTrips, writeLatency } from '../wan/commitLatency.ts';
@@ -15,7 +16,7 @@ import { Load } from './load.ts';
 import { lightRoundTripMs } from './regions.ts';
 import { ms, spreadOf } from './statistics.ts';
 
-/** By default a follower, as a client behind a load balancer mostly gets one: its writes go a longer way. */
+/** The node to write to. The default is a follower, which is the slower path and what a load balancer usually picks. */
 function asked({ nodes }: Cluster, wanted: Settings['node'], leader: number | null): number {
   if (typeof wanted === 'number') return wanted;
   const found = nodes.find(({ id }) => (id === leader) === (wanted === 'leader'));
@@ -23,13 +24,13 @@ function asked({ nodes }: Cluster, wanted: Settings['node'], leader: number | nu
   return found.id;
 }
 
-/** Pure. */
+/** The lowest write latency at `node` that these round trips allow. Pure. */
 export function floorOf(rtts: RoundTrips, node: number, leader: number): number | null {
   const tookMs = writeLatency([...rtts.keys()], rtts, leader, node);
   return tookMs === null ? null : ms(tookMs);
 }
 
-/** What the idle network alone takes, as it is and at the speed of light. On one machine a ping measures the machine. */
+/** The network's lower bounds, measured while idle and at the speed of light. On one machine, pings only measure the machine. */
 async function floors(context: Context, node: number, leader: number | null) {
   const { cluster } = context;
   if (leader === null || cluster.regions.size === 0) return { floorMs: null, lightMs: null };

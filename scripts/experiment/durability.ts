@@ -1,4 +1,4 @@
-/** All nodes are killed at the same time, as by kill -9, in the middle of writes; started again, they must have lost nothing. */
+/** The durability experiment. All nodes are killed at once (kill -9) during writes, and must restart with nothing lost. */
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { pause, settled, soon, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
@@ -16,8 +16,8 @@ const backWithinMs = 120_000;
 const answeredAt = ({ atMs, ms: took }: WriteSample): number => atMs + took;
 
 /**
- * The nodes that did not answer after the kill. When a silence began says nothing: that is when the node answered last, and
- * a busy one may have done so a while before.
+ * The nodes that did not answer after the kill. We cannot use the start of a silence for this: it is the node's last answer, and
+ * a busy node may have given that well before the kill.
  */
 export const diedOf = (spells: readonly LeaderSpell[], killedAt: number): ReadonlySet<number> =>
   new Set(spells.filter(({ leader, toMs }) => leader === 'silent' && toMs > killedAt).map(({ node }) => node));
@@ -50,7 +50,7 @@ export async function durability(context: Context): Promise<Measured<'durability
   const audit = auditOf(writes, await logsOf(cluster, after), after);
   const died = diedOf(spells, killedAt);
   const acknowledged = writes.filter(({ outcome }) => outcome === 'acknowledged');
-  // An answer that left before the node died may be read after the order to kill was sent; a new one takes a new leader.
+  // A response sent just before the node died may be read after the kill request. A new one needs a restart and a leader.
   const afterIt = acknowledged.filter((write) => answeredAt(write) > downMs);
   const firstMs = afterIt.length === 0 ? null : ms(Math.min(...afterIt.map(answeredAt)));
   const figures = {

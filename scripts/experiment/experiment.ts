@@ -1,4 +1,4 @@
-/** What an experiment gets and gives. */
+/** The input and the result of an experiment. */
 import type { Cluster } from './cluster.ts';
 import type { Settings } from './commandLine.ts';
 import type { ExperimentName, Experiments, Promised } from './results.ts';
@@ -8,7 +8,7 @@ export interface Context {
   readonly cluster: Cluster;
   /** Milliseconds since the run began. */
   readonly now: () => number;
-  /** Begins every text of this run. */
+  /** The prefix of every message in this run. */
   readonly name: string;
   readonly settings: Settings;
   readonly say: Say;

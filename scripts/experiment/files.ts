@@ -1,7 +1,7 @@
 /**
- * The files of a run, and finding the newest ones again.
+ * Writes the files of a run, and finds the newest runs again.
  *
- * F1. A run is a new file; none is ever written over. The summary is made anew from the runs that are there.
+ * Every run gets a new file, and none is ever overwritten. The summary is regenerated from the existing runs.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,11 +9,11 @@ import { jsonIn } from './node.ts';
 import { pngOf } from './pictures/png.ts';
 import { type ExperimentName, experimentNames, type Label, labels, type Run, type RunOf } from './results.ts';
 
-/** `2026-11-23T16-20-05`: sorts by time, and is a name on every system. */
+/** `2026-11-23T16-20-05`, which sorts by time and is a valid file name on every system. */
 const stamp = (began: string): string => began.slice(0, 19).replaceAll(':', '-');
 export const stemOf = ({ experiment, label, began }: Run): string => `${experiment}-${label}-${stamp(began)}`;
 
-/** One sample a line, so that the file can be read by people and compared. */
+/** Formats a run with one sample per line, so that the file is easy to read and to diff. */
 export function textOf(run: Run): string {
   const { samples, ...rest } = run;
   const head = JSON.stringify(rest, null, 2).replace(/\n}$/, '');
@@ -28,7 +28,7 @@ const samplesText = (samples: Run['samples']): string => {
   return `{\n${members.join(',\n')}\n  }`;
 };
 
-/** Of the latencies between pairs: one ping a line. */
+/** The latency samples as CSV, with one ping per line. */
 export function csvOf({ samples, cluster }: RunOf<'latency'>): string {
   const regionOf = (node: number): string => cluster.nodes.find(({ id }) => id === node)?.region ?? '';
   const lines = samples.map(({ source, target, ping, atMs, ms }) =>
@@ -70,7 +70,7 @@ function runIn(path: string): Run | undefined {
   return isRun ? (said as unknown as Run) : undefined;
 }
 
-/** Of every experiment and label the newest run. */
+/** The newest run for each combination of experiment and label. */
 export function newestRuns(folder: string): readonly Kept[] {
   if (!existsSync(folder)) return [];
   const newest = new Map<string, Kept>();

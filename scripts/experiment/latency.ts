@@ -1,9 +1,9 @@
 /**
- * How far the nodes are from each other: the round trip of single pings between each ordered pair, as the nodes measure
- * their own heartbeats.
+ * The latency experiment. It samples the round trip times of single pings between each ordered pair of nodes, as the nodes
+ * measure them with their own heartbeats.
  *
- * L1. A ping is a sample once at most, and never when it came back before the experiment began: nodes number the pings
- *     that came back, and tell with the number the round trip of the last.
+ * Nodes count the answered pings, and report that count with the last round trip. So we sample a ping at most once, and never one
+ * that was answered before the experiment began.
  */
 import type { RoundTrips } from '../wan/commitLatency.ts';
 import { type Cluster, pause } from './cluster.ts';
@@ -19,7 +19,7 @@ export interface Pair {
   readonly target: number;
 }
 
-/** The pings of one pair. Pure but for what it has taken. */
+/** Collects the ping samples of one pair. Does no I/O. */
 export class PairPings {
   readonly samples: PairSample[] = [];
   readonly #pair: Pair;
@@ -35,7 +35,7 @@ export class PairPings {
     return this.samples.length >= this.#wanted;
   }
 
-  /** Looks at what the source told. L1. */
+  /** Takes a sample from the source's metrics if they show a new ping. The first reading may predate the experiment. */
   look(told: Told, atMs: number): void {
     const { source, target } = this.#pair;
     const ping = told?.get(`dlog_peer_pings_answered_total{peer="${target}"}`);
@@ -48,10 +48,10 @@ export class PairPings {
   }
 }
 
-/** How long pings may fail to come back, over all. */
+/** The total extra time that we allow for missing pings. */
 const patienceMs = 10_000;
 
-/** So many single pings of each ordered pair, at least `everyMs` apart. */
+/** Samples `count` pings for each ordered pair, at least `everyMs` apart. */
 async function pingsOf(
   { cluster: { nodes }, now, say }: Pick<Context, 'cluster' | 'now' | 'say'>,
   count: number,
@@ -77,7 +77,7 @@ async function pingsOf(
 const floorPings = 20;
 const floorEveryMs = 100;
 
-/** What a single ping takes at least: `get(from)?.get(to)` in milliseconds; what was not measured is absent. */
+/** The lowest round trip of each pair, as `get(from)?.get(to)` in milliseconds. Unmeasured pairs are absent. */
 export async function roundTrips(context: Pick<Context, 'cluster' | 'now' | 'say'>): Promise<RoundTrips> {
   const found = new Map(context.cluster.nodes.map(({ id }) => [id, new Map<number, number>()]));
   for (const { source, target, pings } of await pingsOf(context, floorPings, floorEveryMs)) {

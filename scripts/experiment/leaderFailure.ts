@@ -1,6 +1,6 @@
 /**
- * The leader is killed, again and again, while clients write: when is that noticed, when does a majority agree on another,
- * when is a write acknowledged again, and for how long was none?
+ * The failover experiment. It kills the leader repeatedly while clients write, and measures when that is noticed, when a majority
+ * agrees on a new leader, when a write is acknowledged again, and how long no write was acknowledged.
  */
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { type Cluster, leaderOf, majorityOf, nodeOf, pause, settled, soon, Unusable } from './cluster.ts';
@@ -12,30 +12,30 @@ import { LeaderWatch, spellsTold, storiesOf } from './watch.ts';
 
 const clients = 6;
 const thinkMs = 20;
-/** Of the load before the kill and after a write got through again. */
+/** How long the load runs before the kill, and after a write has succeeded again. */
 const beforeMs = 1_000;
 const afterMs = 1_500;
 const agreeWithinMs = 30_000;
 const backWithinMs = 60_000;
-/** A node that comes and goes waits twice as long each time before it takes over again: up to half a minute in five rounds. */
+/** A flapping node waits twice as long each time before it takes over again, which is up to half a minute in five rounds. */
 const usualWithinMs = 45_000;
-/** Of a cluster that has just started the first leader may not be the one to stay. */
+/** The first leader of a new cluster may not be the one that stays. */
 const steadyMs = 3_000;
 
-/** Starts it again where somebody is there who can; else whatever watches over it does. */
+/** Asks a surviving node to have the killed one restarted. If none can, we rely on the killed node's own supervisor. */
 async function revive(cluster: Cluster, killed: number): Promise<void> {
   for (const node of cluster.nodes) {
     if (node.id !== killed && (await node.chaos('revive', { node: killed })) === undefined) return;
   }
 }
 
-/** From the kill on, the first moment that a survivor named somebody else or nobody. */
+/** The first time after the kill at which a survivor reported a different leader or none. */
 function noticedAt(spells: readonly LeaderSpell[], killed: number, killedAt: number): number | null {
   const others = spells.filter(({ node, leader, fromMs }) => node !== killed && leader !== killed && fromMs > killedAt);
   return others.length === 0 ? null : Math.min(...others.map(({ fromMs }) => fromMs));
 }
 
-/** The moment from which on a majority named the successor. */
+/** The time at which a majority reported the successor as leader. */
 function agreedAt(
   spells: readonly LeaderSpell[],
   successor: number,
@@ -53,7 +53,7 @@ const since = <T extends { readonly atMs: number }>(at: number, all: readonly T[
 const spellsSince = (at: number, spells: readonly LeaderSpell[]): readonly LeaderSpell[] =>
   spells.map((spell) => ({ ...spell, fromMs: ms(spell.fromMs - at), toMs: ms(spell.toMs - at) }));
 
-/** Who leads by right takes over again a while after it is back; till then the next round would be disturbed by that. */
+/** Waits for the preferred leader to take over again after its restart, so that this does not disturb the next round. */
 async function leaderAgain(cluster: Cluster, usual: number): Promise<number> {
   await soon(async () => ((await leaderOf(cluster)) === usual ? true : undefined), usualWithinMs, 100);
   const leader = await settled(cluster, backWithinMs);
@@ -73,7 +73,7 @@ async function round(context: Context, number: number, usual: number): Promise<F
   load.start();
   await pause(beforeMs);
 
-  // Another one may have taken over since.
+  // Another node may have taken over in the meantime.
   const leader = await soon(() => watch.leaderOfAll ?? undefined, agreeWithinMs, 2);
   if (leader === undefined) throw new Unusable('the nodes do not agree on a leader under load');
   say.progress(`round ${number}: ${leader} is killed`);
@@ -115,7 +115,7 @@ async function round(context: Context, number: number, usual: number): Promise<F
     .map((write) => write.atMs + write.ms);
   const noticed = noticedAt(spells, leader, killedAt);
   const agreed = successor === undefined ? null : agreedAt(spells, successor, killedAt, majorityOf(cluster));
-  // Halfway nobody led: the dead one's last answers had come, and the successor's first had not.
+  // The midpoint is surely in the gap: the old leader's last responses have arrived, and the successor's first have not.
   const leaderless = agreed === null ? endedAt : ((noticed ?? killedAt) + agreed) / 2;
   const gap = gapAround(acknowledgedAt, leaderless, killedAt - beforeMs, endedAt);
   const step = (at: number | null | undefined, from = killedAt): number | null =>

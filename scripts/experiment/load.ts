@@ -1,11 +1,11 @@
 /**
- * Clients that write one message after the other and note what they were told.
+ * A closed-loop load generator. Each client writes one message at a time and records the response.
  *
- *   const load = new Load(context, { clients: [8001, 8002], … });  load.start();  …  const writes = await load.stop();
+ *   const load = new Load(cluster, now, { homes: [8001, 8002], … }).start();  …  const writes = await load.stop();
  *
- * L1. A text is written under one Idempotency-Key, so trying it again elsewhere never doubles it. A client that moves
- *     tries until the outcome is known, or in vain for long after it was to stop; one that stays goes on with its next text.
- * L2. Each attempt is a sample: what was refused or stayed unknown is not hidden by what came after.
+ * - Each message has one Idempotency-Key, so retrying it at another node never duplicates it. A client that fails over retries
+ *   until the write is acknowledged, or until long after it was asked to stop. Other clients go on to their next message.
+ * - Every attempt is a sample, so a later success does not hide a refusal or an unknown outcome.
  */
 import { type Cluster, nodeOf, pause } from './cluster.ts';
 import { Connections } from './node.ts';
@@ -13,23 +13,23 @@ import type { WriteSample } from './results.ts';
 import { ms } from './statistics.ts';
 
 export interface LoadOptions {
-  /** Begins every text, so that no two loads write the same. */
+  /** The prefix of every message, so that no two loads write the same text. */
   readonly name: string;
   /** The node that each client asks first. */
   readonly homes: readonly number[];
-  /** To the next node when one does not answer. */
+  /** Whether a client fails over to the next node when a write is not acknowledged. */
   readonly moves: boolean;
   readonly timeoutMs: number;
-  /** Between two writes of a client. */
+  /** The pause between two writes of a client. */
   readonly thinkMs: number;
-  /** After how many texts a client stops; without it when it is told to. Clients count from 1. */
+  /** How many messages a client writes. By default it writes until it is stopped. Clients are numbered from 1. */
   readonly textsOf?: (client: number) => number;
   readonly onWrite?: (sample: WriteSample) => void;
 }
 
-/** Before a client tries again where nobody took its write. */
+/** The pause before a client retries after no node accepted its write. */
 const againMs = 25;
-/** After it was told to stop: a cluster that takes no write for so long is gone. */
+/** How long clients keep retrying after `stop`. A cluster that accepts no write for this long is considered dead. */
 const lastTriesMs = 60_000;
 
 export class Load {
@@ -56,13 +56,13 @@ export class Load {
     return this;
   }
 
-  /** When every client has written all its texts. */
+  /** Resolves when every client has written all of its messages. */
   async finished(): Promise<readonly WriteSample[]> {
     await Promise.all(this.#clients);
     return this.#writes;
   }
 
-  /** What is under way is waited for, but no longer than `patienceMs` where the cluster takes nothing. */
+  /** Stops the clients and waits for their writes in flight. Retries end after `patienceMs`. */
   stop(patienceMs = lastTriesMs): Promise<readonly WriteSample[]> {
     this.#stopping = true;
     this.#givesUpAt = this.#now() + patienceMs;
@@ -81,7 +81,7 @@ export class Load {
     connections.close();
   }
 
-  /** Returns the node that the client stays with. */
+  /** Writes one message, and returns the node that the client uses next. */
   async #writeOne(client: number, home: number, message: string, connections: Connections): Promise<number> {
     const { moves, timeoutMs, onWrite } = this.#options;
     const key = message.replaceAll(' ', '-');
@@ -105,7 +105,7 @@ export class Load {
       if (outcome === 'acknowledged' || this.#now() >= this.#givesUpAt) return node;
       if (!moves || tries % this.#cluster.nodes.length === 0) await pause(againMs);
       if (!moves) return node;
-      node = this.#after(node); // L1.
+      node = this.#after(node); // Safe, because the key deduplicates the retry.
     }
   }
 
@@ -115,6 +115,6 @@ export class Load {
   }
 }
 
-/** So many clients, spread over the nodes. */
+/** Assigns the clients to the nodes round-robin. */
 export const spread = (clients: number, ids: readonly number[]): readonly number[] =>
   Array.from({ length: clients }, (_, i) => ids[i % ids.length] ?? 0);

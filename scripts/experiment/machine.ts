@@ -1,4 +1,4 @@
-/** On what it was measured, and what was measured. */
+/** Describes the machine that ran a measurement, and the version that was measured. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem, type } from 'node:os';
@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { jsonIn } from './node.ts';
 import type { Machine } from './results.ts';
 
-/** The folder that holds package.json; this file is built into <outDir>/scripts/experiment/. */
+/** The directory of package.json. This file is compiled into <outDir>/scripts/experiment/. */
 const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
 
 export function machine(): Machine {
@@ -22,7 +22,7 @@ export function machine(): Machine {
   };
 }
 
-/** A tree with changes says so; without git there is no commit. */
+/** The release and the commit. Uncommitted changes are flagged, and without git the commit is unknown. */
 export function version(): { readonly release: string; readonly commit: string } {
   const { version: named } = jsonIn(readFileSync(join(root, 'package.json'), 'utf8'));
   const git = (...args: string[]): string =>

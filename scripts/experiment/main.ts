@@ -1,9 +1,9 @@
 /**
- * `npm run experiment`: measures a cluster, says whether what is promised held, and leaves samples, figures and pictures.
+ * `npm run experiment`: measures a cluster, reports whether the guarantees held, and saves samples, statistics and charts.
  *
  *   arguments > a cluster > each experiment: measure, judge, save, draw > summary and table
  *
- * E1. However it ends, the cluster is left in order (cluster.ts C2, C3).
+ * However the run ends, a temporary cluster is stopped and an existing one is healed (cluster.ts).
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isMain } from '../main.ts';
@@ -83,10 +83,10 @@ async function runAll(wanted: Wanted, say: Say): Promise<boolean> {
   const coming = urls.length === 0 ? startCluster(wanted) : clusterAt(urls, label, token);
   let isStopping = false;
   const stop = (): void => {
-    if (isStopping) return; // npm passes the terminal's signal on a second time.
+    if (isStopping) return; // npm forwards the terminal's signal a second time.
     isStopping = true;
     const ended = coming.then((cluster) => cluster.end()).catch(() => {});
-    void ended.then(() => process.exit(130)); // E1.
+    void ended.then(() => process.exit(130)); // Exit only after the cleanup.
   };
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
   for (const signal of signals) process.on(signal, stop);
@@ -102,14 +102,14 @@ async function runAll(wanted: Wanted, say: Say): Promise<boolean> {
       const done = await run(name, cluster, wanted, say);
       for (const promise of done.promises) say.line(verdict(promise));
       if (done.stallMsMax > stallMsWorthTelling) say.line(stalled(done.stallMsMax));
-      saveRun(out, stemOf(done), done); // Before it is drawn: samples cannot be made again.
+      saveRun(out, stemOf(done), done); // Save before drawing, because the samples cannot be recreated.
       savePictures(out, stemOf(done), picturesOf(done, language));
       say.line(`  ${out}/${stemOf(done)}*`);
       held &&= done.held;
     }
   } finally {
     for (const signal of signals) process.off(signal, stop);
-    await cluster.end(); // E1.
+    await cluster.end();
   }
   say.line('');
   showTable(summarise(out), say);
@@ -137,7 +137,7 @@ async function main(understood: Understood): Promise<number> {
 }
 
 if (isMain(import.meta.url)) {
-  process.stdout.on('error', () => {}); // Whoever read may have gone; the run goes on.
+  process.stdout.on('error', () => {}); // Keep running if the reader of our output has gone.
   try {
     process.exitCode = await main(understand(process.argv.slice(2)));
   } catch (error) {

@@ -1,7 +1,7 @@
 /**
- * A node as a client sees it: over HTTP at its URL, which may be the end of a tunnel.
+ * An HTTP client for one node. Its URL may be the local end of a tunnel.
  *
- * N1. A call never throws: what is not an answer is `undefined`, and a write has one of three outcomes.
+ * Calls never throw. Without a response they return `undefined`, and a write has one of three outcomes.
  */
 import { Agent, request as requestHttp } from 'node:http';
 import { request as requestHttps, Agent as SecureAgent } from 'node:https';
@@ -19,7 +19,7 @@ export interface Call {
   readonly withinMs?: number;
 }
 
-/** Connections that are kept. Each client of a load has its own. */
+/** A pool of keep-alive connections. Each client of a load has its own. */
 export class Connections {
   readonly #agents = { 'http:': new Agent({ keepAlive: true }), 'https:': new SecureAgent({ keepAlive: true }) };
 
@@ -77,7 +77,7 @@ export interface Message {
 export interface WriteOptions {
   readonly timeoutMs?: number;
   readonly key?: string;
-  /** The session's token: the newest `Lamport-Time` that its client was shown. */
+  /** The session's Lamport token: the newest `Lamport-Time` that the client has seen. */
   readonly lamportTime?: number;
 }
 
@@ -106,7 +106,7 @@ export class LogNode {
     this.#connections.close();
   }
 
-  /** What shows that this client may call. */
+  /** The header that authenticates this client. */
   get authorization(): Readonly<Record<string, string>> {
     return this.#token === undefined ? {} : { Authorization: `Bearer ${this.#token}` };
   }
@@ -120,7 +120,7 @@ export class LogNode {
     return answer && healthIn(answer);
   }
 
-  /** Its numbers as Prometheus reads them, by name with labels. */
+  /** The node's Prometheus metrics, keyed by name and labels. */
   async metrics(): Promise<ReadonlyMap<string, number> | undefined> {
     const answer = await this.ask('/metrics', { headers: { Accept: 'text/plain' }, withinMs: 5_000 });
     return answer?.status === 200 ? metricsIn(answer.text) : undefined;
@@ -143,7 +143,7 @@ export class LogNode {
     return writtenIn(answer);
   }
 
-  /** Messages after an id, at least as new as all acknowledged ones; undefined when they cannot be had. */
+  /** Reads the messages after an id, including all acknowledged ones. Returns undefined if the read fails. */
   async messages(after: number): Promise<readonly Message[] | undefined> {
     const answer = await this.ask(`/messages?consistency=linearizable&after=${after}`, {
       headers: { Accept: 'application/x-ndjson' },
@@ -165,7 +165,7 @@ export class LogNode {
       });
   }
 
-  /** Orders a fault; undefined when it was done, else why not, in words. A node that dies of it does not answer. */
+  /** Injects or heals a fault. Returns undefined on success, or else the reason. A node that is killed does not answer. */
   async chaos(what: 'kill' | 'revive' | 'cut' | 'heal', order: object | undefined): Promise<string | undefined> {
     const path = what === 'kill' ? '/kill' : `/chaos/${what}`;
     const body = order === undefined ? {} : { body: JSON.stringify(order) };
@@ -177,14 +177,14 @@ export class LogNode {
   }
 }
 
-/** Pure. */
+/** Parses a response from /health. Pure. */
 export function healthIn({ text }: Answer): Health | undefined {
   const { node_id, leader_id, status } = jsonIn(text);
   if (typeof node_id !== 'number') return undefined;
   return { id: node_id, healthy: status === 'healthy', leader: typeof leader_id === 'number' ? leader_id : null };
 }
 
-/** Pure. Without an answer, or with one that does not say it, nobody knows what became of the write. */
+/** Parses the response to a write. The outcome is unknown if there is no response, or if it does not state one. Pure. */
 export function writtenIn(answer: Answer | undefined): Written {
   if (answer === undefined) return { outcome: 'unknown', code: 'NO_ANSWER' };
   const said = jsonIn(answer.text);

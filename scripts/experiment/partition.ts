@@ -1,6 +1,6 @@
 /**
- * The leader and as many others as make a minority are cut off from the rest while clients write on both sides: the minority
- * must refuse, the majority go on, and after the healing nothing may be lost or doubled.
+ * The partition experiment. The largest minority that includes the leader is cut off while clients write on both sides. The
+ * minority must refuse writes, the majority must continue, and after healing nothing may be lost or duplicated.
  */
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { type Cluster, majorityOf, nodeOf, pause, settled, soon, Unusable } from './cluster.ts';
@@ -10,14 +10,14 @@ import type { WriteSample } from './results.ts';
 import { ms } from './statistics.ts';
 import { LeaderWatch, storiesOf } from './watch.ts';
 
-/** At each node. */
+/** The number of clients per node. */
 const clients = 2;
 const thinkMs = 40;
-/** Of a write: on one machine, and where it has to cross oceans. */
+/** The write timeout on one machine, and across regions. */
 const timeoutsMs = { near: 1_000, far: 2_000 } as const;
 const beforeMs = 1_500;
 const afterMs = 2_000;
-/** Should nobody heal it, it heals by itself so much later. */
+/** If we fail to heal the partition, it heals by itself after this extra time. */
 const graceMs = 30_000;
 const agreeWithinMs = 60_000;
 const readEveryMs = 250;
@@ -27,7 +27,7 @@ interface Sides {
   readonly majority: readonly number[];
 }
 
-/** Pure. The leader and the lowest ids beside it, as many as are no majority. */
+/** Splits the nodes into the largest minority, made of the leader and the lowest ids, and the rest. Pure. */
 export function sidesOf(ids: readonly number[], leader: number, majority: number): Sides {
   const minority = [leader, ...ids.filter((id) => id !== leader)].slice(0, ids.length - majority);
   return { minority, majority: ids.filter((id) => !minority.includes(id)) };
@@ -37,7 +37,7 @@ const cutName = (a: number, b: number): string => `cut:${Math.min(a, b)}-${Math.
 const pairsOf = ({ minority, majority }: Sides): readonly (readonly [number, number])[] =>
   minority.flatMap((node) => majority.map((peer) => [node, peer] as const));
 
-/** Orders go to the minority's end: a node can cut its own links also where nobody watches over all nodes. */
+/** Sends the cuts to the minority's nodes, because a node can cut its own links even without a cluster supervisor. */
 async function cut(cluster: Cluster, sides: Sides, forMs: number): Promise<void> {
   const whys = await Promise.all(
     pairsOf(sides).map(([node, peer]) => nodeOf(cluster, node).chaos('cut', { node, peer, ms: forMs })),
@@ -49,7 +49,7 @@ async function heal(cluster: Cluster, sides: Sides): Promise<void> {
   await Promise.all(pairsOf(sides).map(([a, b]) => nodeOf(cluster, a).chaos('heal', { id: cutName(a, b) })));
 }
 
-/** Committed messages can still be read there. */
+/** Counts successful reads at these nodes, to show that committed messages stay readable. */
 async function readsOf(cluster: Cluster, ids: readonly number[], isOver: () => boolean): Promise<number> {
   let count = 0;
   while (!isOver()) {
@@ -62,7 +62,7 @@ async function readsOf(cluster: Cluster, ids: readonly number[], isOver: () => b
   return count;
 }
 
-/** Of these nodes: sent after the cut was made, and answered before the healing began. */
+/** The writes at these nodes that were sent after the cut and answered before the healing began. */
 const whileApart = (writes: readonly WriteSample[], ids: readonly number[], apartMs: number): WriteSample[] =>
   writes.filter(({ node, atMs, ms: took }) => ids.includes(node) && atMs >= 0 && atMs + took <= apartMs);
 const isAcknowledged = ({ outcome }: WriteSample): boolean => outcome === 'acknowledged';

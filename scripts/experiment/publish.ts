@@ -1,7 +1,7 @@
 /**
- * The summary of a folder of results, and the copy of the newest ones that is kept with the project.
+ * Summarizes a directory of results, and copies the newest ones to where they are committed with the project.
  *
- * P1. What is published has names without times, so that a newer run takes the place of an older one.
+ * Published files have no timestamp in their names, so a newer run replaces an older one.
  */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,14 +13,14 @@ import type { Summary } from './results.ts';
 import type { Say } from './say.ts';
 import { type Filed, markdownOf, summaryOf } from './summary.ts';
 
-/** A run with the pictures that lie beside it. */
+/** A run together with the chart files that exist next to it. */
 function filed(folder: string, { run, stem }: Kept, names: readonly string[]): Filed {
   const there = names.filter((name) => existsSync(join(folder, `${stem}-${name}.svg`)));
   const pictures = there.map((name) => [name, { svg: `${stem}-${name}.svg`, png: `${stem}-${name}.png` }] as const);
   return { run, file: `${stem}.json`, pictures: Object.fromEntries(pictures) };
 }
 
-/** Writes `summary.json` and `table.md` of the newest runs of a folder. */
+/** Writes `summary.json` and `table.md` for the newest runs in a directory. */
 export function summarise(folder: string): Summary {
   const kept = newestRuns(folder);
   if (kept.length === 0) throw new Unusable(`${folder} holds no results yet: npm run experiment -- all`);

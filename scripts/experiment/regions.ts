@@ -1,5 +1,5 @@
 /**
- * Where the nodes stand, and how long light in glass takes there and back: no network and no protocol is quicker. Pure.
+ * The nodes' locations, and the round trip time of light in fibre between them. No network or protocol can be faster. Pure.
  *
  * The places are the data centres of the three regions that the nodes are deployed to: Council Bluffs (Iowa),
  * Saint-Ghislain (Belgium), Changhua County (Taiwan).
@@ -17,12 +17,12 @@ const places: Readonly<Record<Region, Place>> = {
   asia: { latitude: 24.05, longitude: 120.52 },
 };
 
-/** Of a sphere with the Earth's mean radius. */
+/** The Earth's mean radius. */
 const earthKm = 6_371;
 /** 299,792 km/s divided by the refractive index of fibre, 1.468. */
 const lightKmPerMs = 299.792 / 1.468;
 
-/** The first node stands in the first region and so on; nodes of one machine in none. */
+/** Assigns the nodes to the regions in order. The nodes of a local cluster have no region. */
 export function regionsOf(label: Label, ids: readonly number[]): ReadonlyMap<number, string> {
   if (label === 'local' || ids.length !== regions.length) return new Map();
   return new Map(ids.map((id, i) => [id, regions[i] ?? '']));

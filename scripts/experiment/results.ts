@@ -1,14 +1,14 @@
 /**
- * What the experiments leave behind: the one place that says how their files look.
+ * The formats of all files that the experiments write.
  *
- *   <experiment>-<label>-<time>.json     a `Run`: when, where, how, every sample, the figures, which promises held
+ *   <experiment>-<label>-<time>.json     a `Run`: when, where and how it ran, all samples, statistics, and which guarantees held
  *   <experiment>-<label>-<time>-<picture>.svg and .png
  *   latency-<label>-<time>.csv           the same samples as a table
  *   summary.json                         a `Summary`: the newest run of every experiment by label, and the table
- *   table.md                             that table for people
+ *   table.md                             that table in Markdown
  *
- * Times are in milliseconds. `atMs` counts from the beginning of the run; in a round of leader-failure from the order to
- * kill, in partition from the cut, in durability from the kill, in causality from the beginning of the conversation.
+ * Times are in milliseconds. `atMs` normally counts from the start of the run. It counts from the kill request in leader-failure
+ * (per round) and in durability, from the cut in partition, and from the start of the conversation in causality.
  */
 
 export const experimentNames = [
@@ -21,13 +21,13 @@ export const experimentNames = [
 ] as const;
 export type ExperimentName = (typeof experimentNames)[number];
 
-/** Where the nodes were: on one machine, on one machine behind the delays of three regions, in three regions. */
+/** Where the nodes ran: on one machine, on one machine with the simulated delays of three regions, or in three real regions. */
 export const labels = ['local', 'wan', 'cloud'] as const;
 export type Label = (typeof labels)[number];
 
 // ------------------------------------------------------------------------------------------------------------ parts
 
-/** Of latencies in milliseconds. Percentiles are measured values (nearest rank), `stdev` is that of the sample. */
+/** Latency statistics in ms. Percentiles use the nearest rank, and `stdev` is the sample standard deviation. */
 export interface Spread {
   readonly count: number;
   readonly average: number;
@@ -40,10 +40,10 @@ export interface Spread {
 }
 
 export interface Promised {
-  /** What was promised, in words. */
+  /** A description of the guarantee. */
   readonly promise: string;
   readonly held: boolean;
-  /** What was seen. */
+  /** What was observed. */
   readonly detail: string;
 }
 
@@ -53,17 +53,17 @@ export interface Machine {
   readonly memoryGiB: number;
   readonly kernel: string;
   readonly node: string;
-  /** Before it began: what else was running. */
+  /** The load before the run began, which shows what else was running. */
   readonly loadAverage: number;
 }
 
 export interface ClusterSeen {
   readonly nodes: readonly { readonly id: number; readonly url: string; readonly region: string | null }[];
-  /** When the run began. */
+  /** The leader when the run began. */
   readonly leader: number | null;
-  /** Whether the experiment started it. */
+  /** Whether the experiment started the cluster. */
   readonly own: boolean;
-  /** What its network is made to be like, in the words of `npm run wan`. */
+  /** The simulated network, as `npm run wan` describes it. */
   readonly links: string | null;
 }
 
@@ -75,17 +75,17 @@ export interface WriteSample {
   readonly node: number;
   readonly message: string;
   readonly atMs: number;
-  /** Until the answer. */
+  /** The time until the response. */
   readonly ms: number;
   readonly outcome: Outcome;
-  /** Of an acknowledged one. */
+  /** `id` and `lamport` are set if the write was acknowledged. */
   readonly id?: number;
   readonly lamport?: number;
-  /** Of any other. */
+  /** The error code, if the write was not acknowledged. */
   readonly code?: string;
 }
 
-/** Something that a node told of itself, for the timeline. */
+/** An event that a node reported, for the timeline. */
 export interface StoryMark {
   readonly node: number;
   readonly atMs: number;
@@ -93,7 +93,7 @@ export interface StoryMark {
   readonly words: string;
 }
 
-/** From when to when a node named whom as the leader; null: nobody; silent: it did not answer. */
+/** A period in which a node reported the same leader. Null means no leader, and 'silent' that the node did not answer. */
 export interface LeaderSpell {
   readonly node: number;
   readonly fromMs: number;
@@ -101,14 +101,14 @@ export interface LeaderSpell {
   readonly leader: number | null | 'silent';
 }
 
-// ------------------------------------------------------------------------------------------- each experiment's own
+// ------------------------------------------------------------------------------------------ results per experiment
 
 export interface Concurrency {
   readonly parameters: {
     readonly messages: number;
     readonly clients: number;
     readonly node: number;
-    /** For how long the same clients wrote before, so that a cluster that has just started is not measured. */
+    /** How long clients wrote before the measurement, so that it does not measure a cold cluster. */
     readonly warmUpMs: number;
   };
   readonly samples: readonly WriteSample[];
@@ -121,12 +121,12 @@ export interface Concurrency {
     readonly leader: number | null;
     readonly node: number;
     /**
-     * What the network alone takes: the way from the node to the leader and back, and the round trip from the leader to
-     * the nearest peers that make a majority; from the quickest pings before the load. Null on one machine: there is
-     * no network.
+     * The latency of the network alone: the round trip from the node to the leader, plus that from the leader to the nearest
+     * peers that complete a majority. It is based on the fastest pings before the load. Null on one machine, which has no
+     * network.
      */
     readonly floorMs: number | null;
-    /** The same if light in glass took the shortest ways: null where the places are not known. */
+    /** The same for light in fibre on the shortest paths. Null if the locations are unknown. */
     readonly lightMs: number | null;
   };
 }
@@ -134,18 +134,18 @@ export interface Concurrency {
 export interface FailureRound {
   readonly killed: number;
   readonly successor: number | null;
-  /** From the order to kill. */
+  /** The times since the kill request, except for `back`. */
   readonly stepsMs: {
-    /** The first survivor no longer names the dead one. */
+    /** The first survivor stops reporting the dead node as leader. */
     readonly noticed: number | null;
-    /** A majority names the same new leader. */
+    /** A majority reports the same new leader. */
     readonly agreed: number | null;
     /** The first write sent after that is acknowledged. */
     readonly written: number | null;
-    /** The dead one, started again, is healthy; and leads, if it is the one to lead. */
+    /** From the restart of the killed node until all nodes are healthy and report the same leader. */
     readonly back: number | null;
   };
-  /** Under the steady load: from the dead leader's last acknowledgement to the successor's first. */
+  /** The time from the dead leader's last acknowledgement to the successor's first, under steady load. */
   readonly gap: { readonly fromMs: number; readonly ms: number };
   readonly refused: number;
   readonly samples: readonly WriteSample[];
@@ -158,7 +158,7 @@ export interface LeaderFailure {
   readonly figures: {
     readonly rounds: number;
     readonly agreedMs: Spread;
-    /** Until a write is acknowledged again: what is compared with the plan's time to recover. */
+    /** The time until a write is acknowledged again. It is compared with the original plan's recovery time. */
     readonly recoveredMs: Spread;
     readonly gapMs: Spread;
     readonly backMs: Spread;
@@ -172,11 +172,11 @@ export interface LeaderFailure {
 export interface PairSample {
   readonly source: number;
   readonly target: number;
-  /** Its number among the source's pings that came back from the target. */
+  /** The ping's number among those from the source that the target answered. */
   readonly ping: number;
-  /** When it was asked for. */
+  /** When we read the sample. */
   readonly atMs: number;
-  /** Round trip of this ping alone, as the source measures it. */
+  /** The round trip time of this single ping, as the source measured it. */
   readonly ms: number;
 }
 export interface PairFigures {
@@ -185,7 +185,7 @@ export interface PairFigures {
   readonly sourceRegion: string | null;
   readonly targetRegion: string | null;
   readonly ms: Spread;
-  /** Light in glass along the great circle, there and back; null where the places are not known. */
+  /** The round trip of light in fibre along the great circle, or null if the locations are unknown. */
   readonly lightMs: number | null;
 }
 export interface Latency {
@@ -204,16 +204,16 @@ export interface Partition {
   readonly figures: {
     readonly minority: readonly number[];
     readonly majority: readonly number[];
-    /** From the cut to the order to heal. */
+    /** The time from the cut to the heal request. */
     readonly apartMs: number;
-    /** From the cut to the first write that the majority acknowledged to a client who sent it after the cut. */
+    /** The time from the cut until the majority acknowledged the first write that was sent after it. */
     readonly majorityResumedMs: number | null;
-    /** From the healing to all nodes naming one leader, and to the minority's first acknowledged write. */
+    /** The times from the healing until all nodes report one leader, and until the minority acknowledges a write again. */
     readonly agreedAgainMs: number | null;
     readonly minorityResumedMs: number | null;
     readonly acknowledgedByMajority: number;
     readonly acknowledgedByMinority: number;
-    /** Told that it was not done; and that its outcome is not known. */
+    /** The writes that the minority answered with "not done", and with "unknown". */
     readonly refusedByMinority: number;
     readonly unknownByMinority: number;
     readonly refusals: Readonly<Record<string, number>>;
@@ -230,7 +230,7 @@ export interface Durability {
     readonly leaders: readonly LeaderSpell[];
   };
   readonly figures: {
-    /** From the kill; the time that they were left dead is in it. */
+    /** Measured from the kill, so it includes the time for which the nodes were kept down. */
     readonly allBackMs: number | null;
     readonly firstWriteMs: number | null;
     readonly acknowledgedBefore: number;
@@ -251,13 +251,13 @@ export interface CausalMessage {
   readonly seen: number;
   readonly sentAtMs: number;
   readonly acknowledgedAtMs: number;
-  /** Names of the messages that its client had read or written, by its session. */
+  /** The names of the messages that the client had read or written earlier in its session. */
   readonly after: readonly string[];
 }
 export interface CausalRelation {
   readonly a: string;
   readonly b: string;
-  /** What the clients did: one had seen the other, or they were sent side by side. */
+  /** What the clients did: the writer of `b` had seen `a`, or the two were sent concurrently. */
   readonly happened: 'before' | 'side by side';
   readonly relation: Relation;
 }
@@ -274,7 +274,7 @@ export interface Causality {
     readonly dependentFound: number;
     readonly sideBySide: number;
     readonly concurrentFound: number;
-    /** Answers to the same question at different nodes, or turned round, that do not fit. */
+    /** Answers that disagree between nodes, or between the two directions of the same question. */
     readonly contradictions: number;
   };
 }
@@ -298,7 +298,7 @@ export interface RunOf<Name extends ExperimentName> {
   readonly began: string;
   readonly durationMs: number;
   readonly command: string;
-  /** For how long the measuring process itself stood still at most: times are up to so much too long. */
+  /** The longest stall of the measuring process itself. Measured times may be too long by up to this much. */
   readonly stallMsMax: number;
   readonly version: { readonly release: string; readonly commit: string };
   readonly machine: Machine;
@@ -311,10 +311,10 @@ export interface RunOf<Name extends ExperimentName> {
 }
 export type Run = { readonly [Name in ExperimentName]: RunOf<Name> }[ExperimentName];
 
-/** Of a run all but the samples; paths are relative to the summary. */
+/** A run without its samples. Paths are relative to the summary. */
 export type SummaryOf<Name extends ExperimentName> = Omit<RunOf<Name>, 'samples'> & {
   readonly file: string;
-  /** By the picture's name, such as `latency-over-time`. */
+  /** Keyed by the chart's name, such as `latency-over-time`. */
   readonly pictures: Readonly<Record<string, { readonly svg: string; readonly png: string }>>;
 };
 
@@ -327,19 +327,19 @@ export interface Summary {
   readonly table: readonly TableRow[];
 }
 
-/** One line of the plan against what was measured. */
+/** One row of the table that compares the original plan's numbers with our measurements. */
 export interface TableRow {
-  /** Stable, for the report: `concurrency.average`, `latency.us-eu`, … */
+  /** A stable key for the report: `concurrency.average`, `latency.us-eu`, … */
   readonly key: string;
   readonly experiment: ExperimentName;
   readonly words: string;
   readonly unit: 'ms' | 'msg/s' | 'messages' | '';
   readonly plan: number | null;
-  /** Which way is better; null where neither is: a distance. */
+  /** Which direction is better, or null if neither is, as for a distance. */
   readonly better: 'less' | 'more' | null;
   readonly ours: { readonly [L in Label]?: number };
-  /** What physics or the network leaves at best, in the same unit. */
+  /** The best value that physics or the network allows, in the same unit. */
   readonly floor: { readonly [L in Label]?: number };
-  /** Of what ours is the average, where that is shown. */
+  /** The spread of the samples behind our average, for the rows that show it. */
   readonly spread?: { readonly [L in Label]?: Pick<Spread, 'stdev' | 'min' | 'max'> };
 }

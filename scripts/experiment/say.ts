@@ -1,9 +1,9 @@
-/** What a run tells while it goes on: lines for good, and on a terminal one line that changes. */
+/** The output of a running experiment: permanent lines, and on a terminal a progress line that is updated in place. */
 const everyMs = 2_000;
 
 export interface Say {
   line(text: string): void;
-  /** How far it is: shown at once on a terminal, now and then elsewhere. */
+  /** Reports progress, at once on a terminal and otherwise at most every `everyMs`. */
   progress(text: string): void;
 }
 

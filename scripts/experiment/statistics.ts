@@ -1,11 +1,11 @@
-/** What is said of many samples. Pure; empty samples give zeros, so that a run without any success still has a result. */
+/** Statistics over samples. Pure. An empty set gives zeros, so that a run without any success still has a result. */
 import type { Spread } from './results.ts';
 
 const rounded = (value: number): number => Math.round(value * 1000) / 1000;
 
 const ascending = (values: readonly number[]): readonly number[] => [...values].sort((a, b) => a - b);
 
-/** The measured value that `share` of all do not exceed (nearest rank). `sorted` is ascending. */
+/** The nearest-rank percentile: the lowest sample that `share` of all samples do not exceed. `sorted` is ascending. */
 const rank = (sorted: readonly number[], share: number): number =>
   sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? 0;
 
@@ -26,7 +26,7 @@ export function spreadOf(values: readonly number[]): Spread {
   };
 }
 
-/** The steps of the empirical distribution: at each value the share of samples that are not greater. */
+/** The empirical distribution function: for each value, the share of samples that are not greater. */
 export function distributionOf(values: readonly number[]): readonly (readonly [value: number, share: number])[] {
   const sorted = ascending(values);
   return sorted.map((value, i) => [value, (i + 1) / sorted.length] as const);
@@ -37,12 +37,12 @@ export interface Gap {
   readonly ms: number;
 }
 
-/** From the last of these moments before `at` to the first after it; at the ends from `from` or to `to`. */
+/** The gap from the last moment before `at` to the first one after it. `from` and `to` stand in if there is none. */
 export function gapAround(moments: readonly number[], at: number, from: number, to: number): Gap {
   const last = Math.max(from, ...moments.filter((each) => each <= at));
   const next = Math.min(to, ...moments.filter((each) => each > at));
   return { fromMs: rounded(last), ms: rounded(next - last) };
 }
 
-/** Times of a run to a microsecond; more is noise. */
+/** Rounds a time to a microsecond. More precision would be noise. */
 export const ms = rounded;

@@ -1,4 +1,4 @@
-/** The newest run of every experiment, and the table: what the plan measured against what was measured here. Pure. */
+/** Builds the summary: the newest run of every experiment, and the table that compares them with the original plan. Pure. */
 import {
   type ExperimentName,
   type Label,
@@ -17,7 +17,7 @@ export interface Filed {
   readonly pictures: SummaryOf<ExperimentName>['pictures'];
 }
 
-/** The figures of the plan's own report. */
+/** The numbers from the original plan's report. */
 const plan = {
   acknowledged: 100,
   averageMs: 45.2,
@@ -72,7 +72,7 @@ function concurrencyRows(runs: readonly Run[]): readonly TableRow[] {
     floor,
   });
   const floor = byLabel(runs, 'concurrency', ({ figures }) => figures.floorMs);
-  // A client has one message outstanding, so the network lets it send no more than one each round trip.
+  // A client has one message outstanding, so it can send at most one per round trip.
   const most = byLabel(runs, 'concurrency', ({ figures, parameters }) =>
     figures.floorMs ? (1_000 * parameters.clients) / figures.floorMs : null,
   );
@@ -113,7 +113,7 @@ function pairRows(runs: readonly Run[]): readonly TableRow[] {
   });
 }
 
-/** What the plan had no figures for: it kept its log in memory and did without partitions. */
+/** The rows for which the plan has no numbers. It kept its log in memory and did not test partitions. */
 function furtherRows(runs: readonly Run[]): readonly TableRow[] {
   const row = (
     key: string,
@@ -197,14 +197,14 @@ export function summaryOf(filed: readonly Filed[], made: Date): Summary {
 const shown = (value: number | null | undefined, unit: string): string =>
   value === null || value === undefined ? '–' : `${value}${unit === '' || unit === 'messages' ? '' : ` ${unit}`}`;
 
-/** Of an average also how far the samples lie around it. */
+/** Formats our value, with the spread of the samples if the row has one. */
 const ofOurs = ({ ours, unit, spread }: TableRow, label: Label): string => {
   const around = spread?.[label];
   if (!around) return shown(ours[label], unit);
   return `${ours[label]} ± ${shown(around.stdev, unit)} (${around.min} to ${around.max})`;
 };
 
-/** Columns of labels without any figure are left out. */
+/** The table in Markdown. Labels without any measurement get no column. */
 export function markdownOf({ table, runs }: Summary): string {
   const used = labels.filter((label) => table.some(({ ours }) => ours[label] !== undefined));
   const hasFloor = (label: Label): boolean => table.some(({ floor }) => floor[label] !== undefined);

@@ -1,7 +1,8 @@
 /**
- * Whom each node names as the leader, asked all the time; and what the nodes tell of themselves afterwards.
+ * Polls each node for the leader that it reports, and afterwards fetches the events that the nodes recorded themselves.
  *
- * W1. A spell begins when it was first seen, and the one before it lasts till then: asking notices a change late, never early.
+ * A spell (a period with the same leader) starts when a poll first sees it, and the previous one lasts until then. So a change is
+ * always noticed late, never early.
  */
 import { WebSocket } from 'ws';
 import type { Hello, Tick, Want } from '../../http/live/protocol.ts';
@@ -38,12 +39,12 @@ export class LeaderWatch {
     return this;
   }
 
-  /** Whom a majority names now. */
+  /** The leader that a majority currently reports. */
   get leader(): number | null {
     const named = [...this.#named.values()].map(({ leader }) => (leader === 'silent' ? null : leader));
     return leaderNamed(named, majorityOf(this.#cluster));
   }
-  /** Whom all name, all being healthy. */
+  /** The leader, if all nodes are healthy and report the same one. */
   get leaderOfAll(): number | null {
     const all = [...this.#named.values()];
     const isOne = new Set(all.map(({ leader }) => leader)).size === 1;
@@ -65,7 +66,7 @@ export class LeaderWatch {
       const leader = health === undefined ? 'silent' : health.leader;
       this.#named.set(node.id, { leader, healthy: health?.healthy === true });
       const at = this.#now();
-      if (spell) spell.toMs = at; // W1.
+      if (spell) spell.toMs = at; // A spell lasts until the poll that sees the next one.
       if (spell?.leader !== leader) {
         spell = { node: node.id, fromMs: at, toMs: at, leader };
         this.#spells.push(spell);
@@ -77,7 +78,7 @@ export class LeaderWatch {
 
 const storyWithinMs = 3_000;
 
-/** The story of one node's life, by its dashboard's feed; nothing when it does not tell. */
+/** Fetches a node's recent events from its dashboard feed. Returns none if the node does not answer. */
 function storyOf({ id, url, authorization }: LogNode): Promise<readonly (StoryMark & { readonly wallMs: number })[]> {
   return new Promise((resolve) => {
     const socket = new WebSocket(`${url.replace(/^http/, 'ws')}/live`, { headers: authorization });
@@ -101,8 +102,8 @@ function storyOf({ id, url, authorization }: LogNode): Promise<readonly (StoryMa
 }
 
 /**
- * What all nodes tell of the time since `fromMs`. By their own wall clocks: on machines of their own these may be a few
- * milliseconds apart. `epochMs` is the wall clock when `now` was 0.
+ * The events of all nodes since `fromMs`. They use each node's wall clock, so on separate machines they may be a few milliseconds
+ * apart. `epochMs` is the wall clock time at which `now` was 0.
  */
 export async function storiesOf({ nodes }: Cluster, fromMs: number, epochMs: number): Promise<readonly StoryMark[]> {
   const all = (await Promise.all(nodes.map(storyOf))).flat();
@@ -112,7 +113,7 @@ export async function storiesOf({ nodes }: Cluster, fromMs: number, epochMs: num
     .sort((a, b) => a.atMs - b.atMs);
 }
 
-/** Whom a node names from this mark on; undefined when it tells of something else. */
+/** The leader that a node knows after this event, or undefined if the event is not about leadership. */
 function namedBy({ node, event, words }: StoryMark): number | null | undefined {
   if (event === 'lost the leader') return null;
   if (event === 'leads') return node;
@@ -120,7 +121,7 @@ function namedBy({ node, event, words }: StoryMark): number | null | undefined {
   return leader === undefined ? undefined : Number(leader);
 }
 
-/** From its own first word after `fromMs` on, a node's spells are as it tells them itself: to the moment. Pure. */
+/** Replaces each node's polled spells with the exact ones from its own events, from its first event after `fromMs` on. Pure. */
 export function spellsTold(
   spells: readonly LeaderSpell[],
   story: readonly StoryMark[],

@@ -1,9 +1,9 @@
 /**
- * From an ECharts option to a picture: SVG without a browser.
+ * Renders an ECharts option to SVG without a browser.
  *
- * Pictures are made for one column of a two-column page: 504 px stand for 252 pt, so 15 px are letters of 7.5 pt. No titles:
- * the caption beside the picture has the words. Colours are those of Okabe and Ito, which people who see
- * red and green alike can tell apart; what matters differs in shape or place too.
+ * Charts are sized for one column of a two-column page. 504 px correspond to 252 pt, so 15 px text prints at 7.5 pt. They have no
+ * titles, because the caption describes them. The colours are the Okabe-Ito palette, which is safe for red-green colour
+ * blindness. Important differences also show in shape or position.
  */
 import { CustomChart, HeatmapChart, LineChart, LinesChart, ScatterChart } from 'echarts/charts';
 import {
@@ -36,18 +36,18 @@ export const colours = {
 } as const;
 export const letters = 15;
 export const family = 'Helvetica, Arial, Liberation Sans, DejaVu Sans, sans-serif';
-/** Of the widest of these fonts, so that nothing collides in any. */
+/** The character width of the widest of these fonts, relative to the font size, so that labels overlap in none of them. */
 const letterWidth = 0.58;
 export const pictureWidth = 504;
 
-// There is no canvas here to measure letters with.
+// There is no canvas to measure text with, so estimate its width.
 setPlatformAPI({
   measureText: (text: string, font?: string) => ({
     width: textWidth(text, Number(/(\d+(?:\.\d+)?)px/.exec(font ?? '')?.[1] ?? letters)),
   }),
 });
 
-/** What all axes look like; `more` says what differs. */
+/** The common style of all axes. `more` overrides it. */
 export const axis = (words: Words, name: string, more: object = {}): object => ({
   type: 'value',
   name,
@@ -66,12 +66,12 @@ export const axis = (words: Words, name: string, more: object = {}): object => (
   ...more,
 });
 
-/** Exactly there, so that grids above each other are in line; the labels are given their room. */
+/** A grid with exact margins, so that stacked grids line up. The caller leaves room for the labels. */
 export const grid = (sides: { left: number; right: number; top: number; bottom: number }): object => ({
   ...sides,
   outerBoundsMode: 'none',
 });
-/** What names beside an axis need. */
+/** The margin that these axis labels need. */
 export const roomFor = (names: readonly string[]): number =>
   Math.ceil(Math.max(0, ...names.map((name) => textWidth(name, letters - 1)))) + 14;
 
@@ -80,7 +80,7 @@ const itemGap = 14;
 const rowHeight = 22;
 export const textWidth = (text: string, size: number): number => text.length * letterWidth * size;
 
-/** How many rows these names take in a legend, as wide as the picture. */
+/** How many rows these names take in a legend of the given width. */
 function rowsOf(names: readonly string[], width: number): number {
   let rows = 1;
   let used = 0;
@@ -92,7 +92,7 @@ function rowsOf(names: readonly string[], width: number): number {
   return rows;
 }
 
-/** Of these series by name; `bottom` is where the picture proper may begin. */
+/** A legend for the named series. `bottom` is where the plot area can start. */
 export function legend(names: readonly string[]): { readonly option: object; readonly bottom: number } {
   const option = {
     data: names,
@@ -107,7 +107,7 @@ export function legend(names: readonly string[]): { readonly option: object; rea
   return { option, bottom: 12 + rowHeight * rowsOf(names, pictureWidth - 20) };
 }
 
-/** About `count` steps of a round size, and an axis that begins and ends with one. */
+/** An axis with about `count` round intervals, which starts and ends on a tick. */
 export function roundAxis(from: number, to: number, count = 6): { min: number; max: number; interval: number } {
   const rough = Math.max(1e-9, (to - from) / count);
   const power = 10 ** Math.floor(Math.log10(rough));
@@ -118,7 +118,7 @@ export function roundAxis(from: number, to: number, count = 6): { min: number; m
 export interface Line extends Readonly<Record<string, unknown>> {
   readonly name: string;
 }
-/** A line across the picture, of a series without points, so that the legend can name it. */
+/** A reference line across the chart. It is a series without points, so that it appears in the legend. */
 export const line = (
   name: string,
   at: { readonly xAxis: number } | { readonly yAxis: number },
@@ -141,8 +141,8 @@ export const line = (
 });
 
 /**
- * Without what only a page would use, whose names count up from picture to picture; and not every program that reads SVG
- * knows `dominant-baseline`, but all know `dy`.
+ * Strips what only a web page needs, and replaces the generated ids, which count up from chart to chart. Also replaces
+ * `dominant-baseline`, which not every SVG reader supports, with `dy`.
  */
 const plain = (svg: string, name: string): string =>
   svg

@@ -1,4 +1,4 @@
-/** Latency over time, and how it is distributed. */
+/** Charts of the latency over time and of its distribution. */
 import type { Picture } from '../files.ts';
 import type { Outcome, RunOf } from '../results.ts';
 import { distributionOf } from '../statistics.ts';
@@ -32,7 +32,7 @@ function overTime({ samples, figures }: RunOf<'concurrency'>, words: Words): Pic
     line(`${words.p95} ${inMs(p95, words)}`, { yAxis: p95 }, colours.red, 'dotted'),
     ...(floorMs === null ? [] : [line(`${words.floor} ${inMs(floorMs, words)}`, { yAxis: floorMs }, colours.green)]),
   ];
-  // Of one outcome there is nothing to tell apart.
+  // With only one outcome, the legend does not need to name it.
   const own = legend([
     ...(outcomes.length < 2 ? [] : outcomes.map((name) => words[name])),
     ...lines.map(({ name }) => name),

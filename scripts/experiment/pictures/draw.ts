@@ -1,4 +1,4 @@
-/** The pictures of a run. */
+/** Draws the charts of a run. */
 import type { Language } from '../commandLine.ts';
 import type { Picture } from '../files.ts';
 import type { Run } from '../results.ts';

@@ -1,4 +1,4 @@
-/** A killed leader: what clients saw of it, and how the nodes came to another. Of several rounds the one in the middle. */
+/** Charts of a failover: what the clients saw, and how the nodes elected a new leader. They show the median round. */
 import type { Picture } from '../files.ts';
 import type { FailureRound, RunOf } from '../results.ts';
 import { axis, colours, grid, legend, picture, roomFor, roundAxis } from './chart.ts';
@@ -24,7 +24,7 @@ export function typicalRound(rounds: readonly FailureRound[]): FailureRound | un
   return sorted[Math.floor((sorted.length - 1) / 2)];
 }
 
-/** So much around the kill that the gap takes the middle. */
+/** A time range around the kill that puts the gap in the middle. */
 function spanOf({ gap, stepsMs }: FailureRound): Span & { readonly limits: object } {
   const end = Math.max(gap.fromMs + gap.ms, stepsMs.written ?? 0, 60);
   const limits = roundAxis(-0.6 * end, 1.6 * end);
@@ -108,7 +108,7 @@ function timeline(run: RunOf<'leader-failure'>, round: FailureRound, words: Word
   const span = spanOf(round);
   const ids = nodeIds(run);
   const names = ids.map((id) => nodeName(run, id));
-  // There the marks tell what happens; the legend has the words.
+  // Periods without a leader get no label, because the event markers are drawn there. The legend explains them.
   const leaders = leaderBars(ids, round.leaders, words).map((bar) =>
     bar.colour === nobodyColour ? { ...bar, words: '' } : bar,
   );

@@ -1,4 +1,4 @@
-/** A partition and the death of all nodes: what clients got above, and whom the nodes named as their leader below. */
+/** Charts of the partition and durability runs, with the clients' results on top and each node's view of the leader below. */
 import type { Picture } from '../files.ts';
 import type { LeaderSpell, RunOf, WriteSample } from '../results.ts';
 import { axis, colours, grid, legend, picture, roomFor } from './chart.ts';
@@ -25,15 +25,15 @@ const lanesTop = 226;
 interface Two {
   readonly name: string;
   readonly above: readonly Named[];
-  /** Of the legend; those that stand above are drawn as well. */
   readonly yAxis: object;
+  /** The legend entries. Those that are also in `above` are drawn in the upper grid. */
   readonly keys: readonly Named[];
   readonly bands: readonly (Span & { readonly colour: string })[];
   readonly moments: readonly Moment[];
   readonly time: string;
 }
 
-/** Two grids with one time axis in seconds. */
+/** Two stacked grids that share a time axis in seconds. */
 function twoGrids(
   run: RunOf<'partition'> | RunOf<'durability'>,
   spells: readonly LeaderSpell[],
@@ -79,7 +79,7 @@ function twoGrids(
   );
 }
 
-/** How many of these were answered in each of these times. */
+/** Counts the writes by the time of their response, in bins of `binS` seconds. */
 function rateOf(
   writes: readonly WriteSample[],
   { from, to }: Span,
@@ -102,7 +102,7 @@ export function partitionPictures(run: RunOf<'partition'>, words: Words): readon
   const { minority, majority, apartMs } = figures;
   const ends = samples.writes.map(({ atMs, ms }) => atMs + ms);
   const span: Span = { from: Math.min(0, ...ends) / 1000, to: Math.max(0, ...ends) / 1000 };
-  // So long that several writes fall into each, also where a write takes a quarter of a second.
+  // Bins must be wide enough to hold several writes, even if a write takes a quarter of a second.
   const binS = samples.writes.length / (span.to - span.from) > 30 ? 0.25 : 0.5;
   const of = (ids: readonly number[], isDone: boolean): readonly (readonly [number, number])[] => {
     const own = samples.writes.filter(

@@ -1,14 +1,14 @@
-/** Round trips between each ordered pair of nodes: average, standard deviation, least and most. */
+/** A heat map of the round trips between each ordered pair of nodes: average, standard deviation, minimum and maximum. */
 import type { Picture } from '../files.ts';
 import type { PairFigures, RunOf } from '../results.ts';
 import { axis, colours, grid, letters, picture, roomFor } from './chart.ts';
 import { nodeIds } from './lanes.ts';
 import { fixed, type Words } from './words.ts';
 
-/** From pale to dark, so that it reads in grey too. */
+/** From light to dark, so that it also works in greyscale. */
 const shades = ['#f3f8fc', '#c9e0f0', '#8fc1e0', '#4795c8', '#0f5f9c'];
 
-/** Three lines of letters, and a little air. */
+/** Three lines of text plus padding. */
 const cellHeight = 60;
 
 function cell(pair: PairFigures, ids: readonly number[], highest: number, words: Words): object {

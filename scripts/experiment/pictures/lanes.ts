@@ -1,4 +1,4 @@
-/** Bars in lanes over time, and bands across: what all timelines are made of. */
+/** The building blocks of all timelines: bars in lanes, and bands that span all lanes. */
 import type { CustomSeriesRenderItem } from 'echarts/types/dist/echarts';
 import type { LeaderSpell, RunOf } from '../results.ts';
 import { axis, colours, family, letters } from './chart.ts';
@@ -9,7 +9,7 @@ export interface Bar {
   readonly from: number;
   readonly to: number;
   readonly colour: string;
-  /** Written into it where there is room. */
+  /** A label, drawn inside the bar if it fits. */
   readonly words?: string;
   readonly ink?: string;
 }
@@ -22,7 +22,7 @@ export interface Span {
 const wordsSize = letters - 2;
 const wordWidth = 0.6 * wordsSize;
 
-/** Of a grid by its number; bars that reach out of the span are cut. `share` is that of the lane's height. */
+/** Draws bars in the grid with this index, clipped to the span. `share` is their height as a fraction of the lane's. */
 export function bars(all: readonly Bar[], { from, to }: Span, share: number, grid = 0): object {
   const shown = all
     .map((bar) => ({ ...bar, from: Math.max(from, bar.from), to: Math.min(to, bar.to) }))
@@ -71,7 +71,7 @@ export function bars(all: readonly Bar[], { from, to }: Span, share: number, gri
   };
 }
 
-/** A lane for each of these, the first on top. */
+/** An axis with one lane per name, the first on top. */
 export const laneAxis = (words: Words, names: readonly string[], more: object = {}): object =>
   axis(words, '', {
     type: 'category',
@@ -82,7 +82,7 @@ export const laneAxis = (words: Words, names: readonly string[], more: object = 
     ...more,
   });
 
-/** A line without points that carries what reaches from the bottom of its grid to the top. */
+/** An empty series that carries the bands and the vertical lines, which span the full height of the grid. */
 export const across = (
   bands: readonly (Span & { readonly colour: string })[],
   moments: readonly Moment[],
@@ -115,7 +115,7 @@ export interface Moment {
 export interface Named extends Readonly<Record<string, unknown>> {
   readonly name: string;
 }
-/** Entries of a legend that stand for bars, bands or moments. */
+/** Legend entries for bars, bands and moments. */
 export const swatch = (name: string, colour: string): Named => ({
   type: 'scatter',
   name,
@@ -139,7 +139,7 @@ const leaderColours = [colours.green, colours.pink, colours.blue, colours.orange
 export const nodeIds = ({ cluster }: Pick<RunOf<'partition'>, 'cluster'>): readonly number[] =>
   cluster.nodes.map(({ id }) => id);
 
-/** By region where the nodes have one. */
+/** A node's label, which includes its region if it has one. */
 export const nodeName = ({ cluster }: Pick<RunOf<'partition'>, 'cluster'>, id: number): string => {
   const region = cluster.nodes.find((node) => node.id === id)?.region;
   return region ? `${id} ${region}` : `${id}`;
@@ -148,7 +148,7 @@ export const nodeName = ({ cluster }: Pick<RunOf<'partition'>, 'cluster'>, id: n
 export const leaderColour = (ids: readonly number[], leader: number): string =>
   leaderColours[ids.indexOf(leader)] ?? colours.grey;
 
-/** Whom each node names as the leader. */
+/** Bars that show which leader each node reports. */
 export const leaderBars = (
   ids: readonly number[],
   spells: readonly LeaderSpell[],

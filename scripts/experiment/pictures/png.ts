@@ -1,4 +1,4 @@
-/** A picture as pixels, three for one: sharp at the width of a column. Letters are those of the fonts that are installed here. */
+/** Renders a chart to PNG at three times its size, so that it is sharp at column width. Uses the installed fonts. */
 import { Resvg } from '@resvg/resvg-js';
 
 const zoom = 3;

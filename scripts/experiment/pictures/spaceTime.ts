@@ -1,7 +1,7 @@
 /**
- * One conversation as a space-time diagram: a line for each client, a bar for each message from sending to its answer.
+ * Draws one conversation as a space-time diagram, with a line per client and a bar per message from request to response.
  *
- *   arrow         its writer had read or written that before; only the nearest, the others follow from them
+ *   arrow         the writer had read or written the earlier message (only direct dependencies are drawn)
  *   dashed line   concurrent
  */
 import type { Picture } from '../files.ts';
@@ -10,7 +10,7 @@ import { axis, colours, grid, legend, letters, picture, pictureWidth, roomFor, r
 import { bars, laneAxis, stroke, swatch } from './lanes.ts';
 import type { Words } from './words.ts';
 
-/** What is before a message, without what is before that already. */
+/** A message's direct dependencies: those that no other dependency already implies. */
 export function nearest(message: CausalMessage, messages: readonly CausalMessage[]): readonly string[] {
   const before = messages.filter(({ name }) => message.after.includes(name));
   return message.after.filter((name) => !before.some(({ after }) => after.includes(name)));
@@ -29,7 +29,7 @@ export function spaceTimePictures({ samples }: RunOf<'causality'>, words: Words)
   const limits = roundAxis(0, end);
   const span = { from: 0, to: limits.max };
   const named = (name: string): CausalMessage | undefined => messages.find((each) => each.name === name);
-  /** Where a concurrent one is tied to: beside the words below the bar. */
+  /** Where the line to a concurrent message attaches. It is near the end of the bar, clear of the label below it. */
   const knot = (message: CausalMessage): number => 0.15 * message.sentAtMs + 0.85 * message.acknowledgedAtMs;
 
   const arrows = messages.flatMap((message) =>
@@ -64,7 +64,7 @@ export function spaceTimePictures({ samples }: RunOf<'causality'>, words: Words)
     });
   const lamportOf = ({ lamport }: CausalMessage): string => `L ${lamport}`;
   const msPerPx = span.to / (pictureWidth - roomFor(clients) - 20);
-  /** By how much its words must stand to the right, not to touch those of the one before it in its lane. */
+  /** How far a label must move right so that it does not touch the previous label in its lane. */
   const crowding = (message: CausalMessage): number => {
     const previous = messages.filter((other) => lane(other) === lane(message) && other.sentAtMs < message.sentAtMs);
     const ends = previous.map((other) => other.sentAtMs / msPerPx + textWidth(lamportOf(other), letters - 2) + 6);

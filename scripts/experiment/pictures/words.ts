@@ -1,4 +1,4 @@
-/** The words in the pictures, in each language: `words('es').latencyMs`. */
+/** The chart labels in each language: `words('es').latencyMs`. */
 import type { Language } from '../commandLine.ts';
 
 const english = {
@@ -95,7 +95,7 @@ const spanish: Words = {
 const all: Readonly<Record<Language, Words>> = { en: english, es: spanish };
 export const words = (language: Language): Words => all[language];
 
-/** As people of that language write it, with so many digits behind the point at most; or with all of them. */
+/** Formats a number for the language with at most `digits` decimals. `fixed` always prints that many. */
 export const number = (value: number, { decimalPoint }: Words, digits = 1): string =>
   String(Number(value.toFixed(digits))).replace('.', decimalPoint);
 export const fixed = (value: number, { decimalPoint }: Words, digits = 1): string =>
