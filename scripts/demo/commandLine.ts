@@ -1,13 +1,13 @@
-/** What `npm run demo` was asked for: pure, all faults of the arguments are told together. */
+/** Parses the arguments of `npm run demo`, and reports all errors together. Pure. */
 import { parseArgs } from 'node:util';
 import { type Language, languages } from './words.ts';
 
 export interface Wanted {
   readonly language: Language;
-  /** Where the film and its loop are put; null: it is only played. */
+  /** The directory for the video and its loop, or null to play the demo without recording it. */
   readonly out: string | null;
   readonly headed: boolean;
-  /** Pauses for readers are divided by it. */
+  /** The reading pauses are divided by this factor. */
   readonly speed: number;
 }
 export type Understood =

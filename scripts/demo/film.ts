@@ -1,7 +1,7 @@
 /**
- * From pictures with their times to a film and a loop, by ffmpeg. All but `encode` is pure.
+ * Turns timestamped frames into a video and a short loop, using ffmpeg. Everything except `encode` is pure.
  *
- * A browser gives a picture when something has changed, so each one stays until the next one came.
+ * The browser only sends a frame when something changes, so each frame is shown until the next one arrived.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ export interface Shown {
   readonly ms: number;
 }
 
-/** What is seen from the first to the last moment of each stretch. `pictures` ascend. */
+/** The frames that are visible during the given stretches, with their durations. `pictures` is sorted by time. */
 export function cut(pictures: readonly Picture[], stretches: readonly Stretch[]): readonly Shown[] {
   return stretches.flatMap(({ fromMs, toMs }) =>
     pictures.flatMap(({ file, atMs }, i) => {
@@ -31,7 +31,7 @@ export function cut(pictures: readonly Picture[], stretches: readonly Stretch[])
 
 export const lengthMs = (shown: readonly Shown[]): number => shown.reduce((sum, { ms }) => sum + ms, 0);
 
-/** The list that ffmpeg reads. It ignores how long the last one is shown, unless that stands there twice. */
+/** The input list for ffmpeg. It ignores the last frame's duration unless that frame is listed twice. */
 export function listOf(shown: readonly Shown[]): string {
   const last = shown.at(-1);
   const lines = shown.flatMap(({ file, ms }) => [`file '${file}'`, `duration ${(ms / 1000).toFixed(3)}`]);
@@ -42,13 +42,13 @@ const filmFps = 10;
 const loopFps = 8;
 const loopWidth = 1_200;
 
-/** JPEG has all 256 steps of brightness; films have fewer, and players go wrong when they are not told. */
+/** JPEG uses the full range of 256 brightness levels, and video a limited one. Convert it, or players show wrong levels. */
 const forPlayers = 'scale=out_range=tv:out_color_matrix=bt709,format=yuv420p';
 
 const input = (list: string): readonly string[] => ['-hide_banner', '-y', '-f', 'concat', '-safe', '0', '-i', list];
 const seconds = (ms: number): string => (ms / 1000).toFixed(3);
 
-/** VP9 at a constant quality; of a page the quick way is as good as the thorough one, in a seventh of the time. */
+/** VP9 at constant quality. For a web page, the fast mode looks as good as the slow one and takes a seventh of the time. */
 export const filmArguments = (list: string, ms: number, out: string): readonly string[] => [
   ...input(list),
   ...['-vf', `fps=${filmFps},${forPlayers}`, '-t', seconds(ms), '-an'],
@@ -57,7 +57,7 @@ export const filmArguments = (list: string, ms: number, out: string): readonly s
   ...['-progress', 'pipe:1', '-nostats', out],
 ];
 
-/** Animated WebP: GitHub shows it as a picture, and it is a fraction of a GIF of the same. */
+/** Animated WebP. GitHub shows it like an image, and it is a fraction of the size of a GIF. */
 export const loopArguments = (list: string, ms: number, out: string): readonly string[] => [
   ...input(list),
   ...['-vf', `fps=${loopFps},scale=${loopWidth}:-2:flags=lanczos,${forPlayers}`, '-t', seconds(ms), '-an'],
@@ -65,7 +65,7 @@ export const loopArguments = (list: string, ms: number, out: string): readonly s
   ...['-progress', 'pipe:1', '-nostats', out],
 ];
 
-/** How much of the film is done, by a line of `-progress`; undefined when it says something else. */
+/** Parses a line of `-progress` output into the milliseconds encoded so far. Returns undefined for other lines. */
 export function doneMs(line: string): number | undefined {
   const [, us] = /^out_time_us=(\d+)$/.exec(line) ?? [];
   return us === undefined ? undefined : Number(us) / 1000;
@@ -76,7 +76,7 @@ export interface Encoding {
   end(): void;
 }
 
-/** Writes the list into `folder`, where the pictures are, and lets ffmpeg work on it. */
+/** Writes the input list into `folder`, next to the frames, and runs ffmpeg on it. */
 export function encode(
   ffmpeg: string,
   folder: string,

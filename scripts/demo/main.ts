@@ -1,10 +1,10 @@
 /**
- * `npm run demo`: a failover that plays by itself, on three dashboards side by side, and the film of it.
+ * `npm run demo`: plays a scripted failover on three dashboards side by side, and records a video of it.
  *
- *   arguments, programs > a cluster > a stage > the play, filmed > film and loop
+ *   arguments, programs > cluster > browser > play and record the scenes > video and loop
  *
- * D1. What is missing is told before anything is started.
- * D2. However it ends, also by Ctrl-C, nothing that was started here stays behind.
+ * - Missing programs are reported before anything is started.
+ * - However the demo ends, even by Ctrl-C, everything that it started is stopped.
  */
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,19 +22,19 @@ import { Standings } from './standings.ts';
 import { type Tools, toolsFor } from './tools.ts';
 import { numbersOf, words } from './words.ts';
 
-/** How long the last picture stays. */
+/** How long the last frame is shown. */
 const lastMs = 1_000;
 const megabyte = 1_000_000;
 const sizeOf = (path: string): string => `${(statSync(path).size / megabyte).toFixed(1)} MB`;
 
-/** D2. What was started, newest last; ended in reverse, once. */
+/** A stack of cleanup functions for everything that was started. They run once, in reverse order. */
 class Ends {
   readonly #all: (() => unknown)[] = [];
   #isEnding: Promise<void> | undefined;
 
   add(end: () => unknown): void {
     if (this.#isEnding)
-      void end(); // Came to be while all was being ended.
+      void end(); // Cleanup has already begun, so end it right away.
     else this.#all.push(end);
   }
   all(): Promise<void> {
@@ -46,7 +46,7 @@ class Ends {
       try {
         await end();
       } catch {
-        // It ends by itself, or did already; the others are ended all the same.
+        // It is ending by itself or has already ended. Clean up the rest anyway.
       }
     }
   }
@@ -137,7 +137,7 @@ async function perform(wanted: Wanted, tools: Tools, say: Say): Promise<void> {
       await develop(pictures, played.marks, { out: wanted.out, folder, ffmpeg: tools.ffmpeg }, ends, say);
     }
   } catch (error) {
-    if (isInterrupted) await new Promise(() => {}); // Whatever failed did so because it was ended; exit comes.
+    if (isInterrupted) await new Promise(() => {}); // The cleanup caused this error, so wait for the exit.
     throw error;
   } finally {
     await ends.all();
@@ -154,7 +154,7 @@ async function main(understood: Understood, say: Say): Promise<number> {
       process.stderr.write(`npm run demo:\n  ${understood.faults.join('\n  ')}\n`);
       return 2;
     case 'play': {
-      const tools = toolsFor(understood.wanted.out !== null); // D1.
+      const tools = toolsFor(understood.wanted.out !== null); // Check before anything is started.
       if ('chromium' in tools) {
         await perform(understood.wanted, tools, say);
         return 0;
@@ -166,7 +166,7 @@ async function main(understood: Understood, say: Say): Promise<number> {
 }
 
 if (isMain(import.meta.url)) {
-  process.stdout.on('error', () => {}); // Whoever read may have gone; the play goes on.
+  process.stdout.on('error', () => {}); // Keep running if the reader of our output has gone.
   try {
     process.exitCode = await main(understand(process.argv.slice(2)), sayOn(process.stdout));
   } catch (error) {

@@ -1,12 +1,12 @@
-/** How long a text stays, and which stretches of the film are its loop. Pure. */
+/** Computes how long a caption is shown, and which stretches of the video make up the loop. Pure. */
 
-/** A steady reader takes in about this many characters a second, and needs a moment to look up and down again. */
+/** A typical reading speed. The viewer also needs a moment (`lookMs`) to look up and back down. */
 const charactersPerSecond = 18;
 const lookMs = 1_000;
 
 export const readingMs = (text: string): number => Math.round(lookMs + (1_000 * text.length) / charactersPerSecond);
 
-/** At least `leastMs`, for what there is to see beside the text. */
+/** How long to show a caption. It is at least `leastMs`, which leaves time to watch the dashboards. */
 export const holdMs = (text: string, leastMs: number, speed: number): number =>
   Math.round(Math.max(readingMs(text), leastMs) / speed);
 
@@ -15,7 +15,7 @@ export interface Stretch {
   readonly toMs: number;
 }
 
-/** Moments of the play, on the clock that the pictures are stamped with. */
+/** The key moments of the demo, on the same clock as the frames' timestamps. */
 export interface Marks {
   readonly killed: number;
   readonly recovered: number;
@@ -27,7 +27,7 @@ const beforeMs = 1_500;
 const afterMs = 4_000;
 const waitingMs = 1_500;
 
-/** Leader dies, another leads; cut; the first comes back and leads again. A long start of a node is left out. */
+/** The loop shows the leader dying and a successor taking over, then the old leader returning. It skips a slow restart. */
 export const loopOf = ({ killed, recovered, reviving, back }: Marks): readonly Stretch[] =>
   joined([
     { fromMs: killed - beforeMs, toMs: recovered + afterMs },
@@ -35,7 +35,7 @@ export const loopOf = ({ killed, recovered, reviving, back }: Marks): readonly S
     { fromMs: back - waitingMs, toMs: back + afterMs },
   ]);
 
-/** Stretches in order; those that touch or overlap are one. */
+/** Sorts the stretches, and merges those that touch or overlap. */
 export function joined(stretches: readonly Stretch[]): readonly Stretch[] {
   const done: Stretch[] = [];
   for (const stretch of [...stretches].sort((a, b) => a.fromMs - b.fromMs)) {

@@ -1,7 +1,7 @@
 /**
- * `node dist/scripts/demo/picture.js [folder]`: takes overview.png, failover.png and incidents.png of docs/pictures anew. Three nodes
- * are started and written to, and the leader is killed. The space-time diagram is shown from the last message before to the first one
- * after; and when the leader is back, what the nodes know of it.
+ * `node dist/scripts/demo/picture.js [folder]`: retakes the screenshots overview.png, failover.png and incidents.png in
+ * docs/pictures. It starts three nodes, writes to them and kills the leader. It captures the space-time diagram from the last
+ * message before the failover to the first one after it and, once the leader is back, the incidents page.
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,10 +12,10 @@ import { openBrowser } from './stage.ts';
 import { toolsFor } from './tools.ts';
 
 const withinMs = 60_000;
-/** Events shown before somebody noticed, and at least after the new leader's first word. */
+/** How many events to show before the failure is noticed, and at least how many after the new leader's first event. */
 const eventsBefore = 9;
 const eventsAfter = 3;
-/** Nothing has to be scrolled. */
+/** Tall enough that nothing has to be scrolled. */
 const viewport = { width: 900, height: 2_000 };
 const screen = { width: 1_280, height: 900 };
 const texts = [
@@ -26,10 +26,10 @@ const texts = [
 ];
 const writtenForMs = 25_000;
 const margin = 10;
-/** As the diagram counts (ui/trace/diagram.tsx). */
+/** The same calculation as in the diagram (ui/trace/diagram.tsx). */
 const heightFor = (events: number): number => 60 + 19 * events;
 
-/** Each node gets some messages a second, until the function that is given back is called. */
+/** Writes a few messages per second to each node, until the returned function is called. */
 function keepWriting(cluster: Cluster): () => Promise<void> {
   let isOn = true;
   const writing = cluster.nodes.map(async ({ id }, place) => {
@@ -59,11 +59,11 @@ async function breakIt(cluster: Cluster): Promise<number> {
   if (refused !== undefined) throw new Unusable(`${leader} cannot be killed: ${refused}`);
   await soon(async () => ((await leaderOf(cluster)) ?? leader) !== leader || undefined, withinMs);
   await write();
-  await pause(3_000); // What became of the last frames to the dead one is known by then.
+  await pause(3_000); // Wait until the outcome of the last frames to the dead node is known.
   return leader;
 }
 
-/** Every event of the record, in the order of the diagram, as its table has them. */
+/** Reads all recorded events from the diagram's table, in the diagram's order. */
 async function eventsOf(page: Page): Promise<readonly string[]> {
   await page.evaluate(`document.querySelector('.space-time').style.height = '${heightFor(4_000)}px'`);
   await pause(1_000);
@@ -71,11 +71,11 @@ async function eventsOf(page: Page): Promise<readonly string[]> {
   return rows.map((row) => row.replaceAll(/\s+/g, ' '));
 }
 
-/** The first place from there on at which no frame is under way, so that no arrow leaves the picture. */
+/** The first position from `from` on at which no frame is in flight, so that no arrow leaves the picture. */
 function quietFrom(events: readonly string[], from: number): number {
   let underWay = 0;
   for (const [at, event] of events.entries()) {
-    if (/ sends [^(]*$/.test(event)) underWay++; // Of others it says in brackets what became of them.
+    if (/ sends [^(]*$/.test(event)) underWay++; // Undelivered frames have their outcome in parentheses.
     if (/ receives /.test(event)) underWay--;
     if (at >= from && underWay === 0) return at + 1;
   }
@@ -102,10 +102,10 @@ async function shoot(page: Page, path: string): Promise<void> {
   await page.screenshot({ path, clip: { x: x - margin, y, width: width + 2 * margin, height: height + margin } });
 }
 
-/** Killed, and started again a while later, while clients go on writing. */
+/** Kills the leader and restarts it while clients keep writing, then captures the incident. */
 async function shootIncident(cluster: Cluster, page: Page, path: string): Promise<void> {
   const stop = keepWriting(cluster);
-  await pause(25_000); // What was slow while it started is no part of this.
+  await pause(25_000); // Keep the slow startup out of the picture.
   const leader = (await settled(cluster, withinMs)) ?? 0;
   await nodeOf(cluster, leader).chaos('kill', { node: leader, ms: 3_000 });
   await pause(15_000);

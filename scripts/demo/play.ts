@@ -1,9 +1,8 @@
 /**
- * The play, scene by scene, on a cluster where nothing was written yet. What the captions say of figures was measured in this
- * very run.
+ * Plays the demo scene by scene, on a cluster with an empty log. All numbers in the captions are measured in the same run.
  *
- * P1. Nobody waits for ever: what does not come in time ends the play with a sentence.
- * P2. At the end all three logs are compared with what the clients were told.
+ * - Every wait has a timeout. If it expires, the demo ends with a message that says what did not happen.
+ * - At the end, all three logs are compared with the responses that the clients received.
  */
 import { auditOf, logsOf, violationsOf } from '../experiment/audit.ts';
 import { type Cluster, nodeOf, pause, soon } from '../experiment/cluster.ts';
@@ -14,7 +13,7 @@ import { goTo, type Stage, scrollTo } from './stage.ts';
 import type { Standings } from './standings.ts';
 import type { Numbers, Words } from './words.ts';
 
-/** Something on the stage did not happen. */
+/** Something that the demo expected did not happen. */
 export class Missed extends Error {}
 
 export interface Company {
@@ -33,25 +32,25 @@ export interface Played {
   readonly lost: number;
   readonly doubled: number;
   readonly violations: number;
-  /** Everything that is promised of the log is so. */
+  /** Whether all of the log's guarantees held. */
   readonly held: boolean;
 }
 
-/** Of each client, between two writes: so short that the gap that is told is the cluster's and not theirs. */
+/** A client's pause between writes. It is short, so that the reported gap comes from the cluster and not from the clients. */
 const thinkMs = 60;
 const timeoutMs = 10_000;
-/** Longer than the scene: the play itself has the node started again. */
+/** Longer than the scene, because the demo restarts the node itself. */
 const deadMs = 300_000;
-/** Of a machine that has little else to do it takes seconds. */
+/** These timeouts are generous. On an idle machine, both take seconds. */
 const electWithinMs = 60_000;
 const backWithinMs = 120_000;
 const countEveryMs = 250;
 const letterMs = 45;
 const sendBox = '.side .send';
-/** A key of the diagram; from the newest event back, to what began the election. */
+/** The diagram's shortcut for the previous election event. A few steps lead from the newest one to the election's start. */
 const previousElection = 'E';
 const electionSteps = 5;
-/** From there to when the dead one still led. */
+/** Scrolls further back, to when the killed node was still the leader. */
 const earlierPage = 'PageUp';
 
 const isAcknowledged = ({ outcome }: { readonly outcome: string }): boolean => outcome === 'acknowledged';
@@ -72,7 +71,7 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
     Promise.all(ids.map((id) => act(stage.dashboardOf(id))));
 
   say('title');
-  // Of equal nodes the highest leads, though another one may until it has caught up; and so it does when it is back.
+  // With equal priorities the highest id leads once it has caught up. It also takes over again after its restart.
   const leader = Math.max(...ids);
   await wait(`${leader} leads`, electWithinMs, () => standings.leaderOfAll === leader || null);
   const survivors = ids.filter((id) => id !== leader);
@@ -139,7 +138,7 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
     await diagram.press(earlierPage);
     await pause(holdMs('', 1_500, speed));
     await stage.showWide(false);
-    await goTo(stage.wide, 'actors'); // Drawn when its scene comes.
+    await goTo(stage.wide, 'actors'); // Let it render before its scene starts.
 
     say(`${leader} is started again`);
     const reviving = now();
@@ -163,7 +162,7 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
     say('the three logs are compared');
     const writes = await load.stop();
     await count();
-    const audit = auditOf(writes, await logsOf(cluster, 0), 0); // P2.
+    const audit = auditOf(writes, await logsOf(cluster, 0), 0);
     const violations = await violationsOf(cluster);
     const { messages, lost, moved, doubled, differing, disordered, unread, refusedButThere } = audit;
     const acknowledged = confirmed();

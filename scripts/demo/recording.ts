@@ -1,4 +1,4 @@
-/** Pictures of a page as it changes, in files, with the time of each. */
+/** Saves a timestamped frame to a file whenever the page changes. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -6,7 +6,7 @@ import type { Picture } from './film.ts';
 import { stageSize } from './stagePage.ts';
 
 const fps = 10;
-/** Below that letters get a halo. */
+/** At a lower JPEG quality, text shows artefacts. */
 const quality = 92;
 
 export interface Recording {
@@ -14,7 +14,7 @@ export interface Recording {
   stop(): Promise<void>;
 }
 
-/** The browser goes on to the next picture when the last one is on disk: of a slow one there are fewer. */
+/** The browser sends the next frame only once the previous one is on disk, so a slow disk gives fewer frames. */
 export async function record(page: Page, folder: string): Promise<Recording> {
   const pictures: Picture[] = [];
   await page.screencast.start({

@@ -1,25 +1,25 @@
 /**
- * The stage in Chromium: opens it, tells it what to show, and finds the dashboards on it.
+ * Controls the demo's page (the stage) in Chromium: opens it, tells it what to show, and finds the dashboards in it.
  *
- * G1. A node forbids its dashboard to be framed, so that no foreign page can lay something over it. This browser shows the
- *     demo's own page and nothing else: in it alone that word is left out. The nodes stay as they are.
+ * A node forbids framing its dashboard, to prevent clickjacking. This browser shows only the demo's own page, so we remove that
+ * header inside the browser. The nodes themselves are not changed.
  */
 import { type Browser, type BrowserContext, chromium, type Frame, type Page } from 'playwright-core';
 import { Unusable } from '../experiment/cluster.ts';
 import { type Column, stagePage, stageSize } from './stagePage.ts';
 import type { Language } from './words.ts';
 
-/** On the address of the nodes: what comes from elsewhere may not speak with them. */
+/** The page uses the nodes' IP address, because a page from elsewhere would not be allowed to reach them. */
 const stageUrl = 'http://127.0.0.1/stage';
 
-/** Until the browser, or what is to be seen in it, is there. */
+/** The timeout for starting the browser, and for elements to appear in it. */
 const patienceMs = 60_000;
 
 export type Standing = 'leads' | 'follows' | 'chooses' | 'dead';
 export type Route = 'overview' | 'trace' | 'actors';
 
 const launchArguments = [
-  // Only pages of this project are shown; root and most containers cannot have the sandbox.
+  // Only this project's pages are shown, and the sandbox does not work as root or in most containers.
   '--no-sandbox',
   '--disable-gpu',
   '--no-first-run',
@@ -30,7 +30,7 @@ const launchArguments = [
   `--window-size=${stageSize.width},${stageSize.height + 90}`,
 ];
 
-/** The signals are left to whoever ends all that was started. */
+/** Launches Chromium. Signals are left to the caller, which cleans up everything that it started. */
 export async function openBrowser(chromiumPath: string, headed: boolean): Promise<Browser> {
   const signals = { handleSIGINT: false, handleSIGTERM: false, handleSIGHUP: false };
   const options = { ...signals, args: launchArguments, timeout: patienceMs };
@@ -48,7 +48,7 @@ async function allowFrames(context: BrowserContext): Promise<void> {
     try {
       const response = await route.fetch();
       const headers = { ...response.headers() };
-      delete headers['content-security-policy']; // G1.
+      delete headers['content-security-policy']; // Allows framing, in this browser only.
       await route.fulfill({ response, headers });
     } catch {
       await route.abort('connectionrefused');
@@ -62,7 +62,7 @@ export class Stage {
     this.page = page;
   }
 
-  /** `wideAt` is the node whose dashboard can be put over all. */
+  /** `wideAt` is the URL of the node whose dashboard can be shown across all columns. */
   static async open(
     browser: Browser,
     nodes: readonly { readonly id: number; readonly url: string }[],
@@ -82,7 +82,7 @@ export class Stage {
     const body = stagePage(columns, dashboard(wideAt, 'trace'));
     await context.route(stageUrl, (route) => route.fulfill({ contentType: 'text/html', body }));
     const page = await context.newPage();
-    await page.goto(stageUrl); // Until all frames in it are there.
+    await page.goto(stageUrl); // Resolves when all iframes have loaded.
     const stage = new Stage(page);
     for (const { id } of nodes) await stage.dashboardOf(id).locator('header .connection.live').waitFor();
     await stage.wide.locator('main .panel').first().waitFor({ state: 'attached' });
@@ -94,7 +94,7 @@ export class Stage {
   }
   caption = (text: string): Promise<void> => this.#tell('caption', text);
   count = (text: string): Promise<void> => this.#tell('count', text);
-  /** Large lines over everything; none takes them away. */
+  /** Shows a full-screen card with these lines. An empty list hides it. */
   card = (lines: readonly string[]): Promise<void> => this.#tell('card', lines);
   standing = (node: number, kind: Standing, words: string): Promise<void> => this.#tell('standing', node, kind, words);
   showWide = (isShown: boolean): Promise<void> => this.#tell('wide', isShown);
@@ -115,7 +115,7 @@ export class Stage {
 export const goTo = (dashboard: Frame, route: Route): Promise<void> =>
   dashboard.evaluate(`location.hash = '${route}'`).then(() => {});
 
-/** Smoothly, and as far as the page goes; without the selector to its beginning. */
+/** Scrolls smoothly to the element, as far as the page allows. Without a selector, scrolls to the top. */
 export const scrollTo = (dashboard: Frame, selector?: string, block: 'start' | 'end' = 'end'): Promise<void> =>
   dashboard
     .evaluate(

@@ -1,12 +1,12 @@
 /**
- * The page on which the play is seen: a heading for each node, its dashboard below, captions at the bottom; one dashboard
- * can be put over all three. It decides nothing: `stage` in it does what it is told.
+ * The demo's page: a heading for each node with its dashboard below, and captions at the bottom. One dashboard can be shown
+ * across all three columns. The page has no logic of its own, and its `stage` object only does what it is told.
  */
 export const stageSize = { width: 1600, height: 900 } as const;
 
 /**
- * Of dashboards in columns, and of the one over all: smaller ones show more, greater ones are read more easily. In columns a
- * dashboard is just wide enough (more than 40rem) to be laid out as on a desk, not as on a telephone.
+ * The zoom of the dashboards in the columns, and of the wide one. A smaller scale shows more, and a larger one is easier to read.
+ * In a column, a dashboard is just wide enough (over 40rem) to get the desktop layout instead of the mobile one.
  */
 const columnScale = 0.82;
 const wideScale = 0.95;
@@ -68,11 +68,11 @@ const stage = {
 
 export interface Column {
   readonly node: number;
-  /** Of its dashboard. */
+  /** The URL of the node's dashboard. */
   readonly url: string;
 }
 
-/** Addresses and ids are the demo's own: nothing in them needs to be escaped. */
+/** The URLs and ids come from the demo itself, so they need no escaping. */
 export const stagePage = (columns: readonly Column[], wideUrl: string): string => `<!doctype html>
 <meta charset="utf-8">
 <title>distributed-log</title>

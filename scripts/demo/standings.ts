@@ -1,13 +1,13 @@
-/** How each node stands, asked all the time: for the headings on the stage, and to know when somebody leads. */
+/** Polls each node's role, for the headings on the stage and to detect when there is a leader. */
 import { type Cluster, leaderNamed, majorityOf, pause } from '../experiment/cluster.ts';
 import type { Health, LogNode } from '../experiment/node.ts';
 import type { Standing } from './stage.ts';
 
 const everyMs = 25;
-/** Of a dead node comes at once that it is dead; a busy one is not. */
+/** A dead node refuses connections at once, so a long timeout costs nothing and keeps a busy node from looking dead. */
 const answerWithinMs = 5_000;
 
-/** Pure. */
+/** A node's role according to its /health response. Pure. */
 export function standingOf(id: number, health: Health | undefined): Standing {
   if (health === undefined) return 'dead';
   if (health.leader === null) return 'chooses';
@@ -27,16 +27,16 @@ export class Standings {
     this.#watching = Promise.all(cluster.nodes.map((node) => this.#watch(node))).then(() => {});
   }
 
-  /** Whom a majority names now. */
+  /** The leader that a majority currently reports. */
   get leader(): number | null {
     return leaderNamed([...this.#leaders.values()], majorityOf(this.#cluster));
   }
-  /** Whom all of them name; null also while one is silent. */
+  /** The leader that all nodes report, or null if they disagree or one does not answer. */
   get leaderOfAll(): number | null {
     const [first, ...others] = this.#cluster.nodes.map(({ id }) => this.#leaders.get(id));
     return typeof first === 'number' && others.every((leader) => leader === first) ? first : null;
   }
-  /** For whoever waits in vain. */
+  /** Describes what each node reports, for timeout messages. */
   get told(): string {
     const named = (id: number): string => {
       const leader = this.#leaders.get(id);

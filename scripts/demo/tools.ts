@@ -1,11 +1,11 @@
-/** Programs that the demo needs and npm does not bring. */
+/** Finds the programs that the demo needs and that npm does not install. */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
 export interface Tools {
   readonly chromium: string;
-  /** Null when nothing is filmed. */
+  /** Null if the demo is not recorded. */
   readonly ffmpeg: string | null;
 }
 
@@ -21,7 +21,7 @@ const isProgram = (path: string): boolean => {
   }
 };
 
-/** The first of these names that can be run. */
+/** The path of the first of these programs that is executable. */
 export function whereIs(names: readonly string[], path: string, isThere = isProgram): string | undefined {
   const folders = path.split(delimiter).filter((folder) => folder !== '');
   return names.flatMap((name) => folders.map((folder) => join(folder, name))).find(isThere);
@@ -30,7 +30,7 @@ export function whereIs(names: readonly string[], path: string, isThere = isProg
 const encodersOf = (ffmpeg: string): string =>
   spawnSync(ffmpeg, ['-hide_banner', '-encoders'], { encoding: 'utf8' }).stdout ?? '';
 
-/** What there is, or what is to be installed, in lines. */
+/** Returns the programs' paths, or lines that say what has to be installed. */
 export function toolsFor(
   films: boolean,
   path: string = process.env.PATH ?? '',

@@ -1,17 +1,17 @@
-/** What the film says, in both languages. Figures are those of the run that is filmed; none stands here. */
+/** The video's captions in both languages. All numbers come from the recorded run, and none is hard-coded here. */
 
 export const languages = ['es', 'en'] as const;
 export type Language = (typeof languages)[number];
 
 export interface Words {
-  /** Lines of the first picture, the greatest first. */
+  /** The lines of the title card, the largest first. */
   readonly title: readonly string[];
   readonly leads: string;
   readonly follows: string;
   readonly chooses: string;
   readonly dead: string;
   readonly confirmed: (count: string) => string;
-  /** Typed into a dashboard, and the beginning of what the clients write. */
+  /** The message that is typed into a dashboard, and the prefix of the clients' messages. */
   readonly typed: string;
   readonly text: string;
 
