@@ -1,12 +1,12 @@
 /**
- * What the text of the report asks the build for. Pure.
+ * Finds the LaTeX commands with which the report's text requests content from the build. Pure.
  *
- *   \dato{local.concurrency.latencyMs.average}{1}   a figure, and how it is written (data.ts)
- *   \codigo{actors/protocol/epoch.ts}{nextEpoch}    an excerpt of the source (excerpt.ts); several begin with ` ; ` between
- *   \figura{failover}{leader-failure-local-failover}   a picture, by the name of its SVG; the first word is for the text alone
+ *   \dato{local.concurrency.latencyMs.average}{1}      a number and its format (data.ts)
+ *   \codigo{actors/protocol/epoch.ts}{nextEpoch}       a source excerpt (excerpt.ts); separate several with ` ; `
+ *   \figura{failover}{leader-failure-local-failover}   a picture, by the name of its SVG; only the text uses the first argument
  */
 export interface Asked {
-  /** Where it stands: `algorithms.tex:12`. */
+  /** The command's location, such as `algorithms.tex:12`. */
   readonly at: string;
   readonly first: string;
   readonly second: string;
@@ -17,7 +17,7 @@ export interface AllAsked {
   readonly pictures: readonly Asked[];
 }
 
-/** By file name. */
+/** The contents of the LaTeX files, by file name. */
 export type Texts = ReadonlyMap<string, string>;
 
 const commented = /(?<!\\)%.*$/;

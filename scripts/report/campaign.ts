@@ -1,16 +1,16 @@
 /**
- * The simulator's last long run, and the words in which docs/testing.md tells of it. Pure.
+ * Reads the result of the simulator's last long run (a campaign), and writes its description for docs/testing.md. Pure.
  *
  *   npm run simulate -- --minutes 60 --json report/results/campaign.json    then npm run report puts it into the page
  *
- * C1. Only a whole run is told of: one that ended at a violation is a fault here, not a figure.
+ * Only a complete run is reported. A run that ended with a violation is an error.
  */
 import { DataFault } from './data.ts';
 
 export const campaignFile = 'report/results/campaign.json';
 export const campaignPage = 'docs/testing.md';
 
-/** Of what `npm run simulate -- --json` writes, what is told. */
+/** The fields that we report from the output of `npm run simulate -- --json`. */
 export interface Campaign {
   readonly from: number;
   readonly seeds: number;
@@ -40,7 +40,7 @@ ${figure(seeds)} seeds, ${figure(simulatedHours)} simulated hours, ${figure(cras
 ${figure(elections)} elections, ${figure(acknowledged)} acknowledged writes, ${figure(reads)} reads: 0 violations of what is promised.`;
 }
 
-/** The page with the words of this run, between `<!-- campaign -->` and `<!-- /campaign -->`. */
+/** Returns the page with this run's description between `<!-- campaign -->` and `<!-- /campaign -->`. */
 export function toldIn(page: string, campaign: Campaign): string {
   const [begin, end] = ['<!-- campaign -->\n', '\n<!-- /campaign -->'];
   const [from, to] = [page.indexOf(begin), page.indexOf(end)];

@@ -1,15 +1,15 @@
 /**
- * Every figure of the report: looked up by its name and written as Spanish writes numbers. Pure.
+ * Looks up each number of the report by name, and formats it in Spanish style. Pure.
  *
- *   local.concurrency.latencyMs.average    of a run, by label and experiment: from its figures, else from the run itself
- *   wan.latency.pairs.us-eu.ms.stdev       of a list of pairs: by the regions that it leads from and to
- *   table.latency.us-eu.plan               of the table of the summary: plan, local, wan, cloud, or floor-wan and so on
- *   fact.seeds, timing.heartbeatMs         what is not measured by an experiment (facts.ts)
+ *   local.concurrency.latencyMs.average    from a run, by label and experiment: first from its `figures`, then from the run itself
+ *   wan.latency.pairs.us-eu.ms.stdev       from a list of pairs, by source and target region
+ *   table.latency.us-eu.plan               from the summary table: plan, local, wan, cloud, floor-wan and so on
+ *   fact.seeds, timing.heartbeatMs         values that no experiment measures (facts.ts)
  *
- * How it is written: 0, 1, 2, 3 digits behind the comma; s0 to s3: milliseconds as seconds; g1: as many digits as it needs,
- * at most 1; text; date.
+ * Formats: 0 to 3 give that many decimals, s0 to s3 also convert milliseconds to seconds, and g1 gives as many decimals as needed
+ * but at most 1. The other formats are `text` and `date`.
  *
- * A1. What cannot be found, or cannot be written in that way, is a fault; nothing is ever left blank.
+ * A value that is missing or does not fit its format is an error. Nothing is ever left blank.
  */
 import {
   type ExperimentName,
@@ -21,7 +21,7 @@ import {
 } from '../experiment/results.ts';
 
 export class DataFault extends Error {}
-/** The run is missing that the figure comes from. */
+/** The run that a number should come from is missing. */
 export class RunMissing extends DataFault {
   readonly label: Label;
   readonly experiment: ExperimentName;
@@ -85,7 +85,7 @@ export function figureNamed(sources: Sources, name: string): number | string {
   throw new DataFault(`there is no figure ${name}${found === null ? ': it was not measured (null)' : ''}`);
 }
 
-// ------------------------------------------------------------------------------------------------------------ writing
+// --------------------------------------------------------------------------------------------------------- formatting
 
 const special: Readonly<Record<string, string>> = {
   '\\': '\\textbackslash{}',
@@ -95,7 +95,7 @@ const special: Readonly<Record<string, string>> = {
 export const escaped = (text: string): string =>
   text.replace(/[\\{}$&#%_~^]/g, (character) => special[character] ?? `\\${character}`);
 
-/** A comma, and from five digits on thin spaces between thousands, as the Real Academia writes numbers. */
+/** Uses a decimal comma and, from five digits on, thin spaces between thousands, as the Real Academia Española recommends. */
 export function spanish(value: number, digits: number): string {
   const [whole = '', part] = Math.abs(value).toFixed(digits).split('.');
   const grouped = whole.length > 4 ? whole.replace(/\B(?=(?:\d{3})+$)/g, '\\,') : whole;
@@ -123,6 +123,6 @@ export function written(value: number | string, how: string): string {
 const digitsOf = (value: number, most: number): number =>
   String(Number(value.toFixed(most))).split('.')[1]?.length ?? 0;
 
-/** What LaTeX reads: `\dato` looks these names up. */
+/** A LaTeX definition that `\dato` or `\codigo` looks up. */
 export const definition = (kind: 'dato' | 'codigo', first: string, second: string, value: string): string =>
   `\\expandafter\\def\\csname ${kind}@\\detokenize{${first}:${second}}\\endcsname{${value}}\n`;

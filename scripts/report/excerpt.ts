@@ -1,24 +1,24 @@
 /**
- * Excerpts of the sources, found by how they begin, so that the report shows the code that runs. Pure.
+ * Extracts source excerpts by their first words, so that the report shows the code that really runs. Pure.
  *
- * A beginning is what stands first on a line, without `export`, `const`, `function` and `#`: a name (`nextEpoch`), a method
- * (`judgeProbe`), a branch (`case 'batch.stamp'`) or a statement. The excerpt ends with the statement.
+ * A beginning is the start of a line, ignoring `export`, `const`, `function` and `#`. It can be a name (`nextEpoch`), a method
+ * (`judgeProbe`), a branch (`case 'batch.stamp'`) or a statement. The excerpt ends where the statement ends.
  *
- * A1. A beginning that is not there, or is there twice, is a fault: never another piece of code by chance.
- * A2. An excerpt has ASCII only; LaTeX would drop the rest.
+ * - A beginning that is missing or ambiguous is an error, so the report never shows the wrong code by accident.
+ * - An excerpt must be ASCII, because LaTeX would drop other characters.
  */
 export class ExcerptFault extends Error {}
 
 const opening = /^(?:export |const |function |get |readonly |#)*/;
 const bare = (line: string): string => line.trim().replace(opening, '');
 
-/** A name counts only as a whole word: `best` is not the beginning of `bestOf`. */
+/** A name only matches as a whole word, so `best` does not match `bestOf`. */
 const begins = (line: string, beginning: string): boolean => {
   const [rest, wanted] = [bare(line), bare(beginning)];
   return rest.startsWith(wanted) && !(/\w$/.test(wanted) && /^\w/.test(rest.slice(wanted.length)));
 };
 
-/** By how much a line opens more brackets than it closes; strings and comments do not count. */
+/** How many more brackets a line opens than it closes, ignoring strings and comments. */
 export function depthOf(line: string): number {
   const code = line
     .replace(/'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|`(?:\\.|[^`\\])*`/g, '')
@@ -59,7 +59,7 @@ export function excerptOf(source: string, beginning: string): string {
   return text;
 }
 
-/** Several, one under the other: what stands between them in the file is left out. */
+/** Joins several excerpts, leaving out whatever lies between them in the file. */
 export const excerptsOf = (source: string, beginnings: string): string =>
   `${beginnings
     .split(' ; ')

@@ -1,8 +1,8 @@
 /**
- * Figures of the report that no experiment measures: those of the simulator's last long run from its file (campaign.ts); others
- * from the pages that state them, by what stands around them, so that the report follows when they change.
+ * The report's numbers that no experiment measures. Those of the simulator's last long run come from its file (campaign.ts). The
+ * others are matched in the doc pages that state them, so the report follows when those pages change.
  *
- * A1. Words that are no longer there are a fault, with the file to look at.
+ * A pattern that no longer matches is an error, which names the file to check.
  */
 import { defaultTiming } from '../../actors/protocol/timing.ts';
 import { publishedLinks } from '../wan/regions.ts';
@@ -19,7 +19,7 @@ const testing = 'docs/testing.md';
 const speed = 'docs/speed.md';
 const number = String.raw`(\d[\d,.]*)`;
 
-/** The cell of a row of the first table of docs/speed.md: ours, etcd's, NATS's, Redis's. */
+/** A cell in the first table of docs/speed.md. The columns are this log, etcd, NATS and Redis. */
 const cell = (row: string, column: number): Stated => ({
   file: speed,
   words: new RegExp(String.raw`^\| ${row}[^|]*\|(?:[^|]*\|){${column}} ${number}`, 'm'),
@@ -37,16 +37,16 @@ const stated: Readonly<Record<string, Stated>> = {
   clients64Ours: cell('64 clients', 0),
   clients64OursHttp: { file: speed, words: new RegExp(String.raw`^\| 64 clients \(over HTTP ${number}\)`, 'm') },
   clients64Etcd: cell('64 clients', 1),
-  // The text says that there was none: with one it no longer fits.
+  // The report says that there was no election, so this must stop matching if there was one.
   overloadPercent: { file: speed, words: new RegExp(`acknowledged \\(${number} %\\s+of[^;]*\\sno election`) },
 };
-/** The versions that were measured beside this log. */
+/** The versions of the systems that this log was compared with. */
 const versions: Readonly<Record<string, RegExp>> = {
   etcdVersion: /with etcd (\d+\.\d+)/,
   natsVersion: /with etcd [^;]*NATS (\d+\.\d+)/,
 };
 
-/** `of` gives a file's text. */
+/** `of` returns a file's contents. */
 export function factsOf(of: (file: string) => string): Readonly<Record<string, number | string>> {
   const textIn = ({ file, words }: Stated): string => {
     const text = words.exec(of(file))?.[1];

@@ -1,11 +1,11 @@
-/** What LaTeX's log says of a run: how many pages, whether once more, and what is wrong with the pages. Pure. */
+/** Reads LaTeX's log for the number of pages, whether another run is needed, and any layout problems. Pure. */
 export interface Judged {
   readonly pages: number;
   readonly again: boolean;
   readonly faults: readonly string[];
 }
 
-/** Less than that nobody sees. */
+/** A smaller overflow is invisible. */
 const tolerablePt = 0.5;
 
 const signs: readonly RegExp[] = [
@@ -15,13 +15,13 @@ const signs: readonly RegExp[] = [
   /^LaTeX Font Warning: Font shape .* undefined/,
 ];
 
-/** LaTeX's first error and where it is, when it stopped. */
+/** Matches the error, with its location, at which LaTeX stopped. */
 const isError = (line: string): boolean => /^(?:\S+\.\w+:\d+: |! )/.test(line);
 
 export function judged(log: string, pagesMax: number): Judged {
   const lines = log.split('\n');
   const pages = Number(/^Output written on .* \((\d+) pages?/m.exec(log)?.[1] ?? 0);
-  // Of a run that stopped only why: references that it did not come to are no fault of theirs.
+  // If LaTeX stopped, report only the error. References are then undefined merely because it never reached them.
   const faults = lines.filter((line) => isError(line) || (pages > 0 && signs.some((sign) => sign.test(line))));
   for (const line of lines) {
     const points = Number(/^Overfull \\[hv]box \((\d+(?:\.\d+)?)pt too/.exec(line)?.[1] ?? 0);

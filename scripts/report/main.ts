@@ -1,12 +1,12 @@
 /**
- * `npm run report`: report/report.pdf, from the text, the sources and the results.
+ * `npm run report`: builds report/report.pdf from the text, the source code and the results.
  *
- *   text asks (asked.ts) > figures, excerpts and pictures are looked up > LaTeX > its log is judged > report.pdf
+ *   find the text's requests (asked.ts) > look up numbers, excerpts and pictures > LaTeX > check its log > report.pdf
  *
- * A1. No figure and no line of code is in the text itself: what it names and cannot be found ends the build, all of it told
- *     at once, with the commands that make what is missing.
- * A2. A PDF with faults (too many pages, lines that are too wide, unknown references) does not take the place of a good one.
- * A3. The same text, sources and results give the same PDF: its date is that of the newest result.
+ * - The text contains no numbers or code of its own. If anything that it names is missing, the build fails and lists all of it,
+ *   with the commands that produce it.
+ * - A faulty PDF (too many pages, overlong lines, unknown references) never replaces a good one.
+ * - The build is reproducible. The PDF's date is that of the newest result.
  */
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -26,14 +26,14 @@ import { factsOf, timing } from './facts.ts';
 import { judged } from './latexLog.ts';
 import { run, toolsMissing, toolsWanted } from './tools.ts';
 
-/** The folder that holds package.json; this file is built into <outDir>/scripts/report/. */
+/** The directory of package.json. This file is compiled into <outDir>/scripts/report/. */
 const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..');
 const textFolder = join(root, 'report');
 const resultFolder = join(textFolder, 'results');
 const buildFolder = join(dirname(fileURLToPath(import.meta.url)), '..', '..', 'report');
 
 const pagesMax = 6;
-/** The list of references and the places of figures settle after three; a fifth run would change nothing. */
+/** References and figure positions settle after three runs, so a fifth run would change nothing. */
 const latexRunsMax = 4;
 
 const usage = `npm run report                the PDF of the results in report/results; the pages get the simulator's figures
@@ -42,10 +42,10 @@ npm run report -- --newest    takes over the newest results of the experiments f
 Exit code: 0 the PDF is new, 1 it would have faults and is left as it was, 2 something is missing.
 `;
 
-/** What is missing or wrong, in lines: a person has to do something. */
+/** Something is missing or wrong that the user has to fix. The message has one line per problem. */
 export class Wanting extends Error {}
 
-// --------------------------------------------------------------------------------------------------- what is there
+// ---------------------------------------------------------------------------------------------------------- inputs
 
 export function textsIn(folder: string): Texts {
   const names = readdirSync(folder).filter((name) => name.endsWith('.tex'));
@@ -64,7 +64,7 @@ export const sourcesOf = (summary: Summary, of: (file: string) => string): Sourc
   timing,
 });
 
-/** The commands that make the runs that are missing. */
+/** The commands that produce the missing runs. */
 export function commandsFor(missing: readonly RunMissing[]): readonly string[] {
   const commands = missing.map(({ label, experiment }) => {
     const where = { local: '', wan: ' --wan', cloud: ' --label cloud --urls …' }[label];
@@ -78,7 +78,7 @@ interface Made {
   readonly excerpts: readonly string[];
 }
 
-/** A1. Of all that the text asks for. Throws with everything that is wrong, and with what else is `wanting`. */
+/** Looks up everything that the text requests. On failure, throws one error with all problems, plus those in `wanting`. */
 export function lookedUp(
   asked: AllAsked,
   sources: Sources,
@@ -118,7 +118,7 @@ export function lookedUp(
   return { definitions: [...new Set([...data, ...code])].join(''), excerpts };
 }
 
-// ------------------------------------------------------------------------------------------------------- making it
+// -------------------------------------------------------------------------------------------------------- building
 
 const epochOf = ({ runs }: Summary): string => {
   const began = labels.flatMap((label) => experimentNames.flatMap((name) => runs[label]?.[name]?.began ?? []));
@@ -170,21 +170,21 @@ function build(out: string, say: Say): boolean {
     writeFileSync(join(buildFolder, 'codigo', `${i + 1}.txt`), text);
   });
   for (const [name, text] of texts) writeFileSync(join(buildFolder, name), text);
-  // A3; and the log breaks no lines.
+  // A fixed date makes the PDF reproducible, and `max_print_line` keeps LaTeX from wrapping its log lines.
   const env = { SOURCE_DATE_EPOCH: epochOf(summary), FORCE_SOURCE_DATE: '1', max_print_line: '10000', TZ: 'UTC' };
   drawPictures(asked, env);
   const { pages, faults } = typeset(env);
   if (faults.length > 0) {
     for (const fault of faults) say.line(fault);
     say.line(`${out} is left as it was; see ${relative('.', join(buildFolder, 'report.log'))}`);
-    return false; // A2.
+    return false; // Keep the previous PDF.
   }
   copyFileSync(join(buildFolder, 'report.pdf'), out);
   say.line(`${out}: ${pages} pages, with ${counted(asked)}`);
   return true;
 }
 
-/** Newer ones lie elsewhere: whoever has just measured may want them. */
+/** Points out newer runs in results/, because a user who has just measured may want them in the report. */
 function hint({ runs }: Summary, say: Say): void {
   const newer = newestRuns('results').filter(
     ({ run: { label, experiment, began } }) => began > (runs[label]?.[experiment]?.began ?? ''),
@@ -193,7 +193,7 @@ function hint({ runs }: Summary, say: Say): void {
   if (names.length > 0) say.line(`results/ has newer ones of ${names.join(', ')}: npm run report -- --newest`);
 }
 
-/** docs/testing.md tells of the simulator's last long run what its file says. */
+/** Updates docs/testing.md with the numbers of the simulator's last long run. */
 function tellCampaign(say: Say): void {
   const path = join(root, campaignPage);
   const text = readFileSync(path, 'utf8');

@@ -1,10 +1,10 @@
-/** The programs that make the PDF: what is missing of them, and running them. */
+/** Checks for the programs that build the PDF, and runs them. */
 import { spawnSync } from 'node:child_process';
 
 interface Tool {
   readonly name: string;
   readonly debian: string;
-  /** Where only a file of TeX can tell. */
+  /** For a TeX package, the file whose presence shows that it is installed. */
   readonly file?: string;
 }
 const tools: readonly Tool[] = [
@@ -15,7 +15,7 @@ const tools: readonly Tool[] = [
   { name: "babel's Spanish", file: 'spanish.ldf', debian: 'texlive-lang-spanish' },
   { name: 'the fonts Times and TXTT', file: 't1txtt.fd', debian: 'texlive-fonts-recommended' },
 ];
-/** Helvetica's twin, for the letters in the figures. Any font does, so it is not looked for. */
+/** A Helvetica equivalent for the text in the figures. Any font works, so we do not check for it. */
 const furtherPackages = ['fonts-liberation'];
 
 const runs = (command: string, args: readonly string[]): boolean => {
@@ -26,7 +26,7 @@ const isThere = ({ name, file }: Tool): boolean => (file ? runs('kpsewhich', [fi
 
 export const toolsMissing = (): readonly Tool[] => tools.filter((tool) => !isThere(tool));
 
-/** What to do about it: names what is missing, and one command that brings everything. */
+/** A message that lists the missing tools, with one command that installs everything. */
 export function toolsWanted(missing: readonly Tool[]): string {
   const packages = [...tools.map(({ debian }) => debian), ...furtherPackages];
   return [
