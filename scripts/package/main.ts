@@ -1,8 +1,9 @@
 /**
- * `npm run package`: packs what is built, and says how it is installed.
+ * `npm run package`: packs the build into a tarball, and prints how to install it.
  *
- * Not `npm pack` alone: .npmrc turns scripts off, so new versions of npm run no `prepare` there, and the package might hold
- * no build, or an old one. And a package that names scripts, even those of a checkout, makes npm warn its users of them.
+ * Plain `npm pack` is not enough. .npmrc turns scripts off, so new versions of npm do not run `prepare`, and the package could
+ * contain no build or a stale one. Also, npm warns users about a package that lists scripts, even if they are only for
+ * development.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,20 +19,20 @@ interface Packed {
   readonly files: readonly { readonly path: string }[];
 }
 
-/** Throws with what npm says. */
+/** Runs `npm pack`, as a dry run if there is no `target`. Throws with npm's error output. */
 function npmPack(folder: string, target: string | undefined): Packed {
   const destination = target === undefined ? { npm_config_dry_run: 'true' } : { npm_config_pack_destination: target };
   const { error, status, stdout, stderr } = spawnSync('npm', ['pack', '--json', '--loglevel=error'], {
     cwd: folder,
     encoding: 'utf8',
     env: { ...process.env, ...destination },
-    shell: process.platform === 'win32', // There npm is a batch file.
+    shell: process.platform === 'win32', // On Windows, npm is a batch file.
   });
   if (status !== 0) throw new Error(`npm pack failed: ${error?.message ?? (stderr.trim() || `exit code ${status}`)}`);
   return (JSON.parse(stdout) as readonly [Packed])[0];
 }
 
-/** Returns the file. */
+/** Returns the path of the tarball. */
 function pack(target: string): string {
   mkdirSync(target, { recursive: true });
   const stage = mkdtempSync(join(tmpdir(), 'distributed-log-'));
