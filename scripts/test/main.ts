@@ -1,17 +1,17 @@
 /**
- * `npm test`: lint, and every test file as a process of its own. The build before it has checked the types.
+ * `npm test`: runs the linter, and each test file in its own process. The preceding build has already checked the types.
  *
- *   npm test                     the quick tier: some four minutes on two cores
+ *   npm test                     the quick tier: about four minutes on two cores
  *   npm test -- --full           everything, as with CI set, and all seeds of simulations: at most 55 minutes
- *   npm test -- config election  only files whose path holds one of the words
+ *   npm test -- config election  only the files whose path contains one of the words
  *
- * `*.slow.test.ts` is the slow tier, all else the quick one. Several files run at once: no test counts a node's
- * milliseconds. The last line is `N passed, N failed`, with `, N skipped` where some were.
+ * `*.slow.test.ts` files are the slow tier, and all others the quick tier. Several files run at once, because no test depends on
+ * a node's exact timing. The last line is `N passed, N failed`, followed by `, N skipped` if any were skipped.
  *
- * On Windows only the files run that need no Unix system: no signals, no shell, no folder that goes while its files are open.
+ * On Windows, we skip the files that need Unix: signals, a shell, or removing a directory while its files are open.
  *
- * N1. What only this project's code decides passes at once or fails. A file that drives other people's programs gets a
- *     second attempt; the first one's output is printed all the same, and the end of the run names the file.
+ * A test that depends only on this project's code is never retried. A file that drives third-party programs gets a second
+ * attempt. The first attempt's output is still printed, and the summary names the file.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -24,23 +24,23 @@ export type Tier = 'quick' | 'slow';
 
 export interface TestPlan {
   readonly full: boolean;
-  /** Empty = all. */
+  /** Filters for the files' paths. If empty, all files match. */
   readonly words: readonly string[];
 }
 
-/** How many files of a tier run at once, and how long one may take. Quick ones wait for real nodes now and then. */
+/** Each tier's concurrency and timeout per file. Even quick tests sometimes wait for real nodes. */
 const tiers: readonly { readonly tier: Tier; readonly atOnce: number; readonly timeoutMs: number }[] = [
   { tier: 'quick', atOnce: 3, timeoutMs: 180_000 },
   { tier: 'slow', atOnce: 2, timeoutMs: 600_000 },
 ];
-/** What has not begun by then fails: a run that hangs must end by itself. */
+/** The deadline for the whole run, so that a hanging run ends by itself. Files that have not started by then fail. */
 const deadlinesMs = { quick: 15 * 60_000, full: 55 * 60_000 };
 
 export const tierOf = (path: string): Tier => (path.endsWith('.slow.test.ts') ? 'slow' : 'quick');
-/** Real nodes take longest: whoever begins with them is not left with one of them at the end. */
+/** Tests with real nodes take longest. They start first, so that none of them is left running alone at the end. */
 const takesLong = (path: string): boolean => path.startsWith('test/processes/');
 
-/** N1: a browser, containers, the cloud's tools, Prometheus, wine, other logs' servers. */
+/** The files that may be retried. They drive a browser, containers, cloud tools, Prometheus, wine or other logs' servers. */
 const guests =
   /^test\/(?:(?:bench\/peers|cloud|image|ui)\/.*\.slow|.*[bB]rowser(?:\.slow)?|processes\/(?:demo|monitoring|windows)\.slow)\.test\.ts$/;
 
@@ -72,7 +72,7 @@ interface Job {
   run(timeoutMs: number): Promise<FileOutcome>;
 }
 
-/** The folder that holds package.json; this file is in dist/scripts/test/. */
+/** The directory of package.json. This file runs from dist/scripts/test/. */
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const built = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -103,7 +103,7 @@ function fileJob(path: string, full: boolean): Job {
   };
 }
 
-/** A command that passes by its exit code; counted as one test. */
+/** The linter counts as one test, which passes or fails by its exit code. */
 const lint: Job = {
   name: 'lint and format (biome)',
   tier: 'quick',

@@ -1,9 +1,9 @@
 /**
- * Runs one test file as a process of its own, and judges what it said.
+ * Runs one test file in its own process, and decides from its output whether it passed.
  *
- * T1. A file passes only if it printed uvu's summary with Total > 0, all of Total passed, its exit code is 0, and every
- *     suite in its source is run: uvu 0.5.6 exits 0 when a hook throws or `.run()` is missing.
- * T2. Nothing that a test file started outlives it: a leftover is ended, and counts as a failure.
+ * - A file passes only if it printed uvu's summary with Total > 0, all tests passed, it exited with 0, and its source runs every
+ *   suite. We check all this because uvu 0.5.6 exits with 0 when a hook throws or `.run()` is missing.
+ * - No process that a test file started outlives it. A leftover process is killed, and counts as a failure.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -15,23 +15,23 @@ export interface FileOutcome {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
-  /** What is wrong beside failed tests. */
+  /** Problems other than failed tests. */
   readonly troubles: readonly string[];
   readonly output: string;
   readonly ms: number;
 }
 
 const outputBytesMax = 1024 * 1024;
-/** Carried by every process that a test file starts; found again in /proc. */
+/** An environment variable that every process of a test file inherits, so that we can find them in /proc. */
 const markVariable = 'DLOG_TEST_MARK';
-/** 1 in a full run: then tests that show the same thing by many seeds play them all (test/support/seeds.ts). */
+/** Set to 1 in a full run, so that tests with many seeds run all of them (test/support/seeds.ts). */
 export const fullVariable = 'DLOG_TEST_FULL';
 
-/** Suites that a test file makes and never runs. */
+/** The suites that a test file creates but never runs. */
 export function suitesNotRun(source: string): readonly string[] {
   const code = source.replace(/\/\*[\s\S]*?\*\/|(?<=^|\s)\/\/.*$/gm, '');
   const named = [...code.matchAll(/\bconst\s+(\w+)\s*=\s*suite\b/g)].map(([, name = '']) => name);
-  // `for (const each of [A, B]) each.run()` runs all that stand in the brackets.
+  // `for (const each of [A, B]) each.run()` runs every suite in the brackets.
   const looped = [...code.matchAll(/\bof\s*\[([^\]]*)\]\s*\)\s*\{?\s*\w+\.run\(/g)].flatMap(([, list = '']) =>
     list.split(',').map((name) => name.trim()),
   );
@@ -48,7 +48,7 @@ export interface Ended {
   readonly ms: number;
 }
 
-/** T1. */
+/** Decides whether a file passed. The exit code is not enough, because uvu can exit with 0 without running the tests. */
 export function judge(ended: Ended): FileOutcome {
   const { output, code, signal, timedOutAfterMs, leftovers, source, ms } = ended;
   const last = (word: string): number | undefined => {
@@ -80,13 +80,13 @@ export function judge(ended: Ended): FileOutcome {
 
 // -------------------------------------------------------------------------------------------------------- running
 
-/** Processes of this machine that carry the mark. Empty where there is no /proc: then the process group must do. */
+/** The processes that carry the mark. Empty without /proc, where killing the process group has to be enough. */
 function marked(mark: string): number[] {
   const carries = (pid: string): boolean => {
     try {
       return readFileSync(`/proc/${pid}/environ`, 'utf8').includes(`${markVariable}=${mark}`);
     } catch {
-      return false; // Ended meanwhile, or somebody else's.
+      return false; // The process has exited, or belongs to another user.
     }
   };
   try {
@@ -106,14 +106,14 @@ function endQuietly(pid: number): boolean {
   }
 }
 
-/** A process and all that it started, as far as the system keeps them together. */
+/** Kills a process and its descendants, as far as the system tracks them. */
 function endGroup(pid: number): void {
   if (process.platform === 'win32') spawnSync('taskkill', ['/pid', `${pid}`, '/t', '/f'], { stdio: 'ignore' });
   else endQuietly(-pid);
 }
 
 const running = new Set<() => void>();
-/** For a runner that is told to stop. */
+/** Kills all running test files. Called when the runner itself is stopped. */
 export const endAll = (): void => {
   for (const end of running) end();
 };
@@ -123,7 +123,7 @@ export interface RunOptions {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-/** `command` is what node gets: options, and the built test file last. `source` is the text of its TypeScript. */
+/** `command` is node's arguments: options, then the compiled test file. `source` is the file's TypeScript source. */
 export function runFile(command: readonly string[], source: string, options: RunOptions): Promise<FileOutcome> {
   const { timeoutMs, env = process.env } = options;
   const startedAt = performance.now();
@@ -143,8 +143,8 @@ export function runFile(command: readonly string[], source: string, options: Run
       try {
         rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
       } catch {
-        // A process that was killed just now may still write, and on Windows an open file keeps its folder: the system clears
-        // what is temporary.
+        // A process that was just killed may still be writing, and Windows cannot remove a directory with an open file. The
+        // system cleans up temporary files eventually.
       }
       return left;
     };
@@ -158,7 +158,7 @@ export function runFile(command: readonly string[], source: string, options: Run
       timedOut = true;
       end();
     }, timeoutMs);
-    // A leftover may hold the pipes open, so the end of the process counts, and then a moment for its last output.
+    // A leftover process may keep the pipes open. So we also settle shortly after 'exit', once the last output has arrived.
     let settled = false;
     const settle = (code: number | null, signal: string | null): void => {
       if (settled) return;
