@@ -1,19 +1,19 @@
 /**
  * Bootstrap: makes `npm start`, `npm run node` and `npm test` work straight after a clone.
  *
- * Checks the Node version, installs the packages when they are missing or older than the lock file, builds when a source
- * changed, and then becomes the wanted script: it is loaded into this very process, so signals, exit code and IPC are
- * its own and nothing has to be passed on. Plain JavaScript, built-in modules only: nothing else exists yet.
+ * It checks the Node version, installs the packages if they are missing or older than the lock file, and builds if a source file
+ * has changed. Then it loads the requested script into this same process, so signals, the exit code and IPC need no forwarding.
+ * It is plain JavaScript and uses only built-in modules, because nothing else exists yet.
  *
- * npm passes a signal to its shell only, and a shell that has not been replaced by node dies of SIGTERM and leaves the
- * cluster running. So package.json says `exec node` to it, in words that cmd.exe of Windows understands as well:
+ * npm forwards a signal only to its shell. If node has not replaced that shell, the shell dies on SIGTERM and leaves the cluster
+ * running. So package.json uses `exec node`, in a form that also works in cmd.exe on Windows:
  *
  *   set sh=; node() { exec node "$@"; } && node scripts/bootstrap.mjs …
  *
- * There all up to `&&` is the value of a variable that nobody reads. Elsewhere a function is made, and called.
+ * cmd.exe treats everything up to `&&` as the value of an unused variable. Other shells define a function and then call it.
  *
- * B1. Of several that start at once one installs and builds; the others wait for it and then find nothing to do.
- * B2. A stamp is written after the work it vouches for, never before.
+ * - If several processes start at once, one installs and builds. The others wait for it, and then find nothing to do.
+ * - A stamp file is written only after the work that it records has finished.
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -55,7 +55,7 @@ const sourceFolders = ['actors', 'transport', 'storage', 'http', 'client', 'ui',
 const isSource = (name) => /\.(?:tsx?|mjs|css|html|json|svg)$/.test(name);
 const lockFile = join(root, '.bootstrap-lock');
 const lockRenewMs = 1_000;
-/** A holder that is gone stops renewing; ten missed renewals are taken for that. */
+/** The holder renews the lock regularly. After ten missed renewals, we assume that it has died. */
 const lockStaleMs = 10_000;
 
 const say = (line) => process.stderr.write(`${line}\n`);
@@ -74,13 +74,13 @@ const digest = (parts) => createHash('sha256').update(parts.join('\n')).digest('
 
 // ------------------------------------------------------------------------------------------------- what is needed
 
-/** Packages: the lock file's digest, kept inside node_modules so that it goes with them. */
+/** The package stamp holds the lock file's digest. It is inside node_modules, so it is removed along with the packages. */
 const packageStamp = join(root, 'node_modules', '.bootstrap-stamp');
 const lockDigest = () => digest([text(join(root, 'package-lock.json')) ?? '']);
 
 function packagesMissing() {
   if (text(packageStamp) === lockDigest()) return false;
-  // Installed by hand (`npm ci`, `npm install`): npm's own record is then newer than the lock file.
+  // After a manual install (`npm ci`, `npm install`), npm's own record is newer than the lock file.
   try {
     const installedAt = statSync(join(root, 'node_modules', '.package-lock.json')).mtimeMs;
     return installedAt < statSync(join(root, 'package-lock.json')).mtimeMs;
@@ -89,9 +89,9 @@ function packagesMissing() {
   }
 }
 
-/** Build: path, size and time of every source, so that a deleted or an older file counts as a change too. */
+/** The build stamp covers the path, size and time of every source, so a deleted or older file also counts as a change. */
 const buildStamp = join(root, 'dist', '.bootstrap-stamp');
-/** What the compiler knows of its last run: after an edit it looks at what the edit touches. */
+/** Flags for incremental compilation, so that after an edit the compiler checks only what the edit affects. */
 const compilerMemory = (name) => ['--incremental', '--tsBuildInfoFile', join(root, 'dist', `.${name}.tsbuildinfo`)];
 
 function sources() {
@@ -121,9 +121,9 @@ function sourceDigest() {
 const hasSources = () => existsSync(join(root, 'tsconfig.json')) && existsSync(join(root, 'scripts', 'serve.ts'));
 const buildStale = () => hasSources() && text(buildStamp) !== sourceDigest();
 
-// -------------------------------------------------------------------------------------------------------- doing it
+// ----------------------------------------------------------------------------------------- installing and building
 
-/** Ends with undefined, or with what went wrong: the output, the command, and the next thing to do. */
+/** Resolves with undefined on success. On failure, resolves with the output, the command and what to do next. */
 const endOf = (child, next) =>
   new Promise((resolve) => {
     let output = '';
@@ -137,7 +137,7 @@ const endOf = (child, next) =>
     child.on('close', (code, signal) => (code === 0 ? resolve() : failed(signal ?? `exit code ${code}`)));
   });
 
-/** Runs the commands of one step at once, with their output held back. */
+/** Runs the commands of one step in parallel, and shows their output only if they fail. */
 async function step(title, commands, next) {
   const startedAt = Date.now();
   process.stderr.write(`${title} … `);
@@ -162,7 +162,7 @@ async function step(title, commands, next) {
 async function install() {
   const npm = process.env.npm_execpath;
   const ownNpm = npm !== undefined && basename(npm).startsWith('npm-cli');
-  // On Windows it is a batch file, which only the shell runs.
+  // On Windows, npm is a batch file, which only the shell can run.
   const found = process.platform === 'win32' ? ['cmd.exe', '/d', '/c', 'npm'] : ['npm'];
   const args = ['ci', '--include=dev', '--include=optional', '--ignore-scripts', '--loglevel=error', '--no-progress'];
   await step(
@@ -174,7 +174,7 @@ async function install() {
 }
 
 async function build() {
-  const stamp = sourceDigest(); // Taken first: a source that changes meanwhile makes the next start build again.
+  const stamp = sourceDigest(); // Taken first, so that an edit during the build triggers another build.
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   const next = 'Correct what the compiler names, then run the same command again.';
   removeOrphans(join(root, 'dist'));
@@ -183,8 +183,8 @@ async function build() {
     'building',
     [
       compile(root, 'build'),
-      compile(join(root, 'ui'), 'ui'), // Checks only: what browsers load is made by the next one.
-      compile(join(root, 'client'), 'client'), // Checks only: that it needs nothing of Node.
+      compile(join(root, 'ui'), 'ui'), // Type check only. ui/build.mjs builds what browsers load.
+      compile(join(root, 'client'), 'client'), // Type check only: the client must not depend on Node.
       [process.execPath, join(root, 'ui', 'build.mjs')],
     ],
     next,
@@ -192,7 +192,7 @@ async function build() {
   writeFileSync(buildStamp, stamp);
 }
 
-/** What a deleted source left behind: nobody should import it by accident. `assets/` is the dashboard's: it has other names. */
+/** Removes the output of deleted sources, so that it cannot be imported by accident. Skips the dashboard's `assets/`. */
 function removeOrphans(folder) {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
@@ -206,11 +206,11 @@ function removeOrphans(folder) {
   }
 }
 
-// -------------------------------------------------------------------------------------------------------- one at a time
+// -------------------------------------------------------------------------------------------------------------- locking
 
 const sleep = (delayMs) => new Promise((resolve) => setTimeout(resolve, delayMs));
 
-/** B1. The holder renews the file's time, so a lock left by a killed process is known by its age, in containers too. */
+/** Runs `work` under a lock. The holder keeps touching the file, so a stale lock is detected by its age, even in containers. */
 async function locked(work) {
   for (let told = false; ; ) {
     try {
@@ -232,7 +232,7 @@ async function locked(work) {
     try {
       utimesSync(lockFile, new Date(), new Date());
     } catch {
-      // Removed by somebody who took this process for dead; the work itself is safe to do twice.
+      // Another process took this one for dead and removed the lock. It is safe to do the work twice.
     }
   }, lockRenewMs);
   try {
