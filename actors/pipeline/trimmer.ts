@@ -40,7 +40,6 @@ interface Way {
   start: Configuration['start'] | null;
   /** The entries to be removed have been read up to this index. */
   readTo: Index;
-  isReading: boolean;
   /** The indexes of the newest and the first key checkpoint of this trim, or 0 if there is none yet. */
   toldAt: Index;
   toldFrom: Index;
@@ -51,6 +50,8 @@ export class Trimmer {
   readonly #core: Core;
   readonly #epoch: Epoch;
   #way: Way | null = null;
+  /** No other trim starts during a read: it would take the reply for its own, and remove the wrong messages. */
+  #isReading = false;
 
   constructor(core: Core, epoch: Epoch) {
     this.#core = core;
@@ -68,12 +69,13 @@ export class Trimmer {
    */
   next(wish: Wish, revision: (index: Index) => Index): OwnEntry | null | 'vain' {
     const { log, keys, keyAge, clock, diskFull } = this.#core;
+    if (this.#isReading) return null;
     if (!this.#way || !isSame(this.#way.wish, wish)) {
       const telling = new Telling(keys, keyAge.oldTo(clock.now()), diskFull);
-      this.#way = { wish, telling, start: null, readTo: 0, isReading: false, toldAt: 0, toldFrom: 0, isTold: false };
+      this.#way = { wish, telling, start: null, readTo: 0, toldAt: 0, toldFrom: 0, isTold: false };
     }
     const way = this.#way;
-    if (way.isReading || way.toldAt > log.commit) return null;
+    if (way.toldAt > log.commit) return null;
     if (!way.start) return this.#find(way);
     const { newest } = log.configurations;
     if (way.start.firstId <= newest.start.firstId) {
@@ -121,8 +123,8 @@ export class Trimmer {
   #find(way: Way): null {
     const { log, scope } = this.#core;
     const { wish } = way;
-    if ('index' in wish) return this.#fetch(way, wish.index - 1, 1);
-    way.isReading = true;
+    if ('index' in wish) return this.#fetch(wish.index - 1, 1);
+    this.#isReading = true;
     const afterId = wish.id - 1;
     const found = log.committedAfterId(afterId, 1);
     if (found !== 'cold') this.#reply(0, found);
@@ -131,11 +133,11 @@ export class Trimmer {
   }
 
   #read(way: Way): null {
-    return this.#fetch(way, way.readTo, windowBytes);
+    return this.#fetch(way.readTo, windowBytes);
   }
-  #fetch(way: Way, after: Index, maxBytes: number): null {
+  #fetch(after: Index, maxBytes: number): null {
     const { log, scope } = this.#core;
-    way.isReading = true;
+    this.#isReading = true;
     const found = log.batchesAfter(after, maxBytes);
     if (found !== 'cold') this.#reply(after, found);
     else tell(scope, 'writer', { type: 'log.read', after, maxBytes, reply: (read) => this.#reply(after, read) });
@@ -150,8 +152,8 @@ export class Trimmer {
   readBack(batches: readonly Batch[]): void {
     const way = this.#way;
     const [first] = batches;
-    if (!way?.isReading) return;
-    way.isReading = false;
+    this.#isReading = false;
+    if (!way) return;
     if (!first) {
       this.#way = null; // The entries have been removed in the meantime.
       return;

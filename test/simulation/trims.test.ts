@@ -114,6 +114,21 @@ Trims('by their size: whole files go, and about as much is left as was wanted', 
   assert.equal(cluster.failures, []);
 });
 
+Trims('exactly where a person asks, although retention has just started to look for a later start', () => {
+  const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
+  const { cluster } = scenario;
+  for (let i = 0; i < 250; i++) scenario.written(2, {}, 100);
+  scenario.run(100);
+  // Both starts have to be read from disk, and the request arrives while the first read is under way.
+  cluster.ask(3, 'pipeline', { type: 'log.measured', first: 20_000 });
+  cluster.ask(3, 'pipeline', { type: 'writes.due' });
+  order(scenario, 3, { first_id: 50 });
+  scenario.run(2000);
+  for (const id of cluster.voters) assert.is(cluster.node(id).facade.idsAfter(0).first, 50, `node ${id}`);
+  assert.equal(cluster.violations, []);
+  assert.equal(cluster.failures, []);
+});
+
 Trims('while a new node copies them over a thin link: it begins once, and ends beside clients that write', () => {
   let beginnings = 0;
   const watch: ClusterWatch = {
