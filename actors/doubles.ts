@@ -53,7 +53,8 @@ export class Doubles {
     const { node, first, second, toSecond } = event.frame;
     this.#note({ node, first, second }, toSecond);
     if (!toSecond) return;
-    for (const name of ['formation', 'writer'] as const) tell(this.#scope, name, { type: 'voice.lost' });
+    tell(this.#scope, 'formation', { type: 'voice.lost', peers: [...this.#input.peers] });
+    tell(this.#scope, 'writer', { type: 'voice.lost' });
   }
 
   #note(double: Double, forGood = false): void {

@@ -120,8 +120,8 @@ export type FormationEvent =
   | FrameReceived<'hello' | 'proposal'>
   | PeerDisconnected
   | { readonly type: 'roster.persisted' }
-  /** This process is a duplicate: another one was already running as this node. */
-  | { readonly type: 'voice.lost' }
+  /** This process is a duplicate: another one was already running as this node. It must disconnect from all `peers`. */
+  | { readonly type: 'voice.lost'; readonly peers: readonly NodeId[] }
   | { readonly type: 'damage.cleared' }
   | ConfigurationChanged
   | LeaderChanged;

@@ -224,9 +224,8 @@ export const formation = setup({
     declineGreeting: ({ self, system }, { peer, connection }: { peer: NodeId; connection: number }) =>
       tellLink({ self, system }, peer, { type: 'hello.refused', key: connection, reason: secondReason }),
     noteSecond: assign({ isSecond: true }),
-    leaveAll: ({ context: { identity }, self, system }) => {
-      for (const peer of identity.membership)
-        if (peer !== identity.nodeId) tellLink({ self, system }, peer, { type: 'link.renew', reason: secondReason });
+    leaveAll: ({ self, system }, peers: readonly NodeId[]) => {
+      for (const peer of peers) tellLink({ self, system }, peer, { type: 'link.renew', reason: secondReason });
     },
     noteGreeting: assign(
       ({ context }, { peer, connection, frame }: { peer: NodeId; connection: ConnectionKey; frame: Hello }) => {
@@ -348,7 +347,10 @@ export const formation = setup({
       { guard: 'isSecond', actions: { type: 'declineGreeting', params: ({ event }) => event } },
       { actions: { type: 'sendHello', params: ({ event }) => event } },
     ],
-    'voice.lost': [{ guard: 'isSecond' }, { actions: ['noteSecond', 'leaveAll'] }],
+    'voice.lost': [
+      { guard: 'isSecond' },
+      { actions: ['noteSecond', { type: 'leaveAll', params: ({ event }) => event.peers }] },
+    ],
     'damage.cleared': { actions: 'noteCleared' },
     'configuration.changed': {
       actions: [{ type: 'noteConfiguration', params: ({ event }) => event.configuration }, 'logTrouble', 'noteTold'],

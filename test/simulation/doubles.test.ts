@@ -51,6 +51,33 @@ Doubles('a node that has joined later hears of them, too', () => {
   assert.equal(doublesOf(scenario, 4), [{ node: 2, first: 'host 2', second: `host ${copy}` }]);
 });
 
+Doubles('the second one also disconnects from a voter that is not among its PEERS', () => {
+  const scenario = busy();
+  const { cluster } = scenario;
+  cluster.join(4);
+  cluster.start(4);
+  scenario.run(1000);
+  assert.is(scenario.ordered(3, { voters: [{ id: 2 }, { id: 3 }, { id: 4 }] }).kind, 'done');
+  scenario.run(1000);
+  const copy = cluster.copy(2);
+  const linkTo4 = (): string | undefined =>
+    cluster
+      .node(copy)
+      .facade.status()
+      .peers.find(({ id }) => id === 4)?.link;
+  cluster.network.cut(2, 4);
+  for (const id of [1, 3]) cluster.network.cut(copy, id);
+  cluster.start(copy);
+  assert.ok(
+    cluster.runUntil(() => linkTo4() === 'up', 30_000),
+    'the copy connects to node 4',
+  );
+  cluster.network.heal(copy, 1);
+  assert.ok(cluster.runUntil(() => cluster.node(copy).facade.status().identityTrouble === 'TWO_PROCESSES', 30_000));
+  scenario.run(1000);
+  assert.is.not(linkTo4(), 'up');
+});
+
 Doubles('a node that starts anew elsewhere is no double, though nobody has heard that it ended', () => {
   for (const downMs of [50, 500, 3000]) {
     const scenario = busy();
