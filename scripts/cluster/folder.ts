@@ -23,7 +23,7 @@ export type Preparation =
   | { readonly kind: 'refused'; readonly reason: string };
 
 /** The names of a node's files (actors/log/segmentFiles.ts, identityFile.ts, storage/). */
-const ownName = /^(?:identity|reserve|(?:quarantined-\d+-)?segment-\d+|\.new-.*|\.?lock.*)$/;
+const ownName = /^(?:identity|reserve|diary(?:\.new|\.aside)?|(?:quarantined-\d+-)?segment-\d+|\.new-.*|\.?lock.*)$/;
 
 /** The entries of a directory that no node created, or undefined if the directory does not exist. */
 function strangersIn(folder: string): readonly string[] | undefined {

@@ -195,7 +195,7 @@ Folder('is emptied by --fresh, which says what it removes', () => {
   const { prepare, data } = aFolder();
   prepare();
   nodeFolder(data, 8001, 'identity');
-  nodeFolder(data, 8002, 'identity');
+  nodeFolder(data, 8002, 'identity', 'diary', 'diary.new', 'diary.aside');
   assert.match(prepare('--fresh'), `removed ${join(data, '8001')}, ${join(data, '8002')}`);
   assert.not.ok(existsSync(join(data, '8001')));
   assert.is(prepare('--fresh'), 'ready: nothing to remove');
