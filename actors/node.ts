@@ -31,10 +31,10 @@
  * - An exception in any actor is fatal (R-D2). `failed` is called once and must end the process, because XState leaves the
  *   other actors running.
  */
-import { type ActorRefFrom, assign, createActor, type EventObject, enqueueActions, setup } from 'xstate';
+import { type ActorRefFrom, assign, createActor, enqueueActions, setup } from 'xstate';
 import { clock } from './clock.ts';
 import { council } from './council.ts';
-import { type Addresses, addressAt, directory } from './directory.ts';
+import { addressAt, directory } from './directory.ts';
 import { doubles } from './doubles.ts';
 import { election } from './election.ts';
 import type { ConnectionKey, NodeEvent, Recovered } from './events.ts';
@@ -46,47 +46,34 @@ import { handlersFor, link } from './link.ts';
 import { Look } from './look.ts';
 import { metrics } from './metrics.ts';
 import { makeFacade } from './nodeFacade.ts';
-import { makeRecord, type NodeRecord } from './observer/record.ts';
+import {
+  directoryInput,
+  doublesInput,
+  electionInput,
+  formationInput,
+  ingressInput,
+  logOf,
+  metricsInput,
+  type NodeContext,
+  type NodeOptions,
+  pipelineInput,
+  recoveredOf,
+  type Settings,
+  sessionsInput,
+} from './nodeInputs.ts';
+import { makeRecord } from './observer/record.ts';
 import { observer } from './observer.ts';
 import { pipeline } from './pipeline.ts';
-import type { Connection, Past, Ports } from './ports.ts';
+import type { Connection } from './ports.ts';
 import type { NodeId } from './protocol/epoch.ts';
-import type { About } from './protocol/frames.ts';
 import { hasJoined } from './protocol/identityRecord.ts';
 import type { KeyMemory } from './protocol/keyTable.ts';
-import { LogicalLog } from './protocol/logicalLog.ts';
-import { defaultTiming, type TimingConfig } from './protocol/timing.ts';
+import { defaultTiming } from './protocol/timing.ts';
 import { replicator } from './replicator.ts';
 import { sessions } from './sessions.ts';
 import { store } from './store.ts';
 import { deliverInOrder, tell, tellLink } from './system.ts';
 import { wire } from './wire.ts';
-
-export interface NodeOptions {
-  readonly nodeId: NodeId;
-  /** All voters, including this node. */
-  readonly voters: readonly NodeId[];
-  readonly ports: Ports;
-  /** The node with the highest priority is the preferred leader, and the higher id breaks ties. -1000 to 1000. Default: 0. */
-  readonly priority?: number;
-  readonly timing?: TimingConfig;
-  /** The size of a segment file. Default: 32 MiB. */
-  readonly segmentBytes?: number;
-  /** How much of the log's tail is kept in memory. Default: 8 MiB. */
-  readonly tailBytes?: number;
-  /** The capacity of the idempotency key table. It must be the same on all nodes. */
-  readonly keyMemory?: KeyMemory;
-  /** The segments are kept in memory (`--memory`). */
-  readonly memory?: boolean;
-  /** This node's incident history, which peers can query. */
-  readonly past?: Past | null;
-  /** The release and address that this node announces to its peers. */
-  readonly about?: About;
-  /** Called once if the node cannot continue. It must end the process. */
-  readonly failed?: (reason: string) => void;
-  /** Called for every event that is delivered to an actor. */
-  readonly onEvent?: (target: string, event: EventObject) => void;
-}
 
 export interface Node {
   readonly facade: NodeFacade;
@@ -95,16 +82,6 @@ export interface Node {
   stop(): Promise<void>;
   /** The root actor, for tests and inspection. */
   readonly root: ActorRefFrom<typeof nodeMachine>;
-}
-
-type Settings = Required<Omit<NodeOptions, 'failed' | 'onEvent'>> & { readonly record: NodeRecord };
-interface NodeContext extends Settings {
-  readonly recovered: Recovered | null;
-  readonly keys: { last: number };
-  /** Peers that have a link. */
-  readonly linked: Set<NodeId>;
-  readonly addresses: Addresses;
-  readonly stopped: (() => void) | null;
 }
 
 interface FoundPeers {
@@ -338,94 +315,6 @@ export const nodeMachine = setup({
 });
 
 const wordsOf = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));
-
-function recoveredOf({ recovered }: NodeContext): Recovered {
-  if (!recovered) throw new Error('the tree was built before the log was recovered');
-  return recovered;
-}
-/** A temporary copy of the recovered log, used to build actor inputs. The pipeline has its own. */
-const logOf = (context: NodeContext): LogicalLog =>
-  new LogicalLog(recoveredOf(context).log, context.tailBytes, recoveredOf(context).identity.roster);
-
-const committedIn = ({ configurations, commit }: LogicalLog) => configurations.committedAt(commit);
-const metricsInput = (context: NodeContext) => ({
-  self: context.nodeId,
-  clock: context.ports.clock,
-  log: context.ports.log,
-  violations: recoveredOf(context).violations,
-  configuration: committedIn(logOf(context)),
-});
-function ingressInput(context: NodeContext) {
-  const { commit, commitLamport, lastCommittedId: lastId } = logOf(context);
-  const { clock: time, wallClock } = context.ports;
-  const { boot } = recoveredOf(context).identity;
-  const { format } = committedIn(logOf(context));
-  return { self: context.nodeId, boot, clock: time, wallClock, commit, commitLamport, lastId, format };
-}
-function sessionsInput(context: NodeContext) {
-  const log = logOf(context);
-  const { commit, commitLamport, lastCommittedId: lastId } = log;
-  return {
-    self: context.nodeId,
-    boot: recoveredOf(context).identity.boot,
-    clock: context.ports.clock,
-    commit,
-    commitLamport,
-    lastId,
-    lastLamport: log.lastCommittedMessageLamport,
-  };
-}
-const pipelineInput = (context: NodeContext) => ({
-  self: context.nodeId,
-  about: context.about,
-  clock: context.ports.clock,
-  failpoints: context.ports.failpoints,
-  recovered: recoveredOf(context),
-  tailBytes: context.tailBytes,
-});
-function electionInput(context: NodeContext) {
-  const { identity } = recoveredOf(context);
-  const { clock: time, dice, failpoints, log } = context.ports;
-  const { last, configurations } = logOf(context);
-  return {
-    self: context.nodeId,
-    disk: identity.incarnation,
-    configuration: configurations.newest,
-    priority: context.priority,
-    timing: context.timing,
-    promised: identity.promised,
-    promisedTo: identity.promisedTo,
-    position: last,
-    bound: identity.clusterId !== null,
-    damaged: identity.damaged,
-    clock: time,
-    dice,
-    failpoints,
-    log,
-  };
-}
-const directoryInput = (context: NodeContext) => ({
-  self: context.nodeId,
-  addresses: context.addresses,
-  roster: recoveredOf(context).identity.roster,
-  configuration: logOf(context).configurations.newest,
-});
-const doublesInput = ({ nodeId, linked, ports }: NodeContext) => ({
-  self: nodeId,
-  peers: linked,
-  clock: ports.clock,
-  log: ports.log,
-});
-const formationInput = (context: NodeContext) => ({
-  identity: recoveredOf(context).identity,
-  configuration: logOf(context).configurations.newest,
-  about: context.about,
-  priority: context.priority,
-  memoryLost: recoveredOf(context).memoryLost,
-  clock: context.ports.clock,
-  dice: context.ports.dice,
-  log: context.ports.log,
-});
 
 export function createNode(options: NodeOptions): Node {
   const record = makeRecord(options.nodeId, options.ports, () => look.standing);

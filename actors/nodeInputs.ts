@@ -1,0 +1,135 @@
+/** A node's options, the context of its root actor, and the input that each child actor gets from that context. */
+import type { EventObject } from 'xstate';
+import type { Addresses } from './directory.ts';
+import type { Recovered } from './events.ts';
+import type { NodeRecord } from './observer/record.ts';
+import type { Past, Ports } from './ports.ts';
+import type { NodeId } from './protocol/epoch.ts';
+import type { About } from './protocol/frames.ts';
+import type { KeyMemory } from './protocol/keyTable.ts';
+import { LogicalLog } from './protocol/logicalLog.ts';
+import type { TimingConfig } from './protocol/timing.ts';
+
+export interface NodeOptions {
+  readonly nodeId: NodeId;
+  /** All voters, including this node. */
+  readonly voters: readonly NodeId[];
+  readonly ports: Ports;
+  /** The node with the highest priority is the preferred leader, and the higher id breaks ties. -1000 to 1000. Default: 0. */
+  readonly priority?: number;
+  readonly timing?: TimingConfig;
+  /** The size of a segment file. Default: 32 MiB. */
+  readonly segmentBytes?: number;
+  /** How much of the log's tail is kept in memory. Default: 8 MiB. */
+  readonly tailBytes?: number;
+  /** The capacity of the idempotency key table. It must be the same on all nodes. */
+  readonly keyMemory?: KeyMemory;
+  /** The segments are kept in memory (`--memory`). */
+  readonly memory?: boolean;
+  /** This node's incident history, which peers can query. */
+  readonly past?: Past | null;
+  /** The release and address that this node announces to its peers. */
+  readonly about?: About;
+  /** Called once if the node cannot continue. It must end the process. */
+  readonly failed?: (reason: string) => void;
+  /** Called for every event that is delivered to an actor. */
+  readonly onEvent?: (target: string, event: EventObject) => void;
+}
+
+export type Settings = Required<Omit<NodeOptions, 'failed' | 'onEvent'>> & { readonly record: NodeRecord };
+export interface NodeContext extends Settings {
+  readonly recovered: Recovered | null;
+  readonly keys: { last: number };
+  /** Peers that have a link. */
+  readonly linked: Set<NodeId>;
+  readonly addresses: Addresses;
+  readonly stopped: (() => void) | null;
+}
+
+export function recoveredOf({ recovered }: NodeContext): Recovered {
+  if (!recovered) throw new Error('the tree was built before the log was recovered');
+  return recovered;
+}
+/** A temporary copy of the recovered log, used to build actor inputs. The pipeline has its own. */
+export const logOf = (context: NodeContext): LogicalLog =>
+  new LogicalLog(recoveredOf(context).log, context.tailBytes, recoveredOf(context).identity.roster);
+
+const committedIn = ({ configurations, commit }: LogicalLog) => configurations.committedAt(commit);
+export const metricsInput = (context: NodeContext) => ({
+  self: context.nodeId,
+  clock: context.ports.clock,
+  log: context.ports.log,
+  violations: recoveredOf(context).violations,
+  configuration: committedIn(logOf(context)),
+});
+export function ingressInput(context: NodeContext) {
+  const { commit, commitLamport, lastCommittedId: lastId } = logOf(context);
+  const { clock: time, wallClock } = context.ports;
+  const { boot } = recoveredOf(context).identity;
+  const { format } = committedIn(logOf(context));
+  return { self: context.nodeId, boot, clock: time, wallClock, commit, commitLamport, lastId, format };
+}
+export function sessionsInput(context: NodeContext) {
+  const log = logOf(context);
+  const { commit, commitLamport, lastCommittedId: lastId } = log;
+  return {
+    self: context.nodeId,
+    boot: recoveredOf(context).identity.boot,
+    clock: context.ports.clock,
+    commit,
+    commitLamport,
+    lastId,
+    lastLamport: log.lastCommittedMessageLamport,
+  };
+}
+export const pipelineInput = (context: NodeContext) => ({
+  self: context.nodeId,
+  about: context.about,
+  clock: context.ports.clock,
+  failpoints: context.ports.failpoints,
+  recovered: recoveredOf(context),
+  tailBytes: context.tailBytes,
+});
+export function electionInput(context: NodeContext) {
+  const { identity } = recoveredOf(context);
+  const { clock: time, dice, failpoints, log } = context.ports;
+  const { last, configurations } = logOf(context);
+  return {
+    self: context.nodeId,
+    disk: identity.incarnation,
+    configuration: configurations.newest,
+    priority: context.priority,
+    timing: context.timing,
+    promised: identity.promised,
+    promisedTo: identity.promisedTo,
+    position: last,
+    bound: identity.clusterId !== null,
+    damaged: identity.damaged,
+    clock: time,
+    dice,
+    failpoints,
+    log,
+  };
+}
+export const directoryInput = (context: NodeContext) => ({
+  self: context.nodeId,
+  addresses: context.addresses,
+  roster: recoveredOf(context).identity.roster,
+  configuration: logOf(context).configurations.newest,
+});
+export const doublesInput = ({ nodeId, linked, ports }: NodeContext) => ({
+  self: nodeId,
+  peers: linked,
+  clock: ports.clock,
+  log: ports.log,
+});
+export const formationInput = (context: NodeContext) => ({
+  identity: recoveredOf(context).identity,
+  configuration: logOf(context).configurations.newest,
+  about: context.about,
+  priority: context.priority,
+  memoryLost: recoveredOf(context).memoryLost,
+  clock: context.ports.clock,
+  dice: context.ports.dice,
+  log: context.ports.log,
+});
