@@ -1,9 +1,9 @@
 /**
- * Ballot: what a voter knows about leadership, and what it decides from that (R2-R4, R12-R18, R20, R23). Reads no clock
- * and sends nothing: the election actor says when.
+ * A voter's knowledge of the leadership, and the election decisions that follow from it: pre-vote, voting, check quorum and
+ * leadership transfer (R2-R4, R12-R18, R20, R23). It reads no clock and sends nothing; the election actor drives it.
  *
- * A1. `promised` never decreases (R1).
- * A2. A leader that this voter hears is not voted against, but by itself or by the one it hands over to (R12, R17).
+ * - `promised` never decreases (R1).
+ * - While this voter hears a leader, it votes only for that leader or for the target of its leadership transfer (R12, R17).
  */
 import { type Configuration, formedWith, type Incarnation, type Roster } from './configuration.ts';
 import { comparePositions, type Epoch, type NodeId, nextEpoch, ownerOf, type Position } from './epoch.ts';
@@ -29,11 +29,11 @@ export interface Leadership {
   readonly epoch: Epoch;
 }
 
-/** What the role of the asked node means for a vote. */
+/** The parts of this node's role that affect how it answers a request for a vote. */
 export interface Standing {
-  /** Establishing, leading or draining. */
+  /** True while the node is establishing, leading or draining. */
   readonly leads: boolean;
-  /** To whom it is handing over. */
+  /** The target of the leadership transfer in progress, if any. */
   readonly drainingFor: NodeId | null;
 }
 
@@ -42,11 +42,11 @@ const tenureWindowMs = 60_000;
 const penaltyDoublingsMax = 4;
 const greyDoublingsMax = 6;
 const patienceDoublingsMax = 6;
-/** A higher node takes over from the one that it has voted for (R14), but not for ever. */
+/** A higher node may preempt the candidate that it voted for (R14), but only until this many votes have produced no leader. */
 const votesInVainMax = 3;
-/** A peer that has gone for less, in TS, may be restarting: it counts as one whose disk has room. */
+/** A peer that has been silent for less than this many TS may be restarting, so it still counts when we look for disk space. */
 const missedSuspicions = 4;
-/** How long the first leader of all waits for higher ids that have not been seen, in TS. */
+/** How long a new cluster's first candidate waits for higher nodes that it has not seen yet, in multiples of TS. */
 const firstSuspicions = 3;
 
 export class Ballot {
@@ -55,7 +55,7 @@ export class Ballot {
   readonly #config: TimingConfig;
   readonly #measures = new Measures();
   timing: Timing;
-  /** It comes from round trips to a majority: who does not know how long answers take awaits them for too short a time. */
+  /** Whether `timing` is based on round trips to a majority. Without them, a candidate would give up on answers too early. */
   #isTimed: boolean;
 
   #promised: Epoch;
@@ -72,17 +72,17 @@ export class Ballot {
 
   leader: Leadership | null = null;
   leaderHeardAt = Number.NEGATIVE_INFINITY;
-  /** It said in its last ping that it leads no more. */
+  /** Whether the leader's last ping said that it no longer leads. */
   #hasResigned = false;
   noLeaderSince: number;
   nextTryAt: number;
-  /** The cluster was formed in this boot, and has had no leader yet. */
+  /** Whether the cluster was formed during this boot and has not had a leader yet. */
   #isFirst = false;
   #backoffMs = 0;
   #bullied = 0;
-  /** Campaigns in a row that ran out of time, or came to nothing for another one. */
+  /** The number of consecutive campaigns that produced no leader: our own that timed out, and others that we voted for. */
   #inVain = 0;
-  /** After several votes in vain: until then the one that has this vote may win, also if it is lower. */
+  /** After several fruitless votes, we do not preempt the candidate that we voted for before this time, even if it is lower. */
   #awaitsUntil = Number.NEGATIVE_INFINITY;
   #graceUntil = Number.NEGATIVE_INFINITY;
   #greyUntil = Number.NEGATIVE_INFINITY;
@@ -111,12 +111,12 @@ export class Ballot {
     this.position = input.position;
     this.bound = input.bound;
     this.damaged = input.damaged;
-    // R21: it may have promised its leader stickiness before it crashed.
+    // Wait TS after booting: before it crashed, this node may have heard a leader that relies on it not to vote (R21).
     this.noLeaderSince = input.now + this.timing.suspectMs;
     this.nextTryAt = this.noLeaderSince;
   }
 
-  /** The cluster was formed: the others need the boot grace as well, or the one that heard of it first would win. */
+  /** Called when the cluster is formed. Restarts the boot grace period, or the first node to hear the news would always win. */
   bind(roster: Roster, now: number): void {
     if (this.bound) return;
     this.bound = true;
@@ -132,7 +132,7 @@ export class Ballot {
   get promisedTo(): Incarnation | null {
     return this.#promisedTo;
   }
-  /** The promise was given to this very node: another one may have had its id, on another disk (R31). */
+  /** Whether the promise went to this peer on its current disk. An earlier node may have had the same id (R31). */
   hasPromisedTo(peer: NodeId): boolean {
     const disk = this.table.diskOf(peer);
     return this.#promisedTo === null ? this.table.configuration.hasVoter(peer, disk) : this.#promisedTo === disk;
@@ -146,7 +146,7 @@ export class Ballot {
   get measured(): Measured {
     return this.#measures.all;
   }
-  /** What is read right after a pause of its own says how long this node slept, not how far the peer is (R20). */
+  /** Ignores samples taken right after this process was paused: they measure the pause, not the network (R20). */
   noteRtt(peer: NodeId, rttMs: number, now: number): void {
     if (this.inGrace(now)) return;
     this.#measures.roundTrip(peer, rttMs);
@@ -157,14 +157,14 @@ export class Ballot {
   noteFsync(ms: number): void {
     this.#measures.fsyncs.add(ms);
   }
-  /** A promise has been on its way to the disk for so long. It counts at once: the next round may begin before a heartbeat. */
+  /** Records how long a promise took to reach the disk. Retimes at once, as the next round may start before a heartbeat. */
   notePromised(epoch: Epoch, ms: number): void {
     this.durable = Math.max(this.durable, epoch);
     this.#measures.promises.add(ms);
     this.retime();
   }
 
-  /** R20: a timer that fires late means that this node was asleep: nobody is suspected before its sockets are read. */
+  /** A late timer means that this process was paused, so it must read its sockets before it suspects any peer (R20). */
   noteTimer(dueAt: number, now: number): void {
     const lateMs = Math.max(0, now - dueAt);
     if (lateMs > this.timing.suspectMs / 3) this.#graceUntil = now + this.timing.heartbeatMs + this.measured.rttP99Ms;
@@ -181,7 +181,7 @@ export class Ballot {
     return this.table.decides((id) => id === this.self || this.#measures.knows(id));
   }
 
-  // --------------------------------------------------------------------------------------------------- seeing
+  // ----------------------------------------------------------------------------------------- failure detection
 
   quorumConnected(now: number, times = 1): boolean {
     return this.table.quorumConnected(now, times * this.timing.suspectMs);
@@ -193,7 +193,7 @@ export class Ballot {
     const { self, configuration } = this.table;
     return configuration.hasVoter(self, this.table.diskOf(self));
   }
-  /** It votes until the change of voters is done, and then no more: another one should lead (R30). */
+  /** Whether this node votes only until the current membership change ends. If so, another node should lead (R30). */
   get isOutgoing(): boolean {
     const { self, configuration } = this.table;
     return this.#isVoter && !configuration.isNow(self, this.table.diskOf(self));
@@ -201,11 +201,11 @@ export class Ballot {
   get mayVote(): boolean {
     return this.bound && !this.damaged;
   }
-  /** No majority has room: a write could not be committed, and no other leader would change that. */
+  /** Whether no majority has disk space. No write could be committed then, and a different leader would not help. */
   lacksRoom(now: number): boolean {
     return this.table.lacksRoom(this.diskFull, now, missedSuspicions * this.timing.suspectMs);
   }
-  /** Why this node could not lead well. */
+  /** The reason why this node should not lead, or 'none'. */
   unelectable(now: number): Unelectable {
     if (!this.bound || !this.#isVoter) return 'unbound';
     if (this.damaged) return 'damaged';
@@ -226,18 +226,19 @@ export class Ballot {
     this.see(ping.promised);
   }
   /**
-   * Data of this peer comes in while its pings wait behind it: both ways between the two are passable, since a stream goes
-   * on only while its acknowledgements get back. A leader that did not resign is heard by that as well (R12).
+   * Records that data is arriving from the peer while its pings are queued behind that data. This proves that the link works in
+   * both directions, because a stream continues only while its acknowledgements get back. If the peer is the leader and has not
+   * resigned, this also counts as hearing the leader (R12).
    */
   receiving(peer: NodeId, now: number): void {
     this.table.receiving(peer, now);
     if (this.leader?.id === peer && !this.#hasResigned && this.leaderAlive(now)) this.leaderHeardAt = now;
   }
-  /** The ping comes from a leader of this node's epoch or a later one, other than itself. */
+  /** Whether the ping comes from another node that leads in the promised epoch or a later one. */
   namesLeader(ping: Ping): boolean {
     return ping.leading > 0 && ping.leading >= this.#promised && ownerOf(ping.leading) !== this.self;
   }
-  /** Gives whether that is news. */
+  /** Records a sign of life from the leader of `epoch`. Returns whether this is a new leader term. */
   hearLeader(epoch: Epoch, now: number): boolean {
     const news = this.leader?.epoch !== epoch;
     this.leader = { id: ownerOf(epoch), epoch };
@@ -264,7 +265,7 @@ export class Ballot {
 
   // --------------------------------------------------------------------------------------------------- voting
 
-  /** Sets the promise in memory, at once (R3); the caller makes it durable before anybody hears of it. */
+  /** Sets the promise in memory immediately (R3). The caller must make it durable before telling any peer. */
   promise(epoch: Epoch): void {
     invariant(epoch > this.#promised, 'R1', `promise ${epoch} after ${this.#promised}`);
     this.#promised = epoch;
@@ -272,7 +273,7 @@ export class Ballot {
     this.see(epoch);
   }
 
-  /** R12 and R14; no epochs and no logs are compared (R13). */
+  /** Answers a pre-vote: refuses while a leader is heard (R12) or to run instead (R14). Compares no epochs and no logs (R13). */
   judgeProbe(from: NodeId, standing: Standing, now: number): 'ok' | ProbeNo['reason'] {
     if (!this.mayVote) return 'abstain';
     if (standing.leads || (this.leaderAlive(now) && this.leader?.id !== from)) return 'leader';
@@ -312,7 +313,7 @@ export class Ballot {
     return { kind: 'nack', refused, seenEpoch: this.seen, leaderEpoch };
   }
 
-  /** R2: an own epoch above everything seen; the promise to itself is part of it. */
+  /** Opens an epoch of this node's own, above every epoch it has seen, and promises that epoch to itself (R2). */
   openEpoch(): Epoch {
     const epoch = nextEpoch(this.self, Math.max(this.#promised, this.seen));
     this.promise(epoch);
@@ -322,7 +323,7 @@ export class Ballot {
   get won(): boolean {
     return winnerAmong(this.promises, this.self) !== undefined;
   }
-  /** R13. */
+  /** Whether a majority has granted the pre-vote (R13). */
   get isEncouraged(): boolean {
     return this.table.decides((id) => this.oks.has(id));
   }
@@ -331,7 +332,7 @@ export class Ballot {
     if (disk === undefined) return;
     this.promises.set(id, { disk, position, configuration: configuration ?? this.table.configuration });
   }
-  /** The most complete log among the promisers; its own when that is as good (R4). */
+  /** The most complete log among the nodes that promised. This node's own log wins a tie (R4). */
   best(): { readonly id: NodeId; readonly position: Position } {
     return (
       winnerAmong(this.promises, this.self) ?? {
@@ -343,10 +344,11 @@ export class Ballot {
   // --------------------------------------------------------------------------------------------------- timing
 
   /**
-   * When a leaderless node may probe (R15, R21); each failed round moves it. In a cluster that was just formed one that
-   * should come before this node may still be on its way: nodes do not start in the same millisecond, and where links are
-   * long it hears late that it has a majority. A lower one that wins the first race costs a hand-over. (Not at other boots:
-   * there a wait beyond R14's deference loses the race.)
+   * The time at which a node without a leader may start a pre-vote (R15, R21). Each failed round postpones it.
+   *
+   * A newly formed cluster waits longer, because a higher node may still be on its way: nodes do not start at the same moment,
+   * and a distant node learns late that it has a majority. If a lower node wins the first race, that costs a leadership
+   * transfer. Later boots do not add this wait, since a node that waits longer than others defer to it (R14) loses the race.
    */
   probeAt(now: number): number {
     const bootMs = this.#isFirst && this.#awaitsHigher(now) ? firstSuspicions * this.timing.suspectMs : 0;
@@ -363,8 +365,8 @@ export class Ballot {
     );
   }
   /**
-   * On a full disk a promise may wait behind what finds no room (writer.ts). Then this node cannot win, and more promises in
-   * memory would make the leader renew itself (R18), again and again.
+   * Whether this node may start a pre-vote now. On a full disk, a promise can be stuck behind a write that does not fit
+   * (writer.ts). The node cannot win then, and each further promise in memory would make the leader renew its epoch (R18).
    */
   mayProbe(now: number): boolean {
     const isDue = !this.leaderAlive(now) && now >= this.probeAt(now);
@@ -372,16 +374,16 @@ export class Ballot {
     const canWin = this.mayVote && this.#isVoter && !this.leaving && !isWaiting;
     return canWin && isDue && this.quorumConnected(now) && this.#isTimed;
   }
-  /** After a bully's answer: its own probe comes at once, or when the boot grace ends (R14), or when its vote was in vain. */
+  /** Having answered "bully" (R14), probe as soon as the boot grace period and any wait for a candidate we voted for are over. */
   takeOver(now: number): void {
     this.nextTryAt = Math.min(this.nextTryAt, Math.max(now, this.noLeaderSince, this.#awaitsUntil));
   }
-  /** A round that led nowhere: wait a random while. Who cannot win leaves those time that can, and that wait for it (R15). */
+  /** Backs off for a random time after a failed round (R15). A node that cannot win waits longer, to let one that can win run. */
   retryAfterFailure(now: number, dice: number): void {
     const restMs = this.#isOutvoted ? this.campaignMs : 0;
     this.nextTryAt = now + restMs + this.timing.staggerMs * (0.5 + 2.5 * dice);
   }
-  /** By a better log than its own this node does not vote any more (R29). */
+  /** Whether a more complete log than ours says that this node is no longer a voter (R29). */
   get #isOutvoted(): boolean {
     const disk = this.table.diskOf(this.self);
     return [...this.promises.values()].some(
@@ -389,21 +391,22 @@ export class Ballot {
         comparePositions(position, this.position) > 0 && !configuration.hasVoter(this.self, disk),
     );
   }
-  /** Somebody still hears a leader (R14): wait longer each time, up to TS. */
+  /** A voter refused because it still hears a leader (R14). Backs off exponentially, up to TS. */
   retryAfterRefusal(now: number, dice: number): void {
     this.#backoffMs = Math.min(this.timing.suspectMs, Math.max(this.timing.staggerMs / 4, this.#backoffMs * 2));
     this.nextTryAt = now + this.#backoffMs * (0.5 + dice);
   }
 
-  /** Votes came too late, or not at all. */
+  /** Records that a campaign timed out because votes came too late or not at all. */
   campaignedInVain(): void {
     this.#inVain++;
   }
   /**
-   * How long a campaign may take: twice as long each time that this was too short, since nobody knows how slow the disks of
-   * the others are, and a majority may need them. By hand-over it may last as long as the leader waits for it, and as long
-   * again for the votes: nobody stands against it, and a disk that was idle until now may be slow, unmeasured. Given up sooner
-   * it leaves promises to an epoch that nobody leads (R17).
+   * The campaign timeout. It doubles after each failed campaign, because the majority may include disks of unknown slowness.
+   *
+   * In a leadership transfer it is at least twice the transfer timeout: once for as long as the leader waits, and once more for
+   * the votes. No other node competes, and a disk that was idle so far may be slow without having been measured. Giving up
+   * earlier would leave promises to an epoch that has no leader (R17).
    */
   get campaignMs(): number {
     const { candidateMs, handoverMs } = this.timing;
@@ -411,8 +414,8 @@ export class Ballot {
     return this.token === null ? patientMs : Math.max(patientMs, 2 * handoverMs);
   }
   /**
-   * Who has this vote is given the time to win with it: an own probe now would come between (R15). And more time after each vote
-   * that made no leader: where a majority has slow disks, two that take turns would never let each other win.
+   * Gives the candidate that we voted for time to win, since our own pre-vote would disrupt it (R15). The time doubles after each
+   * vote that produced no leader. Otherwise two candidates could keep interrupting each other when a majority has slow disks.
    */
   awaitCandidate(now: number, { handover }: Prepare): void {
     const { candidateMs, handoverMs } = this.timing;
@@ -429,11 +432,11 @@ export class Ballot {
     this.ledAt = now;
     this.#nearSince.clear();
   }
-  /** R16: no majority completed a round trip for twice the time. */
+  /** Check quorum: true when no majority has completed a round trip for 2 TS (R16). */
   lostQuorum(now: number): boolean {
     return !this.inGrace(now) && now - this.ledAt > this.timing.suspectMs && !this.quorumConnected(now, 2);
   }
-  /** R18: some node promised a campaign that died, and will not follow this epoch any more. */
+  /** Whether the leader needs a higher epoch, because a node promised a failed campaign and now rejects this epoch (R18). */
   mustRenew(theirs: Epoch, theirLeader: Epoch, now: number): boolean {
     return (
       theirs > this.#promised &&
@@ -442,7 +445,10 @@ export class Ballot {
       this.quorumConnected(now)
     );
   }
-  /** R23: it may follow and vote, but others should lead for a while; longer each time, until it was well for as long as it can be. */
+  /**
+   * Marks a grey failure: the node may follow and vote, but should not lead for a while (R23). The period doubles each time,
+   * and resets once the node has been healthy for the longest such period.
+   */
   turnGrey(now: number): void {
     const greyMs = 10 * this.timing.suspectMs;
     if (now - this.#greyUntil > greyMs * 2 ** greyDoublingsMax) this.#greys = 0;
@@ -456,12 +462,12 @@ export class Ballot {
   noteFailedHandover(peer: NodeId): void {
     this.#failedHandovers.set(peer, (this.#failedHandovers.get(peer) ?? 0) + 1);
   }
-  /** To whom the lead is to be handed now (R17), or at once when this node should not lead (R17b, full disk). */
+  /** The peer to transfer leadership to now: a steady higher node (R17), or any caught-up one if we must not lead (R17b). */
   successor(now: number): NodeId | null {
     if (this.leaving || this.diskFull || this.isOutgoing) {
       const { suspectMs } = this.timing;
       const heirs = this.table.successors(this.position, now, suspectMs);
-      // One that promised a later epoch takes no lead of this one: a renewal brings it back first (R18).
+      // A peer that promised a later epoch cannot take over from this one. Renewing the epoch must bring it back first (R18).
       if (heirs.some((peer) => this.table.promisedBy(peer) > this.#promised)) return null;
       return heirs.find((peer) => this.#nearSince.has(peer)) ?? null;
     }
@@ -475,7 +481,7 @@ export class Ballot {
     }
     return null;
   }
-  /** Somebody could lead in its place, now or soon. */
+  /** Whether another node could take over the leadership, now or soon. */
   hasHeirs(now: number): boolean {
     return this.table.successors(this.position, now, this.timing.suspectMs).length > 0;
   }

@@ -1,18 +1,18 @@
 /**
- * Batches: the entries that were appended together. The unit of encoding, disk frame, APPEND, DATA, truncation, match
- * and commit (PROTOCOL §2); nothing splits one, and its bytes are the same on every node.
+ * A batch holds entries that were appended together. It is the unit of encoding, disk frames, APPEND, DATA, truncation, match
+ * and commit (PROTOCOL §2). It is never split, and its bytes are the same on every node.
  *
  *   length u32 | crc u32 | version u8 | type u8 | flags u16 | epoch f64 | baseIndex f64 | baseLamport f64 | firstId f64
  *   | count u32 | writes u32 | then each write (write.ts); in a `config` entry, the configuration;
- *   in a `keys` entry, what keyedWrites.ts says
+ *   in a `keys` entry, a key checkpoint (keyedWrites.ts)
  *
- * `crc` is CRC-32 (IEEE 802.3) over everything behind it. A batch holds the writes of many clients; a write holds the
+ * `crc` is CRC-32 (IEEE 802.3) over everything after it. A batch holds the writes of many clients. A write holds the
  * messages of one request, with the tag (origin, boot, n) of the send that brought it (R10a). Message i of a batch has
  * index baseIndex + i, Lamport time baseLamport + i and id firstId + i.
  *
- * A1. A batch is never changed after it was made. `decodeBatch` accepts exactly what `encodeBatch` makes.
- * A2. `version` is the lowest that can say it, and the format that a node must know to read it (R40): 2 is an entry with a
- *     configuration, 3 one with an extent, and what is told of keys, 4 whatever holds a run.
+ * - A batch is immutable. `decodeBatch` accepts exactly what `encodeBatch` produces.
+ * - `version` is the lowest log format that can express the batch, so a node must know that format to read it (R40). Version 2
+ *   adds configurations, 3 adds configurations with an extent and key checkpoints, and 4 adds runs.
  */
 import { crc32 } from 'node:zlib';
 import { ByteReader } from './bytes.ts';
@@ -30,13 +30,13 @@ function versionOf(content: Configuration | ToldKeys): number {
   return hasRuns(content) ? formatOfRuns : extentVersion;
 }
 export const batchHeaderBytes = 52;
-/** A client's batch is at most 4 MiB; a batch may hold one such and what came beside it. */
+/** A client request is at most 4 MiB. This leaves room for one such request plus the writes that arrived with it. */
 export const maxBatchBytes = 8 * 1024 * 1024;
 
 const batchTypes = ['data', 'barrier', 'config', 'keys'] as const;
 export type BatchType = (typeof batchTypes)[number];
 
-/** Flag: at least one write has a key, or a run of them. */
+/** Flag: at least one write has a key or a run of keys. */
 const batchHasKeys = 1;
 
 export interface BatchHeader {
@@ -44,9 +44,9 @@ export interface BatchHeader {
   readonly type: BatchType;
   readonly baseIndex: Index;
   readonly baseLamport: Lamport;
-  /** The id of the first message; of a barrier, the id that the next message will get. */
+  /** The id of the first message. In a barrier (no-op entry), the id that the next message will get. */
   readonly firstId: number;
-  /** Entries in the batch, at least 1; a barrier is one entry and no message. */
+  /** The number of entries, at least 1. A barrier is one entry and holds no message. */
   readonly count: number;
 }
 
@@ -61,7 +61,7 @@ export class Batch implements BatchHeader {
   readonly writeCount: number;
   readonly hasKeys: boolean;
 
-  /** For this module: `encodeBatch` and `decodeBatch` make batches. */
+  /** Internal to this module. Use `encodeBatch` or `decodeBatch` to create a batch. */
   constructor(bytes: Buffer) {
     this.bytes = bytes;
     this.type = batchTypes[bytes[9] as number] ?? 'data';
@@ -77,24 +77,24 @@ export class Batch implements BatchHeader {
   get version(): number {
     return this.bytes[8] as number;
   }
-  /** What a node must know to go on from here (R41). */
+  /** The log format that a node must know to continue the log after this batch (R41). */
   get format(): number {
     return this.type === 'config' ? Math.max(this.version, this.configuration?.format ?? 2) : this.version;
   }
-  /** None in an empty entry, which agrees on format 2 and which older releases can keep (R40). */
+  /** Null also for an empty `config` entry, which switches to format 2 in a way that older releases can store (R40). */
   get configuration(): Configuration | null {
     if (this.type !== 'config' || this.version < configurationVersion) return null;
     const read = decodeConfiguration(this.bytes.subarray(batchHeaderBytes));
     return read === 'malformed' ? null : read;
   }
-  /** In a `keys` entry. Decodes on every call. */
+  /** The key checkpoint in a `keys` entry, or null for other types. Decodes on every call. */
   get told(): ToldKeys | null {
     if (this.type !== 'keys') return null;
     const reader = new ByteReader(this.bytes, batchHeaderBytes);
     const told = readToldKeys(reader);
     return reader.done ? told : null;
   }
-  /** With bytes of its own: what recovery shows is a view of a big block. */
+  /** Copies the bytes. Batches from recovery are views of a large block, which they would otherwise keep in memory. */
   copy(): Batch {
     return new Batch(Buffer.from(this.bytes));
   }
@@ -110,7 +110,7 @@ export class Batch implements BatchHeader {
   get end(): Position {
     return { epoch: this.epoch, index: this.endIndex };
   }
-  /** Messages in the batch: what it adds to the ids. */
+  /** The number of messages, and thus of ids that the batch uses. */
   get messageCount(): number {
     return this.type === 'data' ? this.count : 0;
   }
@@ -129,7 +129,7 @@ export class Batch implements BatchHeader {
     }
   }
 
-  /** The same without their messages. */
+  /** The writes in order, without decoding their messages. */
   outlines(): readonly Outline[] {
     const reader = new ByteReader(this.bytes, batchHeaderBytes);
     const outlines: Outline[] = [];
@@ -149,7 +149,7 @@ export class Batch implements BatchHeader {
   }
 }
 
-/** The one encode in a batch's life. `writes` are empty for a barrier. */
+/** Encodes a batch, which happens only once in its life. `writes` is empty for a barrier. */
 export function encodeBatch(
   header: BatchHeader,
   writes: readonly EncodedWrite[],
@@ -185,13 +185,13 @@ export function encodeBatch(
   return new Batch(bytes);
 }
 
-/** What its first id must be, where the one before it ended at `nextId`: a configuration may leave some out (R42). */
+/** The first id that `batch` must have if the previous batch ended at `nextId`. A configuration may skip ids (R42). */
 export const firstIdBehind = (nextId: number, batch: Batch): number =>
   batch.type === 'config' ? (batch.configuration?.nextIdFrom(nextId) ?? nextId) : nextId;
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
-/** The length that a batch claims for itself, or 0 when `bytes` at `at` cannot begin one. */
+/** The length in the batch header at `at`, or 0 if no batch can start there. */
 export function batchLengthAt(bytes: Buffer, at: number): number {
   if (bytes.length - at < batchHeaderBytes) return 0;
   const length = bytes.readUInt32BE(at);
@@ -199,8 +199,8 @@ export function batchLengthAt(bytes: Buffer, at: number): number {
 }
 
 /**
- * Reads a batch that came from a disk or a peer: checks length, checksum, version and the header's fields, and with
- * `deep` also every write (a peer's batch; a disk's was checked when it came).
+ * Decodes a batch from a disk or a peer, checking its length, checksum, version and header fields. With `deep` it also checks
+ * every write. Batches from peers need that; batches on disk were checked when they arrived.
  */
 export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
   if (bytes.length === 0 || batchLengthAt(bytes, 0) !== bytes.length) return 'malformed';

@@ -1,13 +1,13 @@
 /**
- * Reading and writing of binary formats.
+ * Helpers for reading and writing binary formats.
  *
- * B1. A reader never throws and never reads past its end: after the first fault `ok` is false and every later read
- *     gives an empty value, so that a decoder checks once, at its end.
- * B2. Integers are safe integers (below 2^53); anything else on the wire is a fault. A value has one spelling.
+ * - A reader never throws and never reads past the end. After the first error, `ok` is false and every read returns an empty
+ *   value, so a decoder needs to check only once, at the end.
+ * - Integers must be safe integers (below 2^53); anything else is an error. Each value has exactly one encoding.
  */
 import { isUtf8 } from 'node:buffer';
 
-/** Grows as needed; every number is big-endian. */
+/** A buffer that grows as needed. Fixed-width numbers are big-endian. */
 export class ByteWriter {
   #bytes: Buffer;
   #length = 0;
@@ -20,7 +20,7 @@ export class ByteWriter {
     return this.#length;
   }
 
-  /** May replace `#bytes`: so it is called before that is named. */
+  /** May replace `#bytes`, so call it before evaluating `#bytes`. */
   #reserve(more: number): number {
     const at = this.#length;
     const needed = at + more;
@@ -51,13 +51,13 @@ export class ByteWriter {
     this.#bytes.writeUInt32BE(value >>> 0, at);
     return this;
   }
-  /** Any double; also the fixed-width form of a safe integer. */
+  /** Writes any double. This is also the fixed-width encoding of a safe integer. */
   f64(value: number): this {
     const at = this.#reserve(8);
     this.#bytes.writeDoubleBE(value, at);
     return this;
   }
-  /** A safe integer >= 0 in 1 to 8 bytes, seven bits a byte, lowest first (LEB128). */
+  /** Writes a safe integer >= 0 in 1 to 8 bytes, seven bits per byte, least significant first (LEB128). */
   varint(value: number): this {
     let rest = value;
     while (rest >= 0x80) {
@@ -71,7 +71,7 @@ export class ByteWriter {
     this.#bytes.set(bytes, at);
     return this;
   }
-  /** Length, then bytes. */
+  /** Writes the bytes with a length prefix. */
   bytes(bytes: Uint8Array): this {
     return this.varint(bytes.length).raw(bytes);
   }
@@ -109,7 +109,7 @@ export class ByteReader {
   get left(): number {
     return this.#bytes.length - this.#at;
   }
-  /** Everything was read, and nothing was wrong. */
+  /** Whether the whole input was read without an error. */
   get done(): boolean {
     return this.#ok && this.left === 0;
   }
@@ -151,14 +151,14 @@ export class ByteReader {
     const at = this.#take(8);
     return at < 0 ? 0 : this.#bytes.readDoubleBE(at);
   }
-  /** Nothing that would make every sum with it NaN. */
+  /** Reads a double, rejecting NaN and infinities, which would poison any arithmetic. */
   finite(): number {
     const value = this.f64();
     if (Number.isFinite(value)) return value;
     this.fail();
     return 0;
   }
-  /** A safe integer >= 0 in fixed width. */
+  /** Reads a fixed-width safe integer >= 0. */
   integer(): number {
     const value = this.f64();
     if (Number.isSafeInteger(value) && value >= 0) return value;
@@ -198,7 +198,7 @@ export class ByteReader {
     const at = this.skipText(maxBytes);
     return this.#ok ? this.#bytes.toString('utf8', at, this.#at) : '';
   }
-  /** Checks it all the same; gives where it begins. */
+  /** Validates a string without decoding it. Returns the offset of its first byte. */
   skipText(maxBytes = this.left): number {
     const count = this.varint();
     if (count > maxBytes) this.fail();
@@ -209,7 +209,7 @@ export class ByteReader {
   }
 }
 
-/** As keys are: to look at them costs less than a view of them does. */
+/** A fast path for short strings such as keys: scanning them is cheaper than allocating a view for `isUtf8`. */
 function isShortAscii(bytes: Buffer, from: number, to: number): boolean {
   if (to - from > 128) return false;
   for (let at = from; at < to; at++) if ((bytes[at] as number) > 0x7f) return false;

@@ -1,13 +1,13 @@
 /**
- * What a person may ask of a cluster, and what a leader makes of it (R28, R40). Pure.
+ * Admin requests: the changes that an operator can ask for, and how the leader decides on them (R28, R40). Pure.
  *
- *   {voters: [8001, 8002, {id: 8003, disk: '9f…'}]}   these vote from now on; without a disk, the one that votes or is connected
- *   {format: 3}                                       what older releases cannot read may be written from now on
- *   {first_id: 1200000}                               messages before this one go (R32)
- *   {keep: {bytes: 50e9, seconds: 0}}                 so much is kept from now on; 0: no limit (R37)
- *   {next_id: 1200000}                                the next message gets this id: a restore goes on with those of the back-up
+ *   {voters: [8001, 8002, {id: 8003, disk: '9f…'}]}   set the voters; the disk defaults to the voting or connected one
+ *   {format: 3}                                       allow a log format that older releases cannot read
+ *   {first_id: 1200000}                               trim the messages before this id (R32)
+ *   {keep: {bytes: 50e9, seconds: 0}}                 set the retention; 0 means no limit (R37)
+ *   {next_id: 1200000}                                set the next message's id, so that a restore keeps the backup's ids
  *
- * A1. What would be dangerous is refused, with the reason and the next step.
+ * A dangerous request is refused, with the reason and the next step.
  */
 import { Configuration, type Incarnation, leastGap, maxVoters, newestFormat, type Voter } from './configuration.ts';
 import { type Index, isNodeId, type NodeId } from './epoch.ts';
@@ -25,9 +25,10 @@ export type Change =
   | { readonly keep: Keep };
 export interface Order {
   /**
-   * What the person saw: two who change the cluster at once hear of each other. Null: whatever there is. Such an order may be heard
-   * twice, since it is asked again after a change of leaders. It says what shall be, not what to do, so the second time it is done
-   * already; only what somebody else ordered in between it would take back, for the second it is asked again.
+   * The revision that the operator saw, so that concurrent changes are detected. Null makes the request unconditional.
+   *
+   * An unconditional request can arrive twice, because it is retried after a leader change. It describes the desired state, so
+   * the repeat normally does nothing. It could only undo another change made during the second in which it is retried.
    */
   readonly revision: Index | null;
   readonly change: Change;
@@ -37,26 +38,29 @@ export interface Order {
 export interface Candidate {
   readonly id: NodeId;
   readonly disk: Incarnation;
-  /** Where its peers reach it; empty where it does not say. */
+  /** The address at which its peers reach it, or empty if it does not advertise one. */
   readonly address: string;
-  /** The newest that it knows. */
+  /** The newest log format that it supports. */
   readonly format: number;
-  /** It has nearly all of the log. */
+  /** Whether it has nearly caught up with the log. */
   readonly isNear: boolean;
 }
 
 export type Verdict =
   | { readonly kind: 'append'; readonly configuration: (index: Index) => Configuration | null }
-  /** The start is to move to this message: that takes more than one entry. */
+  /** Move the start of the log to this message. That takes more than one entry. */
   | { readonly kind: 'trim'; readonly firstId: number }
-  /** It is so already. */
+  /** The cluster is already in the requested state. */
   | { readonly kind: 'done' }
   | { readonly kind: 'refused'; readonly code: 'CLUSTER_CHANGED' | 'CLUSTER_REFUSED'; readonly reason: string };
 
 const refuse = (reason: string): Verdict => ({ kind: 'refused', code: 'CLUSTER_REFUSED', reason });
 const listed = (ids: readonly NodeId[]): string => ids.join(', ');
 
-/** `configuration` is settled and committed; `lastId` is that of the newest message, `nextId` the one behind the log's end. */
+/**
+ * Decides on an admin request. `configuration` must be settled and committed. `lastId` is the id of the newest message, and
+ * `nextId` is the next id after the end of the log.
+ */
 export function judgeOrder(
   { revision, change }: Order,
   configuration: Configuration,
@@ -86,7 +90,7 @@ function judgeChange(
   return judgeVoters(change.voters, configuration, connected);
 }
 
-/** Since this one logs can begin anywhere. */
+/** The first log format in which a log can start at any index. */
 export const formatOfTrims = 3;
 const tooOld = refuse(
   `the log can lose messages only in format ${formatOfTrims}, which the cluster has not agreed on yet: upgrade it first`,
@@ -100,7 +104,7 @@ function judgeStart(firstId: number, { format, start }: Configuration, lastId: n
   return { kind: 'trim', firstId };
 }
 
-/** Less would go while somebody still copies it. */
+/** The minimum retention. With less, entries would be trimmed while a learner is still copying them. */
 export const leastKept: Keep = { bytes: 256 * 1024 * 1024, seconds: 10 };
 function judgeKeep({ bytes, seconds }: Keep, configuration: Configuration): Verdict {
   const { format, keep } = configuration;
@@ -123,9 +127,10 @@ function judgeFormat(format: number, configuration: Configuration, connected: re
   const old = there.filter((one) => one.format < format);
   if (old.length > 0)
     return refuse(`${listed(old.map(({ id }) => id))} run an older release, which could not go on: upgrade them first`);
-  // Whoever is down may be lost, and only this format lets another one take its place. With an old release it is refused (R39).
+  // Do not wait for voters that are down: they may be lost for good, and only this format lets us replace them. If one comes
+  // back with an old release, it is refused (R39).
   if (there.length * 2 <= voters.length) return refuse('no majority of the voters is connected: start them first');
-  // Older releases keep an empty entry, so that is how format 2 begins; with one of them a newer format is two entries.
+  // Format 2 starts with an empty entry, because older releases can store that. Going from 1 to a later format takes two entries.
   if (configuration.format < 2) return { kind: 'append', configuration: () => null };
   return {
     kind: 'append',
@@ -137,7 +142,7 @@ function judgeNextId(wanted: number, configuration: Configuration, nextId: numbe
   if (wanted === nextId) return { kind: 'done' };
   if (configuration.format < formatOfTrims)
     return refuse(`the cluster has not agreed on format ${formatOfTrims} yet, which gaps need: upgrade it first`);
-  // What it tells of a rescue must stay.
+  // A configuration holds only one gap, and the record of a rescue must not be overwritten.
   if (configuration.gap.wallTime > 0)
     return refuse('this log was rescued, and has a gap already: restore into a new cluster');
   const least = nextId === 1 ? 2 : nextId + leastGap;
@@ -208,23 +213,23 @@ function judgeVoters(
   };
 }
 
-/** Those that formed the cluster are known by PEERS alone; a newcomer's may not name them. */
+/** Fills in a voter's address. Founders are otherwise known only through PEERS, and a new node's PEERS may not list them. */
 function located(voter: Voter, connected: readonly Candidate[]): Voter {
   const found = connected.find(({ id, disk }) => id === voter.id && disk === voter.disk);
   return voter.address !== '' || !found ? voter : { ...voter, address: found.address };
 }
 
-/** The second entry: only the new set is left (R28). */
+/** The second entry of a joint consensus change, in which only the new set of voters remains (R28). */
 export const settled = (configuration: Configuration): Configuration =>
   new Configuration({
     ...configuration,
     voters: configuration.voters.filter(({ isNow }) => isNow).map((voter) => ({ ...voter, isBefore: true })),
   });
 
-/** Nobody uses up the safe integers by a slip. */
+/** Keeps a mistyped id from using up the safe integers. */
 const maxId = 2 ** 52;
 
-/** Bounds and checks what came from outside. */
+/** Validates an admin request from untrusted input. Returns null if it is invalid. */
 export function orderIn(value: unknown): Order | null {
   if (typeof value !== 'object' || value === null) return null;
   const { revision = null, change } = value as { readonly revision?: unknown; readonly change?: unknown };

@@ -1,64 +1,64 @@
 /**
- * Configuration: which disks vote, and what decides (R26, R27). It stands in the log, in `config` entries; before the first
- * of them the roster counts that the cluster was formed with.
+ * The cluster configuration: which disks vote, and what counts as a majority (R26, R27). It is stored in the log, in `config`
+ * entries. Before the first such entry, the roster that the cluster was formed with applies. Changes use joint consensus:
  *
  *   settled: now = before --a change--> both sets decide --the new one is committed--> settled
  *
- * A1. A disk votes, not an id (R31): under the id of a lost one another disk may stand in the new set.
- * A2. There is one place that counts a majority: `reached`.
+ * - A vote belongs to a disk, not to an id (R31). The new set may hold a different disk under the id of a lost one.
+ * - `reached` is the only place that counts a majority.
  *
  *   format u16 | revision f64 | voters varint | then each: id u16, disk text, sets u8 (1 now, 2 before), address text
- *   | in format 3, where one of these is not 0 (the start: not 1): time f64 | start: index f64, first id f64 | keys from f64
+ *   | in format 3, unless all of these have their default: time f64 | start: index f64, first id f64 | keys from f64
  *   | keep: bytes f64, seconds f64 | gap: first id f64, next id f64, wall time f64
  */
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { type Index, isNodeId, type NodeId, reachedByMajority } from './epoch.ts';
 
-/** A node's life on one disk: drawn when the disk was empty. 16 hexadecimal digits. */
+/** Identifies a node on one particular disk. 16 hexadecimal digits, chosen at random when the disk was empty. */
 export type Incarnation = string;
 export type Roster = ReadonlyMap<NodeId, Incarnation>;
 
-/** Voters in a cluster, at most. */
+/** The maximum number of voters in a cluster. */
 export const maxVoters = 7;
-/** PEERS of a node that joins names them, and itself. */
+/** The PEERS of a joining node lists all voters plus the node itself. */
 export const maxMembers = maxVoters + 1;
 export const maxAddressBytes = 300;
-/** What may be written to logs and folders (R40): 2 has configurations in the log, 3 logs that begin anywhere and have a gap, 4 runs. */
+/** The newest log format (R40). Format 2 adds configurations in the log, 3 adds trimmed logs and id gaps, and 4 adds runs. */
 export const newestFormat = 4;
 
 export interface Voter {
   readonly id: NodeId;
   readonly disk: Incarnation;
-  /** Where its peers reach it, `host:port`; empty where only their PEERS say it. */
+  /** The `host:port` at which its peers reach it, or empty if they know it only from their PEERS. */
   readonly address: string;
   readonly isNow: boolean;
   readonly isBefore: boolean;
 }
 
-/** A gap is at least so wide, unless it is before the first message: nobody takes a line that a back-up has lost for one. */
+/** The minimum width of an id gap, except before the first message, so that lines missing from a backup never pass for a gap. */
 export const leastGap = 1_000_000;
 
-/** What only format 3 can say. */
+/** The fields that require log format 3. */
 interface Extent {
-  /** Seconds that the cluster has been led, up to this entry. */
+  /** The total time for which the cluster has had a leader up to this entry, in seconds. */
   readonly time: number;
-  /** The agreed beginning of the log. The first id may lie within the batch that begins at `index`. */
+  /** The agreed start of the log. `firstId` may be in the middle of the batch that starts at `index`. */
   readonly start: { readonly index: Index; readonly firstId: number };
-  /** Where the idempotency keys of earlier messages are told again; 0: nothing was ever trimmed. */
+  /** The index of the key checkpoint that covers the trimmed messages, or 0 if nothing was ever trimmed. */
   readonly keysFrom: Index;
-  /** How much of the log is kept at least; 0: no limit. */
+  /** The retention: at least this much of the log is kept. 0 means no limit. */
   readonly keep: { readonly bytes: number; readonly seconds: number };
   /**
-   * Ids from `firstId` up to `nextId` have no message, and never will; 0: none. `wallTime`: of the rescue, in seconds; 0 where a
-   * restore went on with the ids that messages had.
+   * The ids from `firstId` up to, but not including, `nextId` have no message and never will. Both are 0 if there is no gap.
+   * `wallTime` is the time of the rescue in seconds, or 0 if a restore made the gap to preserve the original ids.
    */
   readonly gap: { readonly firstId: number; readonly nextId: number; readonly wallTime: number };
 }
 export interface ConfigurationFields extends Partial<Extent> {
   readonly format: number;
-  /** The entry that a person asked for; 0 before the first. */
+  /** The index of the last entry that an admin request produced, or 0 if there was none. */
   readonly revision: Index;
-  /** By id, ascending. */
+  /** Sorted by id. */
   readonly voters: readonly Voter[];
 }
 
@@ -93,7 +93,7 @@ export class Configuration implements ConfigurationFields, Extent {
   readonly gap: Extent['gap'];
   readonly #now: readonly Voter[];
   readonly #before: readonly Voter[];
-  /** No change is under way. */
+  /** True unless a membership change (joint consensus) is in progress. */
   readonly isSettled: boolean;
 
   constructor(fields: ConfigurationFields) {
@@ -111,7 +111,7 @@ export class Configuration implements ConfigurationFields, Extent {
     this.#before = this.isSettled ? this.#now : voters.filter(({ isBefore }) => isBefore);
   }
 
-  /** The greatest value that a majority of both sets has reached; 0 where nobody votes. */
+  /** The greatest value reached by a majority of the old set and a majority of the new set, or 0 if there are no voters. */
   reached(valueAt: (voter: Voter) => number): number {
     const now = reachedByMajority(this.#now.map(valueAt));
     return this.isSettled ? now : Math.min(now, reachedByMajority(this.#before.map(valueAt)));
@@ -122,15 +122,15 @@ export class Configuration implements ConfigurationFields, Extent {
   hasVoter(id: NodeId, disk: Incarnation | undefined): boolean {
     return this.voters.some((voter) => voter.id === id && voter.disk === disk);
   }
-  /** In the set that decides in the end. */
+  /** Whether the node is in the new set, which remains after the change. */
   isNow(id: NodeId, disk: Incarnation | undefined): boolean {
     return this.#now.some((voter) => voter.id === id && voter.disk === disk);
   }
-  /** The id of the next message behind this entry, which would be `nextId` without it (R42). */
+  /** The id of the first message after this entry: `nextId`, unless the gap starts there (R42). */
   nextIdFrom(nextId: number): number {
     return nextId === this.gap.firstId ? this.gap.nextId : nextId;
   }
-  /** It says something that only format 3 can say. */
+  /** Whether any field that requires format 3 differs from its default. */
   get hasExtent(): boolean {
     return numbersOf(this).some((value, i) => value !== numbersOfWhole[i]);
   }
@@ -141,7 +141,7 @@ export class Configuration implements ConfigurationFields, Extent {
 
 export const nobodyVotes = new Configuration({ format: 1, revision: 0, voters: [] });
 
-/** What a cluster was formed with. */
+/** The initial configuration of a cluster that was formed with this roster. */
 export const formedWith = (roster: Roster): Configuration =>
   new Configuration({
     format: 1,
@@ -165,7 +165,7 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
   return out.finish();
 }
 
-/** The last thing in its reader. Faults show in `reader.ok`. */
+/** Reads a configuration, which must be the last thing in the reader. Check `reader.ok` for errors. */
 export function readConfiguration(reader: ByteReader): Configuration {
   const format = reader.u16();
   const revision = reader.integer();

@@ -1,20 +1,20 @@
 /**
- * The configurations that a log holds. The newest one counts, committed or not; when its entry is cut off, the one before it
- * counts again (R26).
+ * The configurations in a log. The newest one applies, whether or not it is committed. If its entry is truncated, the previous
+ * one applies again (R26).
  *
- * A1. All entries are kept that the log has: there are few.
- * A2. Ids are given out without a gap, but where the log says so: before its start, and where a rescue gave some up (R42).
+ * - Every `config` entry in the log is kept in memory, since there are few.
+ * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue skipped some (R42).
  */
 import type { Batch } from './batch.ts';
 import { Configuration, formedWith, nobodyVotes, type Roster } from './configuration.ts';
 import type { Index } from './epoch.ts';
 
-/** Ids that stand in the log in a row. */
+/** A range of consecutive message ids in the log. */
 export interface Ids {
-  /** It may not be given out yet. */
+  /** This id may not have been assigned yet. */
   readonly first: number;
   readonly last: number;
-  /** Why it does not begin where it was asked to; null if it does. */
+  /** Why the range starts later than requested, or null if it does not. */
   readonly missing: 'trimmed' | 'lost' | null;
 }
 
@@ -27,13 +27,13 @@ export class Configurations {
   #first: Configuration;
   readonly #entries: Entry[] = [];
 
-  /** `batches`: the `config` entries of the log, in their order. */
+  /** `batches` are the log's `config` entries, in log order. */
   constructor(roster: Roster | null, batches: readonly Batch[] = []) {
     this.#first = roster ? formedWith(roster) : nobodyVotes;
     for (const batch of batches) this.append(batch);
   }
 
-  /** The cluster was formed: nothing of it is in the log yet. */
+  /** Sets the initial configuration when the cluster is formed. The roster is not stored in the log. */
   formed(roster: Roster): void {
     if (this.#entries.length === 0) this.#first = formedWith(roster);
   }
@@ -41,35 +41,35 @@ export class Configurations {
   get newest(): Configuration {
     return this.#entries.at(-1)?.configuration ?? this.#first;
   }
-  /** Where it stands; 0 for the roster. */
+  /** The index of the newest configuration, or 0 if that is the roster. */
   get newestIndex(): Index {
     return this.#entries.at(-1)?.index ?? 0;
   }
-  /** The newest that is committed. */
+  /** The newest committed configuration. */
   committedAt(commit: Index): Configuration {
     return this.#entries.findLast(({ index }) => index <= commit)?.configuration ?? this.#first;
   }
 
-  /** The newest entry that was made when the cluster had been led for so many seconds (R37); 0 for none. */
+  /** The index of the newest entry written within the first `time` seconds of leader time (R37), or 0 if there is none. */
   datedBy(time: number): Index {
     return (
       this.#entries.findLast(({ configuration }) => configuration.time > 0 && configuration.time <= time)?.index ?? 0
     );
   }
 
-  /** Entries before this one are gone. What they agreed on last holds until a newer one comes, which may not be here yet (R35). */
+  /** Drops the entries before `index` except the last, which applies until a newer one arrives. That can take a while (R35). */
   forgetBefore(index: Index): void {
     const gone = this.#entries.filter((entry) => entry.index < index).length;
     this.#entries.splice(0, Math.max(0, gone - 1));
   }
 
-  /** The log begins anew (R34): of the voters only entries that come tell (R26). */
+  /** Called when the whole log is replaced (R34). The voters are unknown until the next `config` entry arrives (R26). */
   forget(): void {
     this.#first = nobodyVotes;
     this.#entries.length = 0;
   }
 
-  /** Behind this id, as the committed log says: A2. `lowest` is the first one that this node has. */
+  /** The next range of ids after `id`, according to the committed log. `lowest` is the first id that this node still has. */
   idsAfter(id: number, commit: Index, lowest = 1): Ids {
     const { start } = this.committedAt(commit);
     let first = Math.max(id + 1, start.firstId, lowest);

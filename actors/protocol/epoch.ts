@@ -1,8 +1,8 @@
 /**
  * Epochs, positions and quorums: the arithmetic that safety rests on (PROTOCOL §2).
  *
- * An epoch is `round * 65536 + leaderId`. Its owner is in the number, so two nodes can never campaign in the same
- * epoch, and in a tie of rounds the higher id wins: Bully's rule (Garcia-Molina 1982), for free.
+ * An epoch (Raft's term) is `round * 65536 + leaderId`. Because the number includes its owner, two nodes can never campaign in
+ * the same epoch. Within a round the higher id wins, which gives us the Bully rule (Garcia-Molina 1982) for free.
  */
 
 /** A voter's id, 1..65535, unique and never reused. */
@@ -21,7 +21,7 @@ export const ownerOf = (epoch: Epoch): NodeId => epoch % IDS;
 export const roundOf = (epoch: Epoch): number => Math.floor(epoch / IDS);
 export const epochOf = (round: number, owner: NodeId): Epoch => round * IDS + owner;
 
-/** The lowest epoch that `owner` may open after having seen `seen` (R2): strictly greater, and its own. */
+/** The epoch that `owner` opens after it has seen `seen`: its own epoch in the next round (R2). */
 export const nextEpoch = (owner: NodeId, seen: Epoch): Epoch => epochOf(roundOf(seen) + 1, owner);
 
 export const isNodeId = (id: unknown): id is NodeId =>
@@ -40,9 +40,9 @@ export const samePosition = (a: Position, b: Position): boolean => a.epoch === b
 
 export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
-/** The highest value that a majority has reached (R9). `reached` holds one value a voter. */
+/** The highest value that a majority has reached (R9). `reached` holds one value per voter. */
 export function reachedByMajority(reached: readonly number[]): number {
-  // By counting: it is asked several times for each batch, and to sort so few takes longer. Iterators would be made each time.
+  // This runs several times per batch. Counting is faster than sorting so few values, and indexed loops allocate no iterators.
   let best = 0;
   for (let i = 0; i < reached.length; i++) {
     const value = reached[i] as number;

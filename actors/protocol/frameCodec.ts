@@ -1,11 +1,11 @@
 /**
- * The binary form of the frames.
+ * The wire encoding of the frames.
  *
  *   code u8 | crc u32 | lamport f64 | fields of the kind | the bytes of a batch or of writes: APPEND, DATA, FORWARD
  *
- * `crc` is CRC-32 over code, Lamport time and fields; what stands behind them has a checksum of its own, which the fields
- * repeat: two good halves of different frames are no frame. `decodeFrame` never
- * throws: what it cannot read in full is 'malformed', and the link that brought it is closed.
+ * `crc` is CRC-32 over the code, the Lamport time and the fields. The payload after them has its own checksum, which the fields
+ * repeat, so intact halves of two different frames do not pass as a frame. `decodeFrame` never throws. It returns 'malformed'
+ * for anything that it cannot read completely, and the connection is then closed.
  */
 import { crc32 } from 'node:zlib';
 import { Batch, decodeBatch } from './batch.ts';
@@ -41,9 +41,9 @@ interface Codec<F> {
   readonly code: number;
   readonly write: Writer<F>;
   readonly read: Reader<F>;
-  /** What follows the checksummed fields: bytes with a checksum of their own. */
+  /** The payload that follows the fields. It has its own checksum. */
   readonly tail?: (frame: F) => readonly Uint8Array[];
-  /** Completes the fields with what stands behind them. */
+  /** Decodes the payload and adds it to the fields. */
   readonly readTail?: (fields: Omit<F, 'kind'>, tail: Buffer) => Omit<F, 'kind'> | 'malformed';
 }
 
@@ -59,7 +59,7 @@ function readOrder(from: ByteReader): Order {
   if (!order) from.fail();
   return order ?? noOrder;
 }
-/** An address and the number of a process. */
+/** Enough for an address and a process id. */
 const maxPlaceBytes = 128;
 
 const writePosition = (out: ByteWriter, position: Position): void => {
@@ -86,7 +86,7 @@ function withBatch<F>(fields: F & { readonly crc?: number }, tail: Buffer): (F &
   return batch === 'malformed' || batch.crc !== crc ? 'malformed' : ({ ...more, batch } as F & { batch: Batch });
 }
 
-/** Stands for a write whose length is known and whose bytes follow behind the fields. */
+/** A placeholder for a write whose bytes follow after the fields. `count` temporarily holds its length. */
 const unread = (bytes: number): EncodedWrite => ({
   bytes: noBytes,
   count: bytes,
@@ -120,7 +120,7 @@ function readPlace(from: ByteReader): FrameOf<'voters'>['voters'][number] {
   return { id, address };
 }
 
-/** Of a log that begins behind its last configuration, and waits for the next one (R26). */
+/** Encodes "no voters known". The log starts after its last configuration and has not received the next one yet (R26). */
 const nobody = Buffer.alloc(2);
 const isNobody = ({ voters }: Configuration): boolean => voters.length === 0;
 function readVoters(from: ByteReader): Configuration {
@@ -329,7 +329,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     },
     tail: (f) => (f.batch ? [f.batch.bytes] : []),
     readTail: (fields, tail) => {
-      // Field by field: for each batch, a copy of "the rest" would cost more than all that is read.
+      // Copy field by field. This runs for every batch, and an object rest pattern would cost more than all of the decoding.
       const { epoch, previous, commit, readRound, quiet, begins, crc } = fields as typeof fields & { crc?: number };
       const batch = fields.batch && decodeBatch(tail);
       if (batch === 'malformed' || crc !== (batch?.crc ?? 0) || (!batch && tail.length > 0)) return 'malformed';
@@ -401,7 +401,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     write: (out, f) => {
       out.varint(f.ns.length);
       for (const n of f.ns) out.varint(n);
-      // No leader is overloaded without being certain: these two together mean `keysFull`.
+      // 'overloaded' is always certain, so the unused combination of 'overloaded' and not certain encodes `keysFull`.
       const isFull = f.reason === 'keysFull';
       out.bool(f.certain && !isFull).u8(refusals.indexOf(isFull ? 'overloaded' : f.reason));
     },
@@ -470,7 +470,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
     },
     read: (from) => ({ revision: from.integer(), voters: readList(from, 2 * maxVoters, () => readPlace(from)) }),
   },
-  // What people look at begins at 40: it is no part of the replication.
+  // Codes from 40 up are for monitoring and play no part in replication.
   watch: {
     code: 40,
     write: (out, { wanted }) => {

@@ -7,12 +7,12 @@ import type { Wanted } from './watching.ts';
 import type { EncodedWrite } from './write.ts';
 
 export const protocolVersion = 1;
-/** Biggest frame: one batch, and room for the fields before it. */
+/** The largest frame: one batch plus room for the fields before it. */
 export const maxFrameBytes = maxBatchBytes + 4096;
-/** Writes in one FORWARD, at most. */
+/** The maximum number of writes in one FORWARD. */
 export const maxForwarded = 20_000;
 
-/** First on every connection, once; everything after it is bound to that. */
+/** Sent once, as the first frame on a connection. It identifies the sender of all later frames. */
 export interface Hello {
   readonly kind: 'hello';
   readonly version: number;
@@ -20,37 +20,37 @@ export interface Hello {
   readonly from: NodeId;
   readonly incarnation: Incarnation;
   readonly boot: number;
-  /** Rising within a boot of the dialler; of the two sides' numbers the dialler's counts. */
+  /** The connection's number, which increases within one boot of the dialler. Both sides use the dialler's number. */
   readonly connection: number;
-  /** Voters by configuration, ascending. */
+  /** The ids of the configured voters, in ascending order. */
   readonly membership: readonly NodeId[];
   readonly priority: number;
   readonly maxFrameBytes: number;
-  /** The log was kept in memory only, and is gone. */
+  /** Whether the sender kept its log only in memory and has lost it. */
   readonly memoryLost: boolean;
   /** Null on connections below version 3. */
   readonly about: (About & Knowledge) | null;
 }
-/** What people and other nodes want to know of a node. */
+/** Information about a node for operators and for other nodes. */
 export interface About {
   readonly release: string;
-  /** Where its peers reach it, `host:port`; `:port` where it does not know by which address others see it; or empty. */
+  /** The `host:port` at which its peers reach it, just `:port` if it does not know its external host, or empty. */
   readonly address: string;
 }
 interface Knowledge {
-  /** The newest log format that it knows; 2 on connections below version 4. */
+  /** The newest log format that the node supports. Always 2 on connections below version 4. */
   readonly format: number;
 }
 export const formatOf = ({ about }: Pick<Hello, 'about'>): number => about?.format ?? 1;
-/** Formation (R25): the holder of a roster repeats it to virgin voters. */
+/** Cluster formation (R25): a node that has the roster sends it to voters that have not joined a cluster yet. */
 export interface Proposal {
   readonly kind: 'proposal';
   readonly clusterId: string;
   readonly roster: Roster;
 }
 /**
- * Who votes by the newest configuration that the sender has, and where they are; without itself, and those of whom it does not
- * know that. On connections from version 5 on.
+ * The voters in the sender's newest configuration, with their addresses. It omits the sender and any voter whose address the
+ * sender does not know. Sent on connections of version 5 and later.
  */
 export interface Voters {
   readonly kind: 'voters';
@@ -60,11 +60,11 @@ export interface Voters {
 /** The answer to every HELLO (R24). */
 export interface Greeted {
   readonly kind: 'greeted';
-  /** Non-zero only while leading (also establishing, draining) in this boot. */
+  /** The sender's epoch if it is leading (or establishing or draining) in this boot, otherwise 0. */
   readonly epoch: Epoch;
-  /** The highest n of the greeted origin and boot that was appended in this epoch. */
+  /** The highest send number `n` appended in this epoch for the node and boot that sent the HELLO. */
   readonly appended: number;
-  /** The log's end, appended but perhaps not yet fsynced or committed. */
+  /** The index of the last appended entry, which may not be durable or committed yet. */
   readonly last: Index;
 }
 export type Unelectable = 'none' | 'disconnected' | 'damaged' | 'unbound' | 'grey' | 'leaving' | 'disk';
@@ -81,31 +81,31 @@ export interface Ping {
   readonly kind: 'ping';
   /** Sender's monotonic clock, milliseconds. */
   readonly sentAt: number;
-  /** The `sentAt` last received from the addressee, or -1; and how long it was held before this answer. */
+  /** The last `sentAt` received from the recipient, or -1. `heldMs` is the time between receiving it and sending this ping. */
   readonly echo: number;
   readonly heldMs: number;
-  /** Since its last ping the sender got something from the addressee, but no ping: they wait behind data on a thin link. */
+  /** Since its last ping, the sender received data from the recipient but no ping. On a slow link, pings queue behind data. */
   readonly receiving: boolean;
   readonly quorumConnected: boolean;
-  /** Why the sender could not lead well, or 'none'. */
+  /** The reason why the sender should not lead, or 'none'. */
   readonly unelectable: Unelectable;
-  /** The sender's epoch while it leads, else 0. */
+  /** The sender's epoch if it is the leader, otherwise 0. */
   readonly leading: Epoch;
   readonly promised: Epoch;
   readonly seenEpoch: Epoch;
   readonly commit: Index;
   readonly position: Position;
-  /** The sender's own, only if leading. */
+  /** The sender's current read index round. Set only by a leader. */
   readonly readRound: number;
-  /** The newest round heard of the leader of `confirmEpoch`; 0 = none. */
+  /** `confirmRound` is the newest read round received from the leader of `confirmEpoch`, or 0 for none. */
   readonly confirmEpoch: Epoch;
   readonly confirmRound: number;
-  /** With which entry the log begins by agreement (R35), only if leading; 0 on connections below version 5. */
+  /** The agreed start index of the log (R35). Set only by a leader, and 0 on connections below version 5. */
   readonly start: Index;
-  /** Null also on connections below version 5. */
+  /** Null if unknown, and on connections below version 5. */
   readonly space: DiskSpace | null;
 }
-/** In bytes: what the log takes on its disk, and what is free there. */
+/** The size of the log and the free space on its disk, in bytes. */
 export interface DiskSpace {
   readonly log: number;
   readonly free: number;
@@ -126,7 +126,7 @@ export interface ProbeNo {
   readonly seenEpoch: Epoch;
 }
 export const probeNoReasons = ['leader', 'bully', 'abstain'] as const;
-/** Names the leadership that is handed over (R17). */
+/** Identifies the leader term that is being handed over in a leadership transfer (R17). */
 export interface HandoverToken {
   readonly epoch: Epoch;
   readonly by: NodeId;
@@ -140,14 +140,14 @@ export interface Promised {
   readonly kind: 'promise';
   readonly epoch: Epoch;
   readonly position: Position;
-  /** The newest one in the promiser's log (R29); null on connections below version 3: there nothing was ever changed. */
+  /** The newest configuration in the sender's log (R29). Null on connections below version 3, where it cannot have changed. */
   readonly configuration: Configuration | null;
 }
 export interface Nack {
   readonly kind: 'nack';
   readonly refused: Epoch;
   readonly seenEpoch: Epoch;
-  /** Of a live leader heard within TS, else 0. */
+  /** The epoch of a leader that the sender has heard within TS, otherwise 0. */
   readonly leaderEpoch: Epoch;
 }
 export interface Fetch {
@@ -158,10 +158,10 @@ export interface Fetch {
 export interface FetchBack {
   readonly kind: 'fetchBack';
   readonly epoch: Epoch;
-  /** The end of the donor's last entry with an epoch at or below the asked one. */
+  /** The position of the donor's last entry whose epoch is at most the requested one. */
   readonly hint: Position;
 }
-/** The donor's log no longer serves this epoch. */
+/** The donor can no longer serve its log to the candidate of this epoch. */
 export interface Gone {
   readonly kind: 'gone';
   readonly epoch: Epoch;
@@ -170,9 +170,9 @@ export interface Data {
   readonly kind: 'data';
   readonly epoch: Epoch;
   readonly after: Position;
-  /** Further batches follow without being asked for. */
+  /** Whether more batches will follow without another FETCH. */
   readonly more: boolean;
-  /** As in APPEND. */
+  /** See `Append.begins`. */
   readonly begins?: true;
   readonly batch: Batch;
 }
@@ -182,13 +182,13 @@ export interface Append {
   readonly previous: Position;
   readonly commit: Index;
   readonly readRound: number;
-  /** News only: no ACK is wanted. */
+  /** Marks a notification that needs no ACK. */
   readonly quiet: boolean;
-  /** For the sender alone, and not among the bytes: no write waits for this frame, and it may stay so long (link/outbox.ts). */
+  /** Local to the sender and not encoded. No write waits for this frame, so it may be delayed this long (link/outbox.ts). */
   readonly holdMs?: number;
   /**
-   * The sender's log begins with this batch, or is agreed to: whoever lacks `previous` puts it in place of its whole log (R34).
-   * Only where format 3 is agreed.
+   * The sender's log starts with this batch, either on disk or by agreement. A follower that lacks `previous` replaces its whole
+   * log with the batch (R34). Used only from log format 3 on.
    */
   readonly begins?: true;
   readonly batch: Batch | null;
@@ -196,10 +196,10 @@ export interface Append {
 export interface Ack {
   readonly kind: 'ack';
   readonly epoch: Epoch;
-  /** End of the batch of the answered APPEND (R8). */
+  /** The last index of the batch in the APPEND that is being acknowledged (R8). */
   readonly match: Index;
   readonly readRound: number;
-  /** From a damaged node: moves `next`, never `match` (R-D3). */
+  /** Set by a node with a damaged log. Its ACKs advance `next` but never `match`, so they do not count for commits (R-D3). */
   readonly learner: boolean;
 }
 export interface Reject {
@@ -208,8 +208,8 @@ export interface Reject {
   readonly hint: Position;
 }
 /**
- * When a write may first have been tried: what its origin had committed then, or the Lamport time that its client says. Both
- * are one number, as in the first release, which takes every Lamport time for "just now".
+ * The earliest point at which a write may have been tried: either the origin's commit index at that time, or the Lamport time
+ * that the client gave. Both share one number, for compatibility with the first release, which reads any Lamport time as "now".
  */
 export type FirstTry = number;
 const lamportTimes = 2 ** 52;
@@ -221,7 +221,7 @@ export const isTriedBefore = (
 
 export interface ForwardedWrite {
   readonly write: EncodedWrite;
-  /** What is older than the key table's floor is refused. */
+  /** The write is refused if this is before the key table's floor. */
   readonly firstTry: FirstTry;
 }
 export interface Forward {
@@ -233,7 +233,7 @@ export interface ForwardResult {
   readonly n: number;
   readonly firstId: number;
   readonly firstLamport: Lamport;
-  /** Set when the key was known: what the first try had. */
+  /** Set if the key was a duplicate. Holds the metadata of the original write. */
   readonly earlier: { readonly origin: NodeId; readonly seen: number; readonly physicalSeconds: number } | null;
 }
 export interface ForwardOk {
@@ -241,12 +241,12 @@ export interface ForwardOk {
   readonly results: readonly ForwardResult[];
 }
 export const refusals = ['notLeader', 'overloaded', 'keyReused', 'keyExpired', 'diskFull'] as const;
-/** `keysFull` is always certain. The first release does not know it, and is told that the leader is overloaded. */
+/** `keysFull` is always certain. The first release does not know this reason and reads it as 'overloaded'. */
 export type Refusal = (typeof refusals)[number] | 'keysFull';
 export interface ForwardNo {
   readonly kind: 'forwardNo';
   readonly ns: readonly number[];
-  /** Never put into the log in memory nor into an APPEND. */
+  /** True if the writes were never added to the in-memory log or sent in an APPEND. */
   readonly certain: boolean;
   readonly reason: Refusal;
 }
@@ -258,8 +258,8 @@ export interface ReadIndex {
   readonly kind: 'readIndex';
   readonly nonce: number;
   /**
-   * The one that the asker has promised, if it counts as a voter: then it counts for the leader of that epoch, for this read
-   * (R6a). Null also on connections of version 1, which know no such field.
+   * The epoch that the sender has promised, if it counts as a voter. For this read, that confirms the leader of that epoch
+   * (R6a). Null for non-voters and on connections of version 1, which lack this field.
    */
   readonly epoch: Epoch | null;
 }
@@ -274,7 +274,7 @@ export interface ReadIndexNo {
   readonly nonce: number;
 }
 
-/** A person's order on its way to the leader (R28), and what came of it. On connections from version 3 on. */
+/** An admin request forwarded to the leader (R28). TOLD is the reply. Sent on connections of version 3 and later. */
 export interface Ask {
   readonly kind: 'ask';
   readonly nonce: number;
@@ -288,25 +288,25 @@ export interface Told {
 export type OrderAnswer =
   | { readonly kind: 'done'; readonly revision: Index }
   | { readonly kind: 'refused'; readonly code: 'CLUSTER_CHANGED' | 'CLUSTER_REFUSED'; readonly reason: string }
-  /** Not any more: the next leader knows. */
+  /** The recipient no longer leads. Ask the next leader for the outcome. */
   | { readonly kind: 'notLeader' };
 
-/** People look at the sender's page: it wants to show the addressee too. Good for a few seconds. */
+/** Subscribes to the recipient's views, because the sender's dashboard is open. Expires after a few seconds. */
 export interface Watch {
   readonly kind: 'watch';
   readonly wanted: Wanted;
 }
-/** The answer, again and again: a NodeView as JSON text. What is in it nobody has checked. */
+/** Sent repeatedly in reply to WATCH: a NodeView as JSON text. The content has not been validated. */
 export interface View {
   readonly kind: 'view';
   readonly bytes: Buffer;
 }
 
-/** Somebody asks what all nodes kept of some time. On connections from version 6 on. */
+/** Asks for the recipient's incident history of some period. Sent on connections of version 6 and later. */
 export interface RecallAsked {
   readonly kind: 'recall';
   readonly nonce: number;
-  /** Of the answer, from 0 on. */
+  /** The requested part of the answer, counted from 0. */
   readonly part: number;
   readonly question: string;
 }
@@ -315,24 +315,24 @@ export interface Recalled {
   readonly nonce: number;
   readonly part: number;
   readonly parts: number;
-  /** When the question came and this answer left, by the wall clock of who answers. */
+  /** When the question arrived and when this answer was sent, by the responder's wall clock. */
   readonly heardAt: number;
   readonly saidAt: number;
-  /** What is in it nobody has checked. */
+  /** The content has not been validated. */
   readonly bytes: Buffer;
 }
 
 /**
- * Two processes run as one node. Told to whoever has a higher id and is of a release that names its process: the others do
- * not know this frame, or hear both call themselves.
+ * Reports a duplicate node: two processes run with one identity. Sent only to peers with a higher id whose release identifies
+ * its process. Other peers either do not know this frame or are dialled by both processes and notice it themselves.
  */
 export interface Doubled {
   readonly kind: 'doubled';
   readonly node: NodeId;
-  /** Where the one runs that was there first, and where the other. */
+  /** Where the original process runs, and where the duplicate runs. */
   readonly first: string;
   readonly second: string;
-  /** The addressee is that other one. */
+  /** Whether the recipient is the duplicate. */
   readonly toSecond: boolean;
 }
 

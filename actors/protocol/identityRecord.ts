@@ -3,11 +3,11 @@
  *
  *   magic u32 | crc u32 | version u8 | 0 u24 | length u32 | sequence f64, then `length` bytes of JSON, then zeros
  *
- * The version is the log's format: a release that does not know it leaves the folder alone (R41).
+ * The version is the log format. A release that does not know it leaves the data directory alone (R41).
  *
- * A1. A slot is 4 KiB: the biggest identity (seven voters) takes a fifth of that, so it never has to grow.
- * A2. `crc` covers everything behind it up to the end of the JSON. A slot is whole or it is nothing.
- * A3. 'blank' is a slot that nobody ever wrote, all zeros; 'unsupported' a valid one of a newer program.
+ * - A slot is 4 KiB. The largest identity (seven voters) takes a fifth of that, so the file never has to grow.
+ * - `crc` covers everything after it up to the end of the JSON, so a partly written slot is invalid.
+ * - A 'blank' slot is all zeros and was never written. An 'unsupported' slot is valid but comes from a newer release.
  */
 import { crc32 } from 'node:zlib';
 import { type Incarnation, maxMembers, maxVoters, newestFormat, type Roster } from './configuration.ts';
@@ -26,25 +26,25 @@ export interface Identity {
   readonly roster: Roster | null;
   readonly membership: readonly NodeId[];
   readonly promised: Epoch;
-  /** The disk to whose owner it was given; null where an older release wrote it: there only one disk ever had that id (R31). */
+  /** The disk of the node that got the promise (R31). Null if written by an older release, in which an id had only one disk. */
   readonly promisedTo: Incarnation | null;
   readonly boot: number;
-  /** R-D3: the log lost something that had been fsynced. */
+  /** Whether the log has lost data that had been fsynced (R-D3). */
   readonly damaged: boolean;
-  /** Of the log; absent while every release can read it. */
+  /** The log format. Absent as long as every release can read the log. */
   readonly format?: number;
-  /** Ids that were given up, until the log says so itself (R42). */
+  /** The ids that a rescue skipped. Kept here until the log itself records the gap (R42). */
   readonly rescue?: { readonly firstId: number; readonly nextId: number; readonly wallTime: number };
 }
-/** On this disk it is none of those that formed the cluster: they may not know of it, nor its PEERS of them. */
+/** Whether this disk joined after the cluster was formed. The founders may not know of it, and its PEERS may not list them. */
 export const hasJoined = ({ roster, nodeId, incarnation }: Identity): boolean =>
   roster !== null && roster.get(nodeId) !== incarnation;
 
-/** Both ascending. */
+/** Both lists must be in ascending order. */
 export const sameMembers = (a: readonly NodeId[], b: readonly NodeId[]): boolean =>
   a.length === b.length && a.every((id, i) => id === b[i]);
 
-/** 16 hexadecimal digits: two of a kind are not to be expected in any number of clusters that people run. */
+/** Returns 16 random hexadecimal digits, enough to make a collision unlikely in any realistic number of clusters. */
 export function drawId(dice: () => number): string {
   let id = '';
   for (let i = 0; i < 4; i++)
@@ -55,7 +55,7 @@ export function drawId(dice: () => number): string {
 }
 
 export interface Slot {
-  /** The higher one of two is the newer one. */
+  /** The slot with the higher sequence number is the newer one. */
   readonly sequence: number;
   readonly identity: Identity;
 }

@@ -1,23 +1,23 @@
 /**
- * Which keys are old: their entries have been committed for as long as each key is known (R10c), by this node's own clock. They are
- * forgotten when their messages go, or a log that is kept small would be full of keys in the end.
+ * Tracks which idempotency keys are old, meaning committed for longer than the deduplication window (R10c) by this node's clock.
+ * Old keys are dropped when their messages are trimmed. Otherwise a log with a small retention would fill up with keys.
  */
 import type { LogPlace } from './keyedWrites.ts';
 import type { KeyMemory } from './keyTable.ts';
 
-/** So exact is an age, of the time that a key is known. */
+/** The number of samples per deduplication window, which sets the precision of an age. */
 const notes = 64;
 
 export class KeyAge {
   readonly #lastMs: number;
-  /** In their order; of the old ones only the newest. */
+  /** Samples of the commit, oldest first. Of those older than the window, only the newest is kept. */
   readonly #noted: { readonly at: number; readonly end: LogPlace }[] = [];
 
   constructor({ lastMs }: Pick<KeyMemory, 'lastMs'>) {
     this.#lastMs = lastMs;
   }
 
-  /** The log is committed up to `end` now. */
+  /** Records that the log is now committed up to `end`. */
   note(end: LogPlace, now: number): void {
     const newest = this.#noted.at(-1);
     if (newest && now - newest.at < this.#lastMs / notes) return;
@@ -25,7 +25,7 @@ export class KeyAge {
     while ((this.#noted[1]?.at ?? Number.POSITIVE_INFINITY) <= now - this.#lastMs) this.#noted.shift();
   }
 
-  /** The last entry whose key is. */
+  /** The last entry whose keys are old. */
   oldTo(now: number): LogPlace {
     return this.#noted.findLast(({ at }) => at <= now - this.#lastMs)?.end ?? { index: 0, lamport: 0 };
   }

@@ -1,6 +1,6 @@
 /**
- * A keyed digest of a text in 96 bits: HalfSipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast short-input PRF", 2012) with
- * a third word, made like the second one. Who does not know the seed cannot find texts whose digests are alike.
+ * A 96-bit keyed hash of a string: HalfSipHash-2-4 (Aumasson and Bernstein, "SipHash: a fast short-input PRF", 2012), extended
+ * by a third output word that is derived like the second. A client that does not know the seed cannot construct collisions.
  */
 export type HashSeed = readonly [number, number];
 
@@ -8,7 +8,7 @@ const rotated = (value: number, bits: number): number => (value << bits) | (valu
 
 export class KeyHash {
   readonly #seed: HashSeed;
-  /** The digest of the last text. */
+  /** The digest of the string most recently passed to `take`. */
   readonly words = new Uint32Array(3);
 
   constructor(seed: HashSeed) {
@@ -22,7 +22,7 @@ export class KeyHash {
     let v1 = k1 ^ 0xee;
     let v2 = k0 ^ 0x6c79_6765;
     let v3 = k1 ^ 0x7465_6462;
-    // Two characters a word; the last one has one or none, and the length.
+    // Each word holds two characters. The last word holds the length and the remaining character, if any.
     const textWords = (length >> 1) + 1;
     for (let step = 0; step < textWords + 3; step++) {
       const isText = step < textWords;

@@ -1,22 +1,22 @@
 /**
- * A part of the key table: marks, found by the digest of what they are of. Each is 16 bytes of one array, so that millions of
- * them cost the garbage collector nothing.
+ * One shard of the key table: a hash table of key digests ("marks"). Each takes 16 bytes of a single typed array, so millions
+ * of them cost the garbage collector nothing.
  *
  *   digest u32 | digest u32 | batch, high half u16, from u8, to u8 | batch, low half u32
  *
- * `batch` is where the mark's batch begins, below 2^48; 0 is a free slot. Slots are taken from the digest's own place on.
+ * `batch` is the base index of the mark's batch and is below 2^48; 0 means a free slot. Collisions use linear probing.
  *
- * Until somebody asks for one, they only stand in a row: so a start takes millions of them in no time.
+ * Until the first lookup, marks are only appended and not hashed into place, so that startup can load millions of them quickly.
  *
- * A1. Marks up to the floor are forgotten. They stay until there is no room for another one: then all is laid out anew, which is
- *     soon done, since a part is small.
+ * Marks at or below the floor count as forgotten. They stay until the shard runs out of room and is rehashed, which is quick
+ * because a shard is small.
  */
 import type { Index } from './epoch.ts';
 
 const words = 4;
 const fewestSlots = 8;
 const halfIndex = 2 ** 32;
-/** Of the slots, at most; and how many may be taken behind a new layout. */
+/** The load factor that triggers a rehash. The rehash doubles the table if the live marks exceed `roomy`. */
 const fullest = 0.75;
 const roomy = 0.72;
 
@@ -25,7 +25,7 @@ export class KeyMarks {
   #taken = 0;
   #isRow = true;
 
-  /** With room for so many. */
+  /** Reserves room for `expected` marks. */
   constructor(expected = 0) {
     let slots = fewestSlots;
     while (slots * fullest < expected) slots *= 2;
@@ -37,7 +37,7 @@ export class KeyMarks {
     this.#put(a, b, (Math.floor(batch / halfIndex) << 16) | places, batch % halfIndex);
   }
 
-  /** Where the newest batch begins that has one of these places of this stem; 0 for none above the floor. */
+  /** The base index of the newest batch that has this stem with a suffix in `from`..`to`, or 0 if none is above the floor. */
   find(a: number, b: number, from: number, to: number, floor: Index): Index {
     if (this.#isRow) this.#layOut(floor, false);
     const slots = this.#slots;

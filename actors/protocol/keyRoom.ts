@@ -1,16 +1,17 @@
 /**
- * How fast new keys may come, so that the table knows each for as long as is promised (R10c): a bucket that leaks.
+ * A leaky bucket that limits the rate of new idempotency keys, so that each stays in the key table for the whole deduplication
+ * window (R10c).
  *
- * A1. Whenever a leader takes a key, the marks of the last t milliseconds are at most `burst + t * perMs`, and those of
- *     `lastMs` fewer than always fit into the table. This holds across leaders and restarts, by nobody's clock but the
- *     leader's, which need only run at the right speed: what others appended counts as if it had come when it was heard of,
- *     and after a start the bucket is full. So a new leader never thinks that there is more room than there is.
+ * Whenever a leader accepts a key, at most `burst + t * perMs` marks were added in the last t milliseconds, so the marks of the
+ * last `lastMs` always fit into the table. This holds across leader changes and restarts, and relies only on the rate of the
+ * leader's own clock. Marks that other leaders appended count from when this node learned of them, and those found at startup
+ * count as brand new. A new leader therefore never overestimates the remaining room.
  */
 import type { KeyMemory } from './keyTable.ts';
 
-/** Of the table's marks so many may come at once, when few came before. */
+/** The share of the table's capacity that may arrive in one burst after a quiet period. */
 const burstShare = 1 / 8;
-/** Left for a clock that runs too fast. */
+/** A safety margin for a clock that runs too fast. */
 const spareShare = 1 / 64;
 
 export class KeyRoom {
@@ -19,7 +20,7 @@ export class KeyRoom {
   #level: number;
   #at: number;
 
-  /** `marks` are in the table now; who knows since when. */
+  /** `marks` is the number of marks already in the table. Their age is unknown, so they count as new. */
   constructor({ volumes, marks: each, lastMs }: KeyMemory, marks: number, now: number) {
     const sure = (volumes - 1) * each;
     this.#burst = Math.floor(sure * burstShare);
@@ -28,13 +29,13 @@ export class KeyRoom {
     this.#at = now;
   }
 
-  /** So many marks are committed. No leader takes more than a burst: what is beyond came earlier than it was heard of. */
+  /** Adds committed marks. No leader accepts more than a burst, so any excess must be older than it appears and is ignored. */
   committed(marks: number, now: number): void {
     this.#level = Math.min(this.#levelAt(now) + marks, this.#burst);
     this.#at = now;
   }
 
-  /** Whether one more may be taken, beside so many that are not committed yet. */
+  /** Whether there is room for one more mark in addition to the `uncommitted` ones. */
   isLeft(uncommitted: number, now: number): boolean {
     return this.#levelAt(now) + uncommitted + 1 <= this.#burst;
   }

@@ -1,15 +1,15 @@
 /**
- * Idempotency keys: which keys are known, and in which batch the write of each stands. A function of the committed log, so that
- * every node has the same table, and the same key gives the same answer across a change of leaders (PROTOCOL §8).
+ * The deduplication table: maps each known idempotency key to the batch that holds its write. It is a function of the committed
+ * log, so every node has the same table, and a key gets the same answer after a leader change (PROTOCOL §8).
  *
- * What is kept are marks. Keys that follow on each other in a batch and differ only in the number at their end, as those of a
- * session do, share one: up to a hundred of them.
+ * The table stores key digests, called marks. Up to a hundred consecutive keys in a batch share one mark if they differ only in
+ * their trailing number, as the keys of a session do. Marks are grouped into generations, called volumes.
  *
- * K1. Only newer marks push a mark out: the newest `(volumes - 1) * marks` are always known (R10b). How fast they may come is
- *     the leader's business (keyRoom.ts).
- * K2. Below the floor keys may have been forgotten: what may have been tried before is refused as unknown (R10d).
- * K3. A `keys` entry tells keys again whose messages go (R33). To who has had those it only says where they stand now; a table
- *     of a log that began behind them gets the same marks by it, and what was counted until then.
+ * - Only newer marks evict a mark, so the newest `(volumes - 1) * marks` are always known (R10b). The leader limits how fast
+ *   they arrive (keyRoom.ts).
+ * - Keys below the floor may have been forgotten. A write that may have been tried before the floor is refused as unknown (R10d).
+ * - A `keys` entry is a checkpoint of the keys whose messages are being trimmed (R33). A table that already has those keys only
+ *   learns their new location. A table whose log starts after them gets the same marks and volume counts from the checkpoint.
  */
 import type { Batch } from './batch.ts';
 import type { Epoch, Index } from './epoch.ts';
@@ -20,13 +20,13 @@ import { KeyMarks } from './keyMarks.ts';
 import { type Keys, type Span, spanOf, spansOf } from './keys.ts';
 import { type BatchMarks, toldAt, wholeAt, wordsOfBatch, wordsOfMark } from './packedMarks.ts';
 
-/** What nodes remember of keys; all of a cluster the same. */
+/** The size of the deduplication table. It must be the same on all nodes of a cluster. */
 export interface KeyMemory {
-  /** The marks of the oldest one are forgotten all at once. */
+  /** The number of volumes. The marks of the oldest volume are evicted all at once. */
   readonly volumes: number;
-  /** In each volume; a little more where a batch ends behind it. */
+  /** The number of marks per volume. A volume may hold slightly more, because a batch is not split. */
   readonly marks: number;
-  /** How long a key is known at the least. */
+  /** The deduplication window: the minimum time for which a key is remembered. */
   readonly lastMs: number;
 }
 
@@ -35,7 +35,7 @@ interface Volume {
   /** The last entry of its newest batch. */
   end: LogPlace;
 }
-/** The entry that tells the keys of the batches which begin there. */
+/** Says that the checkpoint at `entry` holds the keys of the batches whose base index is in `from`..`to`. */
 interface Told {
   readonly from: Index;
   readonly to: Index;
@@ -46,23 +46,23 @@ const parts = 1024;
 export class KeyTable {
   readonly memory: KeyMemory;
   readonly #hash: KeyHash;
-  /** Of which stem the hash has the digest. */
+  /** The stem whose digest `#hash` currently holds. */
   #stem: string | undefined;
   #parts: (KeyMarks | undefined)[] = Array(parts);
   #volumes: Volume[] = [];
-  /** It has had all batches from here on. */
+  /** The table has seen every batch from this index on. */
   knownFrom: Index = 1;
   #told: readonly Told[] = [];
-  /** A leader looks at its batch twice: when it appends it, and when that is committed. */
+  /** A cache, because a leader needs a batch's marks twice: when it appends the batch and when it commits it. */
   readonly #marks = new WeakMap<Batch, BatchMarks>();
   floor: LogPlace;
-  /** Of the log's very first entry, as it was told; 0 while nothing was. */
+  /** The epoch of the log's very first entry according to a key checkpoint, or 0 before any checkpoint. */
   firstEpoch: Epoch = 0;
   readonly #expectedInPart: number;
 
   /**
-   * With the `floor` of another one it becomes the same, once it has been given what that one had behind it: `expected` marks, and
-   * what is new.
+   * To rebuild a table, pass its `floor` and then add everything after that floor. `expected` is the number of marks to reserve
+   * room for.
    */
   constructor(memory: KeyMemory, seed: HashSeed = [0, 0], floor: LogPlace = { index: 0, lamport: 0 }, expected = 0) {
     this.floor = floor;
@@ -71,7 +71,7 @@ export class KeyTable {
     this.#hash = new KeyHash(seed);
   }
 
-  /** Of marks. */
+  /** The number of marks. */
   get count(): number {
     return this.#volumes.reduce((sum, { count }) => sum + count, 0);
   }
@@ -80,33 +80,33 @@ export class KeyTable {
     return this.#volumes.length === 0 && this.#told.length === 0;
   }
 
-  /** Where the batch begins that holds the key's write; 0 when the key is not known. */
+  /** The base index of the batch that holds the key's write, or 0 if the key is unknown. */
   find(key: string): Index {
     return this.findAny(spanOf(key));
   }
-  /** The same for any of these keys. */
+  /** Like `find`, for any key in the span. */
   findAny({ stem, from, to }: Span): Index {
     const words = this.#digest(stem);
     const part = this.#parts[(words[2] as number) % parts];
     return part?.find(words[0] as number, words[1] as number, from, to, this.floor.index) ?? 0;
   }
 
-  /** K2: the keys of that time. */
+  /** Whether keys from the time of `firstTry` may have been evicted (R10d). */
   mayHaveForgotten(firstTry: FirstTry): boolean {
     return isTriedBefore(firstTry, this.floor);
   }
 
-  /** Where the keys of the batch that begins there are told again; itself where they are not. */
+  /** The index of the checkpoint that holds the keys of this batch, or `batch` itself if no checkpoint does. */
   placeOf(batch: Index): Index {
     return this.#told.findLast(({ from, to }) => from <= batch && batch <= to)?.entry ?? batch;
   }
 
-  /** Whether anything is still found by this `keys` entry. */
+  /** Whether any known key is still looked up through this `keys` entry. */
   needs(entry: Index): boolean {
     return this.#told.some((told) => told.entry === entry && told.to > this.floor.index);
   }
 
-  /** The log begins with the entry `first`. */
+  /** Clears the table for a log that now starts at index `first`. */
   beginAnew(first: Index): void {
     this.#parts = Array(parts);
     this.#volumes = [];
@@ -115,23 +115,23 @@ export class KeyTable {
     this.floor = { index: 0, lamport: 0 };
   }
 
-  /** K3: what is told of all committed batches. */
+  /** The table's state after all committed batches, for a key checkpoint. */
   remembered(firstEpoch: Epoch): KeysMemory {
     return { firstEpoch, floor: this.floor, volumes: this.#volumes.map((volume) => ({ ...volume })) };
   }
 
-  /** The next committed batch. */
+  /** Adds the next committed batch. */
   commit(batch: Batch): { readonly count: number } {
     return { count: batch.hasKeys || batch.type === 'keys' ? this.add(this.marksOf(batch)) : 0 };
   }
-  /** How many marks are new. */
+  /** Returns the number of new marks. */
   add(marks: BatchMarks): number {
     if (marks.told) return this.#hear(marks.baseIndex, marks.told);
     const { baseIndex, endIndex, endLamport, count, words } = marks;
     if (count > 0) this.#add(baseIndex, { index: endIndex, lamport: endLamport }, words, 0, count);
     return count;
   }
-  /** By `packMarks`: of these batches those whose keys are not forgotten yet. */
+  /** Adds the output of `packMarks`, skipping batches at or below the floor. */
   addPacked(words: Uint32Array): void {
     for (let from = 0; from < words.length; ) {
       const baseIndex = wholeAt(words, from);
@@ -155,7 +155,7 @@ export class KeyTable {
     this.#put(words, baseIndex, from, from + count * wordsOfMark);
   }
 
-  /** K3. */
+  /** Applies a key checkpoint. Returns the number of marks that the table did not have yet. */
   #hear(entry: Index, { memory, batches }: NonNullable<BatchMarks['told']>): number {
     let count = 0;
     const from = batches[0]?.baseIndex ?? 0;
@@ -171,7 +171,7 @@ export class KeyTable {
     this.#told = batches.length > 0 ? [...kept, { from, to, entry }] : kept;
     if (!memory) return count;
     this.firstEpoch = memory.firstEpoch;
-    // While a log is read again the floor may be further already.
+    // During replay, the floor may already be past that of the checkpoint.
     if (memory.floor.index > this.floor.index) this.floor = memory.floor;
     const { index } = this.floor;
     this.#volumes = memory.volumes.filter(({ end }) => end.index > index).map((volume) => ({ ...volume }));
@@ -190,7 +190,7 @@ export class KeyTable {
     }
   }
 
-  /** The one that is being filled. */
+  /** The volume that is being filled. Opening a new one may evict the oldest. */
   #volume(): Volume {
     const newest = this.#volumes.at(-1);
     if (newest && newest.count < this.memory.marks) return newest;

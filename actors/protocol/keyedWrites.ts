@@ -1,18 +1,18 @@
 /**
- * What is still known of keyed writes whose messages are gone (R33): the body of a `keys` entry, which tells it again behind the
- * new start of the log.
+ * The encoding of a key checkpoint, the body of a `keys` entry. It preserves what deduplication needs to know about keyed writes
+ * whose messages are trimmed, and is stored after the new start of the log (R33).
  *
- *   has memory bool | then: first epoch f64 | floor | volumes varint | of each: marks varint, end   | places: index, lamport varint
- *   | batches varint | of each: begin varint | writes varint | of each: key as the previous one up to a byte varint, rest text
- *   | hash of the body | first id, first Lamport time, messages varint | is as the previous one bool | else origin u16, seen varint,
- *   physical seconds f64
+ *   has memory bool | if so: first epoch f64 | floor | volumes varint | each: marks varint, end   (places: index, lamport varint)
+ *   | batches varint | each: base index varint | writes varint | each: bytes shared with the previous key varint, rest text
+ *   | hash of the body | first id, first Lamport time, messages varint | same as previous write bool | if not: origin u16,
+ *   seen varint, physical seconds f64
  *
- * Of a run there stand 255 in place of that byte, the run in place of the rest, and a short hash of each message.
+ * A run has 255 in place of the shared byte count, the run in place of the rest of the key, and a short hash of each message.
  *
- * Begins, ids and Lamport times are told by how much they rise. So a write of a session takes some twenty bytes and its hash, a
- * message of a run eight.
+ * Base indexes, ids and Lamport times are delta-encoded. A write of a session takes about twenty bytes plus its hash, and a
+ * message of a run takes eight.
  *
- * A1. A batch is told whole or not at all: so it leaves the same marks in every key table (keyTable.ts).
+ * A batch is checkpointed completely or not at all, so it leaves the same marks in every key table (keyTable.ts).
  */
 import { type ByteReader, ByteWriter } from './bytes.ts';
 import type { Epoch, Index, Lamport, NodeId } from './epoch.ts';
@@ -29,7 +29,7 @@ import {
   writeRun,
 } from './keys.ts';
 
-/** The beginning of the whole one. */
+/** A short hash is this prefix of the full body hash. */
 export const shortHashBytes = 8;
 const runMark = 255;
 
@@ -37,19 +37,19 @@ export interface KeyedWrite {
   readonly firstId: number;
   readonly firstLamport: Lamport;
   readonly count: number;
-  /** As a text, which keeps nothing else in memory. Of a run, the short ones of all its messages. */
+  /** A string, so that it keeps no larger buffer alive. For a run, the concatenated short hashes of its messages. */
   readonly bodyHash: string;
   readonly origin: NodeId;
   readonly seen: number;
   readonly physicalSeconds: number;
   readonly run?: KeyRun;
 }
-/** In the order of the log; a run under its first key. */
+/** Writes by key, in log order. A run is listed under its first key. */
 export type KeyedWrites = ReadonlyMap<string, KeyedWrite>;
 
 export const keysOf = (writes: KeyedWrites): readonly Keys[] => [...writes].map(([key, { run }]) => run ?? key);
 
-/** Finds the write of any of their keys; of a run, as if its message had come alone. */
+/** Returns a function that looks up the write for a key. A key within a run yields a write of that single message. */
 export function finderIn(writes: KeyedWrites): (key: string) => KeyedWrite | undefined {
   const runs = new Map<string, KeyedWrite[]>();
   for (const write of writes.values()) {
@@ -75,18 +75,18 @@ export interface LogPlace {
   readonly index: Index;
   readonly lamport: Lamport;
 }
-/** What counts of all entries before this one, also for who does not have them. */
+/** The key table's state as of this entry, for nodes that do not have the earlier entries. */
 export interface KeysMemory {
-  /** Of the log's very first entry: a part of its name. */
+  /** The epoch of the log's very first entry, which is part of the `Log-Id`. */
   readonly firstEpoch: Epoch;
-  /** As in keyTable.ts. */
+  /** See keyTable.ts. */
   readonly floor: LogPlace;
   readonly volumes: readonly { readonly count: number; readonly end: LogPlace }[];
 }
 export interface ToldKeys {
-  /** In the last entry before the start moves. */
+  /** Set only in the checkpoint's last entry, just before the start of the log moves. */
   readonly memory: KeysMemory | null;
-  /** Ascending. */
+  /** In log order. */
   readonly batches: readonly ToldBatch[];
 }
 
@@ -143,7 +143,7 @@ export function encodeToldKeys({ memory, batches }: ToldKeys): Buffer {
   return out.finish();
 }
 
-/** Faults show in `from.ok`. */
+/** Check `from.ok` for errors. */
 export function readToldKeys(from: ByteReader): ToldKeys {
   const memory = from.bool() ? readMemory(from) : null;
   const batches: ToldBatch[] = [];

@@ -1,19 +1,19 @@
 /**
- * What a write is known by: one key, or a run of them. The messages of a run have the keys `session:first`, `session:first + 1`
- * and so on, each its own (R10e).
+ * Idempotency keys. A write has either one key or a run of keys. In a run each message has its own key: `session:first`,
+ * `session:first + 1` and so on (R10e).
  *
- * Keys are looked up by spans: those that differ only in their last two digits have the same stem, and a place in it.
+ * Keys are looked up by span. Keys that differ only in their last two digits share a stem, and the digits give their place in it.
  *
- * A1. A run covers exactly the places that its keys have one by one.
+ * A run covers exactly the places that its keys would cover individually.
  */
 import { hash } from 'node:crypto';
 import type { ByteReader, ByteWriter } from './bytes.ts';
 
 export const maxKeyBytes = 128;
 export const bodyHashBytes = 16;
-/** A leader may have to take one apart in one go. */
+/** Limited because a leader may have to split a whole run into single writes in one step. */
 export const maxKeysInRun = 1_000;
-/** Since this log format there are runs. */
+/** The first log format that supports runs. */
 export const formatOfRuns = 4;
 
 export interface KeyRun {
@@ -23,11 +23,11 @@ export interface KeyRun {
 }
 export type Keys = string | KeyRun;
 
-/** Of message `i` of a run. */
+/** The key of message `i` in a run. */
 export const keyIn = ({ session, first }: Pick<KeyRun, 'session' | 'first'>, i: number): string =>
   `${session}:${first + i}`;
 
-/** Which message of the run has this key; -1 for none. */
+/** The index of the run's message that has this key, or -1 if there is none. */
 export function indexIn(run: KeyRun, key: string): number {
   const i = Number(key.slice(run.session.length + 1)) - run.first;
   return Number.isInteger(i) && i >= 0 && i < run.count && keyIn(run, i) === key ? i : -1;
@@ -40,14 +40,14 @@ export function isRun(run: KeyRun): boolean {
 }
 export const writeRun = (out: ByteWriter, { session, first, count }: KeyRun): ByteWriter =>
   out.text(session).varint(first).varint(count);
-/** Faults show in `from.ok`. */
+/** Check `from.ok` for errors. */
 export function readRun(from: ByteReader): KeyRun {
   const run = { session: from.text(maxKeyBytes), first: from.varint(), count: from.varint() };
   if (!isRun(run)) from.fail();
   return run;
 }
 
-/** Places are the last two digits of a key: 0 to 99; only one: 100 to 109; none: 110. The stem is what stands before them. */
+/** A key's place is 0 to 99 if it ends in two digits, 100 to 109 if in one, and 110 if in none. The stem precedes the digits. */
 export interface Span {
   readonly stem: string;
   readonly from: number;
@@ -77,7 +77,7 @@ function digitAt(key: string, at: number): number {
   return digit >= 0 && digit <= 9 ? digit : -1;
 }
 
-/** Digest of the messages themselves, so that a retry may spell the same message in another way. */
+/** Hashes the messages rather than the request body, so that a retry may encode the same message differently. */
 export function bodyHashOf(contents: readonly Buffer[]): Buffer {
   const body = Buffer.allocUnsafe(contents.reduce((sum, { length }) => sum + 4 + length, 0));
   let at = 0;
@@ -86,6 +86,6 @@ export function bodyHashOf(contents: readonly Buffer[]): Buffer {
     body.set(content, at);
     at += content.length;
   }
-  // In one call and by way of a text: a hash object, and a buffer outside the pool, cost more than the digest of a message.
+  // Hash in one call and go through a string. A Hash object and an unpooled buffer would cost more than the digest itself.
   return Buffer.from(hash('sha256', body, 'binary').slice(0, bodyHashBytes), 'latin1');
 }

@@ -1,24 +1,24 @@
 /**
- * The log as the protocol sees it: which entry is of which epoch, where it ends, what is committed, and the bytes of its
- * newest part. Where the bytes lie on disk is the writer's business.
+ * The log as the protocol sees it: the epoch of each entry, the end, the commit index, and the newest batches (the tail), which
+ * are kept in memory. Only the writer knows where the bytes are on disk.
  *
- * A1. The tail holds every batch above the commit, so that a cut is always within it; older ones as the budget allows.
- * A2. Nothing at or below the commit is ever replaced (R7): `cutAfter` throws.
- * A3. Batches join without gaps in index, and in id but where a configuration makes one (R42).
- * A4. The log may begin anywhere (R34, R35). What stands before its beginning was committed: whoever leads has the same there.
+ * - The tail holds every uncommitted batch, so truncation always stays within it. It holds older batches as its budget allows.
+ * - A committed entry is never replaced (R7); `cutAfter` throws instead.
+ * - Indexes are contiguous. So are ids, except where a configuration declares a gap (R42).
+ * - The log may start at any index (R34, R35). Everything before its start was committed, so every leader agrees on it.
  */
 import { type Batch, firstIdBehind } from './batch.ts';
 import type { Roster } from './configuration.ts';
 import { Configurations, type Ids } from './configurations.ts';
 import { type Epoch, type Index, type Lamport, type Position, samePosition, start } from './epoch.ts';
 
-/** Entries `firstIndex` up to the next run were made in `epoch`. */
+/** The entries from `firstIndex` up to the next run were created in `epoch`. */
 export interface EpochRun {
   readonly epoch: Epoch;
   readonly firstIndex: Index;
 }
 
-/** What is known of the log at one place: between two batches. */
+/** The state of the log at a boundary between two batches. */
 export interface LogMark {
   readonly position: Position;
   readonly lamport: Lamport;
@@ -27,29 +27,29 @@ export interface LogMark {
 }
 export const logStart: LogMark = { position: start, lamport: 0, nextId: 1 };
 
-/** Of a log that begins with `batch`, behind `previous`: all else that must be known stands in the batch's header. */
+/** The mark between `previous` and `batch`. Everything but the position can be derived from the batch header. */
 export const markBefore = (batch: Batch, previous: Position): LogMark => ({
   position: previous,
   lamport: batch.baseLamport - 1,
   nextId: batch.firstId,
 });
-/** Of a log that begins behind this place, whose epoch is known too. */
+/** The initial epoch runs of a log that starts after this position. */
 export const runsFrom = ({ epoch, index }: Position): EpochRun[] => (index > 0 ? [{ epoch, firstIndex: index }] : []);
 
-/** What recovery hands over. */
+/** The result of recovery. */
 export interface RecoveredLog {
-  /** The entry before the first one that is here; absent: the log is whole. */
+  /** The entry just before the first stored one. Absent if the log was never trimmed. */
   readonly beginning?: Position;
-  /** The first id that a message there can have. */
+  /** The lowest id that a stored message can have. */
   readonly lowestId?: number;
   readonly runs: readonly EpochRun[];
   /** Where the tail begins. */
   readonly floor: LogMark;
-  /** Lamport time of the newest message before the tail, 0 for none. */
+  /** The Lamport time of the newest message before the tail, or 0 if there is none. */
   readonly messageLamport: Lamport;
   readonly tail: readonly Batch[];
   readonly commit: Index;
-  /** Its `config` entries, wherever they stand. */
+  /** All `config` entries in the log, including those before the tail. */
   readonly configurations: readonly Batch[];
 }
 
@@ -69,26 +69,26 @@ const markAfter = (batch: Batch): LogMark => ({
 
 export class LogicalLog {
   #beginning: Position;
-  /** Of the first message behind that, when the log was recovered or began anew: the start that is agreed may not be here yet. */
+  /** The lowest id after `#beginning`. We track it because the entry that agrees on this start may not have arrived yet. */
   #lowestId: number;
   #runs: EpochRun[];
   readonly #tail: Batch[];
   readonly #tailBytesMax: number;
-  #tailFrom = 0; // Batches before it have left the tail; the array is compacted when they hold a quarter of the budget.
+  #tailFrom = 0; // Earlier batches are evicted. The array is compacted when they exceed a quarter of the budget.
   #leftBytes = 0;
   #tailBytes = 0;
   #floor: LogMark;
   #messageLamport: Lamport;
   #end: LogMark;
   #commit: LogMark;
-  /** What is on this node's own disk may leave memory. */
+  /** The last index on this node's own disk. Only batches up to here may be evicted from memory. */
   durable: Index;
   readonly configurations: Configurations;
 
   constructor(recovered: RecoveredLog, tailBytesMax: number, roster: Roster | null = null) {
     this.#beginning = recovered.beginning ?? start;
     this.#lowestId = recovered.lowestId ?? 1;
-    // R26: of a log that begins later the roster says nothing.
+    // The roster applies only to a log that starts at the first entry. A trimmed part may have changed the voters (R26).
     this.configurations = new Configurations(this.#beginning.index > 0 ? null : roster, recovered.configurations);
     this.#runs = [...recovered.runs];
     this.#tail = [...recovered.tail];
@@ -106,7 +106,7 @@ export class LogicalLog {
     invariant(this.#commit.position.index === recovered.commit, 'A1', 'the recovered tail does not reach the commit');
   }
 
-  /** The entry before the first one that is here. */
+  /** The entry just before the first stored one. */
   get beginning(): Position {
     return this.#beginning;
   }
@@ -122,27 +122,27 @@ export class LogicalLog {
   get commit(): Index {
     return this.#commit.position.index;
   }
-  /** Lamport time of the committed end, barriers included: what a session token is measured against. */
+  /** The Lamport time of the last committed entry, including barriers. Lamport tokens are compared with this. */
   get commitLamport(): Lamport {
     return this.#commit.lamport;
   }
-  /** Greater ids are yet to be given out. */
+  /** Higher ids have not been handed out yet. */
   get lastCommittedId(): number {
     return this.#commit.nextId - 1;
   }
-  /** What there is behind this id. */
+  /** The next range of ids after `id`. */
   idsAfter(id: number): Ids {
     return this.configurations.idsAfter(id, this.commit, this.#lowestId);
   }
   /**
-   * Of the log's first entry; 0 until that is committed, and where the log begins behind it. With the cluster's id it names the
-   * log: another one that began anew under that id has another.
+   * The epoch of the log's first entry, or 0 if that entry is uncommitted or trimmed. Together with the cluster id it identifies
+   * the log: a log that was restarted from scratch under the same cluster id has a different first epoch.
    */
   get firstEpoch(): Epoch {
     return this.commit === 0 || this.#beginning.index > 0 ? 0 : (this.#runs[0]?.epoch ?? 0);
   }
 
-  /** Of the newest committed message, when the log was recovered just now; 0 for none. */
+  /** The Lamport time of the newest committed message, or 0 if there is none. Valid only right after recovery. */
   get lastCommittedMessageLamport(): Lamport {
     for (let i = this.#tailPlace(this.commit) - 1; i >= this.#tailFrom; i--) {
       const batch = this.#tail[i] as Batch;
@@ -151,7 +151,7 @@ export class LogicalLog {
     return this.#messageLamport;
   }
 
-  /** 0 before the beginning and behind the last entry. */
+  /** Returns 0 before the beginning and after the last entry. */
   epochAt(index: Index): Epoch {
     if (index < 1 || index > this.last.index) return 0;
     for (let i = this.#runs.length - 1; i >= 0; i--) {
@@ -161,24 +161,24 @@ export class LogicalLog {
     return 0;
   }
 
-  /** The position of the entry at `index`, which the log has. */
+  /** The position of the entry at `index`, which must be in the log. */
   positionAt(index: Index): Position {
     return { epoch: this.epochAt(index), index };
   }
 
-  /** Whether this log goes on from there. Before its beginning it does from every place that a leader names (A4). */
+  /** Whether the log matches at `position`. Any position before the beginning matches, because that part was committed. */
   holds(position: Position): boolean {
     if (samePosition(position, start) || position.index < this.#beginning.index) return true;
     return position.epoch > 0 && this.epochAt(position.index) === position.epoch;
   }
-  /** Whether the batch of a leader stands here already, or did. */
+  /** Whether the log already contains this batch from a leader, or did before it was trimmed. */
   has(batch: Batch): boolean {
     return batch.endIndex <= this.#beginning.index || this.epochAt(batch.endIndex) === batch.epoch;
   }
 
   /**
-   * The last entry with an epoch and an index at or below those of `position`: where the asker should look next for the
-   * common prefix. Each answer is strictly below what the asker holds there, so that the search ends.
+   * The last entry whose epoch and index are both at most those of `position`. The peer should look for the common prefix there
+   * next. Each answer is strictly below the peer's entry, so the search terminates.
    */
   hintBelow(position: Position): Position {
     let end = this.last.index;
@@ -203,7 +203,7 @@ export class LogicalLog {
     this.configurations.append(batch);
   }
 
-  /** R34: `batch` stands in place of the whole log. What is before it counts as committed. */
+  /** Replaces the whole log with `batch` (R34). Everything before the batch counts as committed. */
   beginAnew(previous: Position, batch: Batch): void {
     invariant(
       this.commit < previous.index,
@@ -226,7 +226,7 @@ export class LogicalLog {
     this.append(batch);
   }
 
-  /** R35: the files begin behind this place now. Entries that are in memory stay until they leave it. */
+  /** Records that the segment files now start after `beginning` (R35). Batches in memory stay until they are evicted. */
   beginAt(beginning: Position, lowestId: number): void {
     if (beginning.index <= this.#beginning.index) return;
     invariant(
@@ -240,7 +240,7 @@ export class LogicalLog {
     this.configurations.forgetBefore(beginning.index + 1);
   }
 
-  /** Drops everything behind `index`, which must be the end of a batch in the tail. */
+  /** Truncates the log after `index`, which must be the end of a batch in the tail. */
   cutAfter(index: Index): void {
     invariant(
       index >= this.commit,
@@ -262,7 +262,7 @@ export class LogicalLog {
     this.configurations.cutAfter(index);
   }
 
-  /** Moves the commit to `index`, the end of a batch; gives the batches that became committed. */
+  /** Advances the commit index to `index`, which must be the end of a batch. Returns the newly committed batches. */
   commitTo(index: Index): readonly Batch[] {
     const from = this.#tailPlace(this.commit);
     const committed: Batch[] = [];
@@ -279,8 +279,8 @@ export class LogicalLog {
   }
 
   /**
-   * Whole batches behind `index`, the one that holds index + 1 first, about `maxBytes` but at least one; none at the
-   * log's end; 'cold' when they have left the tail.
+   * Returns whole batches, starting with the one that holds index + 1: up to `maxBytes`, but at least one. Returns none at the
+   * end of the log, and 'cold' if they are no longer in memory.
    */
   batchesAfter(index: Index, maxBytes: number): readonly Batch[] | 'cold' {
     if (index < Math.max(this.#floor.position.index, this.#beginning.index)) return 'cold';
@@ -295,7 +295,7 @@ export class LogicalLog {
     return batches;
   }
 
-  /** The same by id, and only what is committed. */
+  /** Like `batchesAfter`, but by message id and limited to committed batches. */
   committedAfterId(id: number, maxBytes: number): readonly Batch[] | 'cold' {
     if (id >= this.lastCommittedId) return [];
     if (id + 1 < this.#floor.nextId) return 'cold';
@@ -317,7 +317,7 @@ export class LogicalLog {
     return batches;
   }
 
-  /** Place in the array of the batch that holds index + 1. */
+  /** The array index of the batch that holds index + 1. */
   #tailPlace(index: Index): number {
     let low = this.#tailFrom;
     let high = this.#tail.length;

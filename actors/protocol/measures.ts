@@ -1,4 +1,4 @@
-/** What a node has measured of its peers, its disk and itself: the waits of an election follow it (timing.ts). */
+/** A node's measurements of round trips, disk latency and timer lag. The election timeouts are derived from them (timing.ts). */
 import type { NodeId } from './epoch.ts';
 import { type Measured, RecentMax, RoundTrips } from './timing.ts';
 
@@ -13,7 +13,7 @@ export class Measures {
     rtt.add(rttMs);
     this.#rtts.set(peer, rtt);
   }
-  /** How far a peer was that is gone says nothing any more; a slow one would make every wait of this node long for ever. */
+  /** Drops the round trips of a peer that is gone. Otherwise a slow one would inflate this node's timeouts forever. */
   forget(peer: NodeId): void {
     this.#rtts.delete(peer);
   }

@@ -1,22 +1,22 @@
 /**
- * Marks of keys of many batches in one array: as summaries of segments have them, and as a key table takes them without an object for
- * each batch.
+ * The key digests (marks) of many batches, packed into one array. Segment summaries store them this way, and the key table loads
+ * them without creating an object per batch.
  *
- *   of a client's batch: base index, end Lamport time (two words each) | entries | marks | then the marks
- *   of a `keys` entry: index | `isTold`, 0 | batches | volumes + 1, or 0 without what is remembered | first epoch, floor, volumes |
+ *   data batch: base index, end Lamport time (two words each) | entries | marks | then the marks
+ *   `keys` entry: index | `isTold`, 0 | batches | volumes + 1, or 0 without the table's state | first epoch, floor, volumes |
  *   then each batch: base index | marks | then the marks
  */
 import type { Index, Lamport } from './epoch.ts';
 import type { KeysMemory, LogPlace, ToldKeys } from './keyedWrites.ts';
 
-/** The marks that a batch leaves: of each its digest in three words, and its places. */
+/** The marks of one batch. Each has three words for its digest and one for its range of places. */
 export interface BatchMarks {
   readonly baseIndex: Index;
   readonly endIndex: Index;
   readonly endLamport: Lamport;
   readonly count: number;
   readonly words: Uint32Array;
-  /** In a `keys` entry. */
+  /** Set only for a `keys` entry. */
   readonly told?: {
     readonly memory: KeysMemory | null;
     readonly batches: readonly Pick<BatchMarks, 'baseIndex' | 'words'>[];
@@ -24,9 +24,9 @@ export interface BatchMarks {
 }
 
 export const wordsOfMark = 4;
-/** Before the marks of a client's batch. */
+/** The size of the header that precedes the marks of a data batch. */
 export const wordsOfBatch = 6;
-/** No Lamport time is so great. */
+/** Identifies a `keys` entry. The high word of a Lamport time is never this large. */
 const isTold = 0xffff_ffff;
 
 const high = (value: number): number => Math.floor(value / 2 ** 32);
@@ -59,7 +59,7 @@ export function packMarks(batches: readonly BatchMarks[]): Uint32Array {
   return packed;
 }
 
-/** What the `keys` entry says whose words begin there, and where they end; null for a client's batch. */
+/** Unpacks the `keys` entry that starts at `from`, and says where it ends. Returns null for a data batch. */
 export function toldAt(
   words: Uint32Array,
   from: number,

@@ -1,21 +1,21 @@
 /**
- * What a node knows of its peers, and the questions that an election asks of it (PROTOCOL §5, "Seeing"). Reads no clock:
- * every question takes `now`.
+ * What a node knows about its peers, and the queries that elections need (PROTOCOL §5). It reads no clock; every query takes
+ * `now`.
  *
- * A1. `up` comes from round trips to pings that *this* node sent, and goes on while data comes in; never from an open
- *     connection or a one-way sign.
- * A2. Peers that do not vote are seen as well, and counted nowhere (R27).
+ * - A peer is `up` when it echoes pings that *this* node sent, and stays up while its data keeps arriving. An open connection
+ *   or one-way traffic is never enough.
+ * - Non-voting peers are tracked too, but never count toward a majority (R27).
  */
 import type { Configuration, Incarnation } from './configuration.ts';
 import { type Epoch, type Index, type NodeId, type Position, start } from './epoch.ts';
 import type { DiskSpace, Ping, Unelectable } from './frames.ts';
 
 interface PeerView {
-  /** On which it greeted last. */
+  /** The disk named in its last HELLO. */
   disk: Incarnation | undefined;
   /** `sentAt` of this node's newest ping that the peer has echoed. */
   roundTripSentAt: number;
-  /** The same, but not forgotten when a connection closes. */
+  /** Like `roundTripSentAt`, but not reset when the connection closes. */
   thereAt: number;
   upSince: number;
   quorumConnected: boolean;
@@ -28,13 +28,13 @@ interface PeerView {
 
 export interface PeerTableInput {
   readonly self: NodeId;
-  /** Of this node. */
+  /** This node's disk. */
   readonly disk: Incarnation;
   readonly priority: number;
   readonly configuration: Configuration;
 }
 
-/** Entries that an electable node may lack at most: about 8 MiB of them, or what came within the last second. */
+/** An electable node may lag by this many entries (about 8 MiB), or by whatever was appended within the last second. */
 const maxLagEntries = 50_000;
 const lagWindowMs = 1000;
 
@@ -44,10 +44,10 @@ export class PeerTable {
   #configuration: Configuration;
   readonly #priority: number;
   readonly #peers = new Map<NodeId, PeerView>();
-  /** The best position known over the last second, oldest first. */
+  /** The highest known log index at each point during the last second, oldest first. */
   #best: { readonly at: number; readonly index: Index }[] = [];
 
-  /** With `now` everybody counts as there for a while, until this node has had the time to hear of them. */
+  /** If `now` is given, all voters count as present for a while, which gives this node time to hear from them. */
   constructor(input: PeerTableInput, now = Number.NEGATIVE_INFINITY) {
     const { self, disk, priority, configuration } = input;
     this.self = self;
@@ -57,7 +57,7 @@ export class PeerTable {
     this.#expect(now);
   }
 
-  /** The newest in this node's log (R26). */
+  /** The newest configuration in this node's log (R26). */
   get configuration(): Configuration {
     return this.#configuration;
   }
@@ -65,7 +65,7 @@ export class PeerTable {
     this.#configuration = configuration;
     this.#expect();
   }
-  /** Voters that were not heard yet are to come. */
+  /** Adds the voters that we have not heard from yet. */
   #expect(thereAt = Number.NEGATIVE_INFINITY): void {
     for (const { id, disk } of this.#configuration.voters)
       if (id !== this.self && !this.#peers.has(id)) this.#peers.set(id, { ...unseen(), disk, thereAt });
@@ -74,14 +74,14 @@ export class PeerTable {
   get peers(): readonly NodeId[] {
     return [...this.#peers.keys()];
   }
-  /** Those among them that vote, as they greeted last. */
+  /** The peers that are voters, judged by the disk in their last HELLO. */
   get voters(): readonly NodeId[] {
     return this.peers.filter((peer) => this.configuration.hasVoter(peer, this.diskOf(peer)));
   }
   diskOf(id: NodeId): Incarnation | undefined {
     return id === this.self ? this.#disk : this.#peers.get(id)?.disk;
   }
-  /** Whether a majority is among those of whom this is true; a voter is there only on its own disk (R31). */
+  /** Whether the nodes that satisfy `is` form a majority. A voter counts only on its configured disk (R31). */
   decides(is: (id: NodeId) => boolean): boolean {
     return this.configuration.decides(({ id, disk }) => this.diskOf(id) === disk && is(id));
   }
@@ -92,14 +92,14 @@ export class PeerTable {
     this.#peers.set(peer, view);
   }
 
-  /** A ping came; `roundTripSentAt` as its wire worked it out, or -1. */
+  /** Records a ping. `roundTripSentAt` is the send time of our ping that it echoes, as computed by the wire actor, or -1. */
   pinged(peer: NodeId, ping: Ping, roundTripSentAt: number, now: number, suspectMs: number): void {
     const view = this.#peers.get(peer);
     if (!view) return;
     const wasUp = this.up(peer, now, suspectMs);
     view.roundTripSentAt = Math.max(view.roundTripSentAt, roundTripSentAt);
     view.thereAt = Math.max(view.thereAt, roundTripSentAt);
-    // The time may have grown since its last ping: then it counts as up already, and has no beginning yet.
+    // If the timeout has grown since the last ping, the peer may already count as up although `upSince` was never set.
     const hasNoBeginning = view.upSince === Number.POSITIVE_INFINITY;
     if ((!wasUp || hasNoBeginning) && this.up(peer, now, suspectMs)) view.upSince = now;
     view.quorumConnected = ping.quorumConnected;
@@ -109,13 +109,13 @@ export class PeerTable {
     view.space = ping.space;
   }
 
-  /** Data of an up peer comes in, without a ping among it (ballot.ts). */
+  /** Keeps a peer up while its data is arriving without any pings in between (ballot.ts). */
   receiving(peer: NodeId, now: number): void {
     const view = this.#peers.get(peer);
     if (view && view.roundTripSentAt >= 0) Object.assign(view, { roundTripSentAt: now, thereAt: now });
   }
 
-  /** R19: a closed connection is known at once. */
+  /** A closed connection marks the peer as down immediately (R19). */
   closed(peer: NodeId): void {
     const view = this.#peers.get(peer);
     if (!view) return;
@@ -131,16 +131,16 @@ export class PeerTable {
     return this.#peers.get(peer)?.upSince ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Where its log ended, as it said last; null while it has said nothing. */
+  /** The last log position that the peer reported, or null if it has not reported any entry. */
   positionOf(peer: NodeId): Position | null {
     const position = this.#peers.get(peer)?.position;
     return position && position.epoch > 0 ? position : null;
   }
-  /** As it says; null while it is not heard. */
+  /** The disk space that the peer reported, or null while we do not hear from it. */
   spaceOf(peer: NodeId): DiskSpace | null {
     return this.#peers.get(peer)?.space ?? null;
   }
-  /** As it said last. */
+  /** The last promise that the peer reported. */
   promisedBy(peer: NodeId): Epoch {
     return this.#peers.get(peer)?.promised ?? 0;
   }
@@ -150,13 +150,13 @@ export class PeerTable {
     return this.decides((id) => id === this.self || this.up(id, now, withinMs));
   }
 
-  /** Its disk is full, by its last word. */
+  /** Whether the peer last reported a full disk. */
   isFull(peer: NodeId): boolean {
     return this.#peers.get(peer)?.unelectable === 'disk';
   }
   /**
-   * A majority is there, and no majority of those has room: what is appended now might reach one disk and wait there, and
-   * nobody could say what becomes of it.
+   * Whether a majority is present but the nodes with disk space are not a majority. An entry appended now might reach only one
+   * disk and be stuck there, with an unknown outcome.
    */
   lacksRoom(isFull: boolean, now: number, withinMs: number): boolean {
     const isThere = (id: NodeId): boolean =>
@@ -165,7 +165,7 @@ export class PeerTable {
     return this.decides(isThere) && !this.decides((id) => isThere(id) && hasRoom(id));
   }
 
-  /** Priority, then id. */
+  /** Compares by priority, then by id. */
   outranks(a: NodeId, b: NodeId): boolean {
     return this.priorityOf(a) > this.priorityOf(b) || (this.priorityOf(a) === this.priorityOf(b) && a > b);
   }
@@ -177,7 +177,7 @@ export class PeerTable {
     return this.#closeEnough(view.position.index, own.index, now);
   }
 
-  /** How many electable nodes come before this one (R15). */
+  /** The number of electable nodes that outrank this one (R15). */
   rank(own: Position, now: number, suspectMs: number): number {
     let rank = 0;
     for (const peer of this.#peers.keys())
@@ -185,14 +185,14 @@ export class PeerTable {
     return rank;
   }
 
-  /** Those who should lead rather than this node, best first. */
+  /** The electable peers that outrank this node, best first. */
   betterLeaders(own: Position, now: number, suspectMs: number): readonly NodeId[] {
     return this.peers
       .filter((peer) => this.outranks(peer, this.self) && this.electable(peer, own, now, suspectMs))
       .sort((a, b) => (this.outranks(a, b) ? -1 : 1));
   }
 
-  /** Those who could lead at all, best first: for a leader that leaves. */
+  /** All electable peers, best first. A leader that is leaving picks from these. */
   successors(own: Position, now: number, suspectMs: number): readonly NodeId[] {
     return this.peers
       .filter((peer) => this.electable(peer, own, now, suspectMs))
@@ -213,7 +213,7 @@ export class PeerTable {
     return index >= (this.#best[0]?.index ?? 0) || index + maxLagEntries >= best;
   }
 
-  /** Of the logs as they are known now: a long tail that was cut must not count for ever. */
+  /** Recomputes the highest index from the current positions, so that a long tail no longer counts once it is truncated. */
   #noteBest(own: Index, now: number): Index {
     let index = own;
     for (const view of this.#peers.values()) index = Math.max(index, view.position.index);

@@ -1,20 +1,20 @@
 /**
- * What a leader knows of one follower's log, and how much it may send (R8, R9).
+ * A leader's view of one follower's log, and the flow control for that follower (R8, R9).
  *
  *   probing --ACK--> streaming --REJECT or loss--> probing
  *
- * A1. `match` comes only from ACKs of this epoch on this connection: a new connection makes a new Progress.
- * A2. At most a window of bytes and `windowFrames` are unacknowledged, or one batch when that alone is more; while probing,
- *     one frame.
- * A3. The window follows the pings' round trips (window.ts). It begins at its narrowest: the first ping must not wait behind half a
- *     megabyte on a thin link, or a peer that has just connected would not count as up.
+ * - `match` comes only from ACKs of this epoch on this connection. A new connection gets a new Progress.
+ * - At most one window of bytes and `windowFrames` frames are in flight, or a single batch if that is larger than the window.
+ *   While probing, only one frame is in flight.
+ * - The window adapts to the pings' round trips (window.ts). It starts at its minimum: on a slow link the first ping must not
+ *   queue behind half a megabyte, or a newly connected peer would not count as up.
  */
 import type { Index } from './epoch.ts';
 import { Window, windowBytesMin } from './window.ts';
 
-/** What is read or gathered at once on behalf of a peer. */
+/** How much is read or gathered at once for one peer. */
 export const windowBytes = 1024 * 1024;
-/** Of a follower four times as far as the one that commits (leader.ts): else it would fall behind for good. */
+/** Sized for a follower four times as far away as the one that completes the majority (leader.ts), so that it can keep up. */
 const windowFrames = 1024;
 
 interface InFlight {
@@ -28,13 +28,13 @@ export class Progress {
   /** The next entry to send. */
   next: Index;
   probing = true;
-  /** A read from disk is on its way. */
+  /** Whether a disk read for this follower is in progress. */
   reading = false;
-  /** Behind which entry: an answer to an older read, given up meanwhile, is none. */
+  /** The index after which that read starts. It lets us ignore the result of an earlier, abandoned read. */
   readingAfter: Index = 0;
-  /** The greatest commit that it was sent. */
+  /** The highest commit index sent to the follower. */
   told: Index = 0;
-  /** R-D3: it agrees, but must not count. */
+  /** Whether the follower's log is damaged. It receives entries, but does not count toward commits (R-D3). */
   learner = false;
   movedAt: number;
   #probedAt: Index;
@@ -57,7 +57,7 @@ export class Progress {
     return Math.max(0, this.#window.bytes - this.#bytes);
   }
 
-  /** A frame without a batch may go now. */
+  /** Whether a frame without a batch may be sent now. */
   get canHear(): boolean {
     return !this.reading && this.room > 0;
   }
@@ -70,7 +70,7 @@ export class Progress {
     this.next = Math.max(this.next, end + 1);
   }
 
-  /** Gives when the frame that this answers was sent, or undefined when none was: the first one that ended there. */
+  /** Records an ACK. Returns the send time of the first frame that ended at the acknowledged index, or undefined if none did. */
   acknowledged(match: Index, learner: boolean, now: number): number | undefined {
     this.learner = learner;
     this.probing = false;
@@ -92,19 +92,19 @@ export class Progress {
   get isNear(): boolean {
     return this.#window.isNear;
   }
-  /** A3. */
+  /** Adapts the window to a ping's round trip. */
   noteRoundTrip(rttMs: number): void {
     this.#window.noteRoundTrip(rttMs);
   }
 
-  /** The follower lacks what precedes; `candidate` is where this log may agree. False for an answer that came before. */
+  /** Handles a REJECT. `candidate` is the index at which the two logs may agree. Returns false if the REJECT is stale. */
   rejected(candidate: Index, now: number): boolean {
     if (this.probing && candidate + 1 >= this.#probedAt && this.#probedAt !== this.next) return false;
     this.restart(candidate + 1, now);
     return true;
   }
 
-  /** Begins to probe at `next`: after a REJECT, or when answers stay away. */
+  /** Starts probing at `next`, after a REJECT or when ACKs stop arriving. */
   restart(next: Index, now: number): void {
     this.probing = true;
     this.reading = false;

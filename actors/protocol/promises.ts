@@ -1,8 +1,8 @@
-/** Which promises make a leader (R4, R29). */
+/** Decides whether a candidate's promises (votes) win the election (R4, R29). */
 import type { Configuration, Incarnation } from './configuration.ts';
 import { comparePositions, type NodeId, type Position } from './epoch.ts';
 
-/** By whom, on which disk, with which end of its log, and who votes by that log (R29). */
+/** One node's promise: its disk, the end of its log, and the configuration according to that log (R29). */
 export interface PromiseGiven {
   readonly disk: Incarnation;
   readonly position: Position;
@@ -10,8 +10,9 @@ export interface PromiseGiven {
 }
 
 /**
- * The voters that the best log names have promised, this node among them. Where they have not, that promise is left out, as if
- * it had been lost: those who have no better log may be enough for one another. Gives whose log that is.
+ * A candidate wins if it is a voter in the best log's configuration and a majority of those voters have promised. If not, that
+ * log's promise is ignored as if it had been lost, since the remaining nodes may form a majority on their own. Returns the node
+ * with the winning log, or undefined if the candidate has not won.
  */
 export function winnerAmong(
   promises: ReadonlyMap<NodeId, PromiseGiven>,

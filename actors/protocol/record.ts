@@ -1,6 +1,6 @@
 /**
- * Records on disk: the frames of the log's segments and the header of a segment (R-D1). Pure; who reads and judges them
- * is actors/log/.
+ * The on-disk records: the frames in a log segment, and the segment header (R-D1). Pure; the code in actors/log/ reads and
+ * interprets them.
  *
  *   frame     magic u32 | crc u32 | version u8 | kind u8 | 0 u16 | previousCrc u32 | write f64 | writeStart u32
  *             | batchBytes u32 | prevIndex f64 | prevEpoch f64 | commit f64 | batchCrc u32 | 0 u32, then the batch's bytes,
@@ -8,24 +8,23 @@
  *   segment   magic u32 | crc u32 | version u8 | 0 u24 | previousCrc u32 | number f64 | firstWrite f64
  *             | index f64 | epoch f64 | lamport f64 | nextId f64
  *
- * A1. A frame begins at a multiple of 8 and lies whole in one segment.
- * A2. `crc` covers everything in the header behind it, and the place: the CRC starts from segment and offset, so that a
- *     copy of a frame at any other place is not a frame. (Else a client that stores a log in the log could forge proof.)
- * A3. The batch's bytes carry their own CRC, which the header repeats: content is summed once in its life, where its
- *     batch was made. A frame is valid when its header is, and its batch is, and the two agree.
- * A4. `previousCrc` is the `crc` of the frame before it in file order, across segments: the chain.
- * A5. `write` numbers the writes (one write = one DiskFile.write = one fsync) over the whole life of the log, rising.
- *     `writeStart` is the offset where the frame's write began, 0 for the first write of a segment, which includes the
- *     segment's header. As writes follow one another without a gap, it says exactly which bytes were durable before the
- *     frame's write began: all before `writeStart`. (A count of the frames still to come would not: after a write was
- *     cut in its middle, a count says that the next frame is still its own.)
- * A6. A frame replaces everything behind (prevIndex, prevEpoch) in the logical log. A marker has no batch and replaces
- *     nothing: it only carries the newest commit.
- * A7. A record with a valid CRC and an unknown version is 'unsupported', not malformed: a newer program made it, and what
- *     this one does not understand it must not cut off.
- * A8. A log need not begin with its first entry (R34, R35). Two records say so, in version 2, for no older program may pass over
- *     them: a marker whose `previous` is the last entry before the new beginning, written before files are dropped; and a
- *     `beginning`, a frame whose batch stands in place of the whole log before it.
+ * - A frame starts at a multiple of 8 and never spans segments.
+ * - `crc` covers the rest of the header and the frame's location: it is seeded with the segment and offset, so a copy of a frame
+ *   is invalid anywhere else. Otherwise a client that stores a log inside the log could forge evidence of damage.
+ * - A batch has its own CRC, which the header repeats, so content is checksummed only once, when its batch is created. A frame
+ *   is valid if its header and its batch are valid and their batch CRCs agree.
+ * - `previousCrc` is the `crc` of the previous frame in file order, across segments. This forms a checksum chain.
+ * - `write` numbers the writes (one write = one DiskFile.write = one fsync) over the whole life of the log. `writeStart` is the
+ *   offset at which the frame's write began. It is 0 for a segment's first write, which includes the segment header. Writes are
+ *   contiguous, so exactly the bytes before `writeStart` were durable before this write began. (A count of the remaining frames
+ *   would not work: after a write was truncated in the middle, the count would claim the next frame as part of it.)
+ * - A frame replaces everything after (prevIndex, prevEpoch) in the logical log. A marker has no batch and replaces nothing; it
+ *   only records the latest commit index.
+ * - A record with a valid CRC and an unknown version is 'unsupported', not malformed. A newer release wrote it, and this release
+ *   must not truncate what it does not understand.
+ * - A log can start after its first entry (R34, R35). Two records express this, both in version 2 so that older releases cannot
+ *   skip them. One is a marker whose `previous` is the last entry before the new start, written before files are deleted. The
+ *   other is a `beginning`, a frame whose batch replaces the whole log.
  */
 import { crc32 } from 'node:zlib';
 import { type Batch, batchHeaderBytes, batchLengthAt, decodeBatch } from './batch.ts';
@@ -41,7 +40,7 @@ const frameMagic = 0xd15c_f4a3;
 const segmentMagic = 0xd15c_5e97;
 const kinds = { marker: 0, batch: 1, beginning: 2 } as const;
 
-/** Where a record lies: the segment's number, from 1, and the offset in its file. */
+/** The location of a record: the segment number, counted from 1, and the offset in that file. */
 export interface Place {
   readonly segment: number;
   readonly offset: number;
@@ -50,16 +49,16 @@ export const samePlace = (a: Place, b: Place): boolean => a.segment === b.segmen
 export const isBefore = (a: Place, b: Place): boolean =>
   a.segment < b.segment || (a.segment === b.segment && a.offset < b.offset);
 
-/** A frame's header, without what is computed from its batch. */
+/** The header fields that are not computed from the frame's batch. */
 export interface FrameFields {
   readonly previousCrc: number;
   readonly write: number;
   readonly writeStart: number;
-  /** Start of the log in a marker. */
+  /** The entry that the batch follows. In a commit marker, this is the zero position. */
   readonly previous: Position;
-  /** The writer's own commit at the time. */
+  /** This node's commit index at the time of writing. */
   readonly commit: Index;
-  /** A8: the log begins behind `previous`. */
+  /** Whether the log now starts after `previous`. */
   readonly begins?: boolean;
 }
 export interface FrameHeader extends FrameFields {
@@ -68,29 +67,29 @@ export interface FrameHeader extends FrameFields {
   /** 0 for a marker. */
   readonly batchBytes: number;
   readonly batchCrc: number;
-  /** The whole frame, with what pads it. */
+  /** The size of the whole frame, including padding. */
   readonly bytes: number;
 }
 export interface SegmentHeader {
   readonly number: number;
   readonly firstWrite: number;
-  /** The chain where the segment begins. */
+  /** The checksum chain at the start of the segment. */
   readonly previousCrc: number;
-  /** The end of the log where the segment begins: enough to open a log whose first segments were trimmed. */
+  /** The end of the log when the segment was started. This is enough to open a log whose earlier segments were trimmed. */
   readonly begin: LogMark;
 }
 export type Unreadable = 'malformed' | 'unsupported';
 
 const aligned = (bytes: number): number => Math.ceil(bytes / recordAlignment) * recordAlignment;
-/** What a frame takes on disk; 0 bytes of batch for a marker. */
+/** The size of a frame on disk. Pass 0 for a marker. */
 export const frameBytes = (batchBytes: number): number => frameHeaderBytes + aligned(batchBytes);
 
-/** A2: what the CRC of a record at this place starts from. */
+/** Seeds the CRC with the record's location, so that a copy elsewhere is invalid. */
 const seedOf = (place: Place): number => (Math.imul(place.segment, 0x9e37_79b1) + place.offset) >>> 0;
 const headerCrc = (bytes: Buffer, at: number, place: Place): number =>
   crc32(bytes.subarray(at + 8, at + frameHeaderBytes), seedOf(place));
 
-/** Writes a header at `at`, for a frame that will lie at `place`; gives its crc, the next frame's `previousCrc`. */
+/** Encodes at `at` the header of a frame that will be stored at `place`. Returns its crc, the next frame's `previousCrc`. */
 export function encodeFrameHeader(
   into: Buffer,
   at: number,
@@ -148,21 +147,21 @@ export function decodeFrameHeader(bytes: Buffer, at: number, place: Place): Fram
   return isCount(header.previous.index) && isCount(header.previous.epoch) ? header : 'malformed';
 }
 
-/** The batch of the frame at `at`, whose bytes are all there; null for a marker. A3. */
+/** Decodes the batch of the frame at `at`, which must be completely in `bytes`. Returns null for a marker. */
 export function decodeFrameBatch(bytes: Buffer, at: number, header: FrameHeader): Batch | null | Unreadable {
   if (header.batchBytes === 0) return null;
   const content = bytes.subarray(at + frameHeaderBytes, at + frameHeaderBytes + header.batchBytes);
   if (content.length < header.batchBytes) return 'malformed';
   const batch = decodeBatch(content, false);
   if (batch !== 'malformed') return batch.crc === header.batchCrc ? batch : 'malformed';
-  // The bytes are what was written, and yet no batch that this program knows: A7.
+  // If the checksum matches, the bytes are intact and a newer release must have written them.
   const whole = batchLengthAt(content, 0) === content.length && content.readUInt32BE(4) === header.batchCrc;
   return whole && crc32(content.subarray(8)) === header.batchCrc ? 'unsupported' : 'malformed';
 }
 
 const magicBytes = Buffer.from([0xd1, 0x5c, 0xf4, 0xa3]);
 
-/** Every valid frame at any multiple of 8 in `bytes`, which begin at `place`. Looks for the magic: as fast as memory. */
+/** Yields every valid, aligned frame in `bytes`, which were read from `place`. Scans for the magic number at memory speed. */
 export function* findFrames(bytes: Buffer, place: Place): Generator<FrameHeader & { readonly offset: number }> {
   for (let at = bytes.indexOf(magicBytes); at >= 0; at = bytes.indexOf(magicBytes, at + 1)) {
     if (at % recordAlignment !== 0) continue;

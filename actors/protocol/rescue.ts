@@ -1,11 +1,11 @@
 /**
- * What a rescue makes of the one log that is left when a majority is gone for good (R42). Pure.
+ * Disaster recovery: turns one surviving log into a new cluster after a majority is lost for good (R42). Pure.
  *
- *   stopped --identity: another cluster, another disk, one voter--> rescued --its next start writes the entry--> as any other
+ *   stopped --new identity: new cluster, new disk, one voter--> rescued --the next start writes the entry--> a normal node
  *
- * A1. The identity alone decides, and is written at once: a crash leaves the folder as it was, or rescued.
- * A2. Ids and Lamport times go on further than anybody can have come, so none of a lost message is given again.
- * A3. The log keeps its name (`Log-Id`): what clients know of it stays true, but for what is lost.
+ * - Only the identity file changes, in one atomic step. After a crash the data directory is either unchanged or rescued.
+ * - Ids and Lamport times jump further than any lost node can have reached, so those of lost messages are never reused.
+ * - The log keeps its `Log-Id`, because what clients know about it remains true, except for the lost messages.
  */
 import { type Batch, encodeBatch } from './batch.ts';
 import { Configuration } from './configuration.ts';
@@ -15,12 +15,12 @@ import type { Identity } from './identityRecord.ts';
 export type Gap = Configuration['gap'];
 
 const stride = 1_000_000_000;
-/** Nobody writes as much between the newest message of two voters. */
+/** Far more messages than one voter could ever be ahead of another. */
 const leastLeap = 100_000_000;
-/** The next billion that is far enough. */
+/** The next multiple of a billion that is at least `leastLeap` ahead. */
 export const leapFrom = (value: number): number => Math.ceil((value + leastLeap) / stride) * stride;
 
-/** Behind a rescue its cluster id has something appended: so old voters are strangers, and their kind is known. */
+/** The original cluster id. A rescue appends a suffix, so that the old voters are rejected but can still be recognized. */
 export const formedAs = (clusterId: string): string => clusterId.split('.', 1)[0] ?? '';
 
 export interface Choice {
@@ -46,7 +46,7 @@ export function rescued(identity: Identity, { gap, last, disk, suffix }: Choice)
   };
 }
 
-/** The entry that tells everybody, in the epoch that `rescued` has opened for it alone. */
+/** The `config` entry that records the rescue in the log. It uses the epoch that `rescued` opened just for this entry. */
 export function entryOfRescue(
   { nodeId, incarnation: disk, promised: epoch }: Identity,
   gap: Gap,

@@ -1,10 +1,11 @@
 /**
- * What is told again of the keys in batches that go (R33): a row of `keys` entries, in the order of what was read.
+ * Builds a key checkpoint: a sequence of `keys` entries that preserves the idempotency keys of the batches being trimmed (R33).
+ * The entries are in the order in which the batches were read.
  *
- * A1. A key goes from entry to entry for as long as the table knows it. So each part of the log is read once for it.
- * A2. An entry tells all batches with keys between its first and its last one: the key table looks there for any of them.
- * A3. Old keys are not told (keyAge.ts), nor even read, and where the disks are full only the newest are. Up to the others the
- *     table's floor rises: they are forgotten at every node.
+ * - A key is carried from one checkpoint to the next for as long as the table knows it, so each part of the log is read once.
+ * - An entry covers every keyed batch between its first and its last, because the key table looks there for any of them.
+ * - Old keys (keyAge.ts) are neither read nor checkpointed, and when the disks are full only the newest keys are kept. The
+ *   table's floor rises past the omitted keys, so every node forgets them.
  */
 import type { Batch } from './batch.ts';
 import type { Index } from './epoch.ts';
@@ -20,14 +21,14 @@ import {
 import { bodyHashOf, keyIn } from './keys.ts';
 import type { KeyTable } from './keyTable.ts';
 
-/** One entry tells about so much; a batch is not divided. */
+/** The target size of one `keys` entry. A batch is never split across entries. */
 const entryBytes = 512 * 1024;
-/** Of a write beside its key and its hash. */
+/** The estimated size of a write, excluding its key and hash. */
 const writeBytes = 32;
-/** A3. There is half a segment left. */
+/** The number of entries that we keep when the disks are full and only half a segment is left. */
 const entriesWhenFull = 8;
 
-/** Those of a client's batch, by their keys. */
+/** The keyed writes of a data batch, by key. */
 export function keyedWrites(batch: Batch): KeyedWrites {
   const found = new Map<string, KeyedWrite>();
   if (!batch.hasKeys) return found;
@@ -42,7 +43,7 @@ export function keyedWrites(batch: Batch): KeyedWrites {
 const shortHashOf = (content: Buffer): string => bodyHashOf([content]).toString('latin1', 0, shortHashBytes);
 
 const nowhere: LogPlace = { index: 0, lamport: 0 };
-/** Behind its last key. */
+/** The place of the batch's last keyed message. */
 const endOf = ({ baseIndex, writes }: ToldBatch): LogPlace => {
   const newest = [...writes.values()].at(-1);
   return { index: baseIndex, lamport: newest ? newest.firstLamport + newest.count - 1 : 0 };
@@ -58,14 +59,14 @@ export class Telling {
   #forgotten: LogPlace = nowhere;
   readonly #old: LogPlace;
 
-  /** Keys of entries up to `old` need not be known any more. */
+  /** The keys of entries up to `old` may be forgotten. */
   constructor(keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>, old: LogPlace = nowhere, isFull = false) {
     this.#keys = keys;
     this.#old = old;
     this.#isFull = isFull;
   }
 
-  /** What goes ends with `last`. Returns up to where it need not be read. */
+  /** Starts a checkpoint for trimming up to `last`. Returns the index up to which the log does not need to be read. */
   begin(last: LogPlace): Index {
     const { isEmpty, floor } = this.#keys;
     if (isEmpty) return last.index;
@@ -73,7 +74,7 @@ export class Telling {
     if (old.index > floor.index) this.#forget(old);
     return Math.min(last.index, Math.max(old.index, floor.index));
   }
-  /** The next batch that goes. */
+  /** Adds the next batch that will be trimmed. */
   add(batch: Batch): void {
     const { baseIndex, told } = batch;
     if (told) {
@@ -83,19 +84,19 @@ export class Telling {
       this.#close();
     } else if (batch.hasKeys) this.#take({ baseIndex, writes: keyedWrites(batch) });
   }
-  /** Nothing more comes. */
+  /** Signals that all batches have been added. */
   finish(): void {
     this.#close();
     this.#isFinished = true;
   }
-  /** What the next entry tells. */
+  /** The content of the next `keys` entry, if one is ready. */
   next(): ToldKeys | undefined {
     return this.isReady ? this.#ready.shift() : undefined;
   }
   get isReady(): boolean {
     return this.#ready.length > 0 && (!this.#isFull || this.#isFinished);
   }
-  /** What the last one says, by what the table knows. */
+  /** The content of the final entry: the table's state, with the floor raised past the omitted keys. */
   remembered(memory: KeysMemory): ToldKeys {
     const floor = memory.floor.index < this.#forgotten.index ? this.#forgotten : memory.floor;
     return { memory: { ...memory, floor }, batches: [] };

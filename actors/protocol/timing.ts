@@ -1,17 +1,17 @@
 /**
- * Waits, derived from what was measured (PROTOCOL §5). None of them carries safety: a test sets them all to 0 and to
+ * Election timeouts, derived from measurements (PROTOCOL §5). Safety depends on none of them; a test sets them all to 0 and to
  * random values.
  */
 export interface TimingConfig {
   /** H: how often all pairs ping. */
   readonly heartbeatMs: number;
-  /** Lower bound of TS, after which silence is a suspicion; at least three heartbeats. */
+  /** The lower bound of TS, the silence after which a peer is suspected. At least three heartbeats. */
   readonly suspectMs: number;
   /** Lower bound of D, the stagger between ranks. */
   readonly staggerMs: number;
-  /** HO: how long a hand-over may take before the leader resumes. */
+  /** HO: how long a leadership transfer may take before the leader resumes. */
   readonly handoverMs: number;
-  /** TSTABLE: how long a returning higher node must be up and near before it is handed the lead. */
+  /** TSTABLE: how long a returning higher node must be up and caught up before leadership is transferred to it. */
   readonly stableMs: number;
 }
 export const defaultTiming: TimingConfig = {
@@ -23,14 +23,14 @@ export const defaultTiming: TimingConfig = {
 };
 
 export interface Measured {
-  /** Of the slowest peer: smoothed, variation, and a high quantile. */
+  /** The round trip to the slowest peer: smoothed mean, variation, and a high quantile. */
   readonly srttMs: number;
   readonly rttvarMs: number;
   readonly rttP99Ms: number;
-  /** The same quantile of the nearest peer. */
+  /** The same quantile for the nearest peer. */
   readonly nearestRttP99Ms: number;
   readonly fsyncP99Ms: number;
-  /** How long this node's own promises took until they were on disk, the longest of the last ones. */
+  /** The longest time that one of this node's recent promises took to reach the disk. */
   readonly promiseMs: number;
   /** How late this node's own timers fire. */
   readonly loopLagP99Ms: number;
@@ -49,15 +49,15 @@ export interface Timing {
 
 const clamp = (low: number, value: number, high: number): number => Math.max(low, Math.min(value, high));
 const suspectMsMax = 2000;
-/** A promise that took longer has waited for something else than a slow disk: for room, for instance. */
+/** A promise that took longer than this was waiting for something other than a slow disk, such as free space. */
 const promiseMsMax = 500;
 
 export function timingFrom(config: TimingConfig, measured: Measured): Timing {
   const { srttMs, rttvarMs, rttP99Ms, nearestRttP99Ms, fsyncP99Ms, loopLagP99Ms } = measured;
   const promiseMs = Math.min(promiseMsMax, measured.promiseMs);
   const beat = (rttMs: number): number => clamp(config.heartbeatMs, rttMs / 2, Math.max(250, config.heartbeatMs));
-  // It beats for its nearest peer and expects no more of its farthest: whatever their other links are like, both measure
-  // the one between them, so that TS spans five heartbeats of any peer.
+  // A node pings at the rate that suits its nearest peer, and expects only the rate that suits its farthest. Any two nodes both
+  // measure the link between them, so TS spans five heartbeats of any peer, whatever their other links are like.
   const heartbeatMs = beat(nearestRttP99Ms);
   const expectedMs = beat(rttP99Ms);
   const suspectMsMin = Math.max(
@@ -71,7 +71,7 @@ export function timingFrom(config: TimingConfig, measured: Measured): Timing {
       srttMs + 4 * rttvarMs + loopLagP99Ms + 4 * expectedMs,
       Math.max(suspectMsMax, config.suspectMs),
     ),
-    // A campaign is two promises long, the candidate's and then its voters': who stands sooner than that ends it.
+    // A campaign takes two disk writes: the candidate's promise, then the voters'. A node that runs sooner would disrupt it.
     staggerMs: Math.max(config.staggerMs, 2 * rttP99Ms + 2 * promiseMs),
     handoverMs: Math.max(config.handoverMs, 3 * rttP99Ms + 4 * fsyncP99Ms + 3 * promiseMs),
     stableMs: config.stableMs,
@@ -81,7 +81,7 @@ export function timingFrom(config: TimingConfig, measured: Measured): Timing {
   };
 }
 
-/** Round-trip time as TCP smooths it (RFC 6298): mean, variation, and an upper quantile by mean + 4 variations. */
+/** Round-trip time, smoothed as in TCP (RFC 6298). The upper quantile is estimated as the mean plus four times the variation. */
 export class RoundTrips {
   #srttMs = -1;
   #rttvarMs = 0;
@@ -110,7 +110,7 @@ export class RoundTrips {
   }
 }
 
-/** The highest of the last `size` values: a high quantile, cheap and cautious. */
+/** The maximum of the last `size` values: a cheap, conservative estimate of a high quantile. */
 export class RecentMax {
   readonly #values: Float64Array;
   #next = 0;

@@ -1,18 +1,18 @@
-/** What WATCH, VIEW and RECALLED may hold. A file of its own, so that a page can be built from it: it imports nothing. */
+/** Limits and types for WATCH, VIEW and RECALLED. This file has no imports, so that browser code can use it. */
 
-/** A view of a node, as JSON text: at most. */
+/** The maximum size of a node's view as JSON text. */
 export const maxViewBytes = 128 * 1024;
-/** What a node kept of its past, for one question; and of that in one frame. */
+/** The maximum size of the incident history in one answer. It is sent in parts of up to `maxPartBytes`. */
 export const maxPastBytes = 128 * 1024;
 export const maxPartBytes = 16 * 1024;
 export const maxQuestionBytes = 200;
-/** Frames about messages are traced one of so many, at the rarest. */
+/** The sparsest sampling for traces: one in this many frames that carry messages. */
 export const maxOneOf = 1_000_000_000;
 
-/** What somebody wants to see. Of several who look the union is made. */
+/** What a viewer wants to see. The requests of several viewers are merged. */
 export interface Wanted {
   readonly trace: boolean;
   readonly actors: boolean;
-  /** Frames about messages are traced when the Lamport time of their sending is divisible by it: both ends agree. */
+  /** A frame that carries messages is traced if its Lamport time is divisible by this, so both ends sample the same frames. */
   readonly oneOf: number;
 }

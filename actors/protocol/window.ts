@@ -1,32 +1,32 @@
 /**
- * Window: how many bytes may be under way to one peer and not acknowledged.
+ * The flow control window: how many unacknowledged bytes may be in flight to one peer.
  *
- * A1. It follows the pings' round trips: they share the connection with the data, and a queue in front of them would make
- *     a slow link look dead. It halves when a round trip takes much longer than the quickest one did, and doubles while it
- *     is full and they do not: a far peer gets a wide window, one behind a thin link a narrow one.
+ * It adapts to the pings' round trips. Pings share the connection with the data, so a queue in front of them would make a slow
+ * link look dead. The window halves when a round trip takes much longer than the fastest one, and doubles when it is full and
+ * round trips stay fast. A distant peer thus gets a large window, and a peer on a slow link gets a small one.
  */
 export const firstWindowBytes = 512 * 1024;
 export const windowBytesMin = 64 * 1024;
 export const windowBytesMax = 4 * 1024 * 1024;
-/** Beyond twice the quickest round trip: a queue. Within half as much again: none. */
+/** A round trip above 2 * fastest + `queuedMs` indicates a queue. One below 1.5 * fastest + `promptMs` indicates none. */
 const queuedMs = 60;
 const promptMs = 25;
 /** A round trip within one rack or machine. */
 const nearMs = 0.5;
-/** A batch costs the nodes what some twenty small writes do. So where the way is short, less than this waits for the one before. */
+/** A batch costs as much as about twenty small writes. On short links, a smaller batch than this waits for the previous one. */
 export const gatheredBytes = 16 * 1024;
 
 export class Window {
   bytes: number;
   #quickestMs = Number.POSITIVE_INFINITY;
-  /** Since the last round trip. */
+  /** Whether the window has been full since the last round trip. */
   #wasFull = false;
 
   constructor(bytes = firstWindowBytes) {
     this.bytes = bytes;
   }
 
-  /** How long the way there and back is when nothing waits on it; 0 before the first. */
+  /** The round-trip time without queueing, or 0 before the first sample. */
   get quickestMs(): number {
     return Number.isFinite(this.#quickestMs) ? this.#quickestMs : 0;
   }
@@ -35,7 +35,7 @@ export class Window {
     return this.#quickestMs < nearMs;
   }
 
-  /** More would be sent if it were wider. */
+  /** Records that the window limited sending. */
   noteFull(): void {
     this.#wasFull = true;
   }
@@ -43,7 +43,7 @@ export class Window {
   noteRoundTrip(rttMs: number): void {
     this.#quickestMs = Math.min(this.#quickestMs, rttMs);
     if (rttMs > 2 * this.#quickestMs + queuedMs) this.bytes = Math.max(windowBytesMin, this.bytes / 2);
-    // One that was not needed says nothing.
+    // Grow only a window that was full. An underused one says nothing about the link's capacity.
     else if (rttMs < 1.5 * this.#quickestMs + promptMs && this.#wasFull)
       this.bytes = Math.min(windowBytesMax, this.bytes * 2);
     this.#wasFull = false;

@@ -1,11 +1,12 @@
 /**
- * Writes: the messages of one request, as they stand in a FORWARD and in a batch.
+ * A write holds the messages of one request. It has the same encoding in a FORWARD and in a batch.
  *
  *   flags u8 | origin u16 | boot varint | n varint | by the flags: stream text | key text, digest of the body | producer: id, epoch,
  *   sequence varint | run: session text, first, count varint | always: seen varint | physical seconds f64 | messages varint
- *   | of each: length varint, UTF-8
+ *   | each message: length varint, UTF-8
  *
- * A1. A run is short for so many writes of one message with a key each. Their sends have the numbers behind its own (R10e).
+ * A run is shorthand for `count` writes, each with one message and one key. The send numbers after the run's own are reserved
+ * for those writes (R10e).
  */
 import { ByteReader, ByteWriter } from './bytes.ts';
 import type { NodeId } from './epoch.ts';
@@ -15,7 +16,7 @@ export const maxMessagesInWrite = 10_000;
 export const maxStreamBytes = 255;
 export const defaultStream = 'messages';
 
-/** Says which client write this is: resends of a write have the same key, and another n. */
+/** Identifies one send of a client write. A resend has the same key but a different `n`. */
 export interface WriteTag {
   readonly origin: NodeId;
   readonly boot: number;
@@ -25,11 +26,11 @@ export interface WriteTag {
 export interface WriteKey {
   /** Chosen by the client; at most `maxKeyBytes` bytes of UTF-8. */
   readonly key: string;
-  /** Digest of the body, `bodyHashBytes` long: the same key with another body is refused. */
+  /** The digest of the body, `bodyHashBytes` long. Reusing a key with a different body is refused. */
   readonly bodyHash: Buffer;
 }
 
-/** An idempotent producer's place in its own sequence: kept in the format, not used yet. */
+/** The sequence position of an idempotent producer. Reserved in the format, but not used yet. */
 export interface ProducerFields {
   readonly id: number;
   readonly epoch: number;
@@ -41,14 +42,14 @@ export interface Write {
   readonly tag: WriteTag;
   readonly stream: string;
   readonly key?: WriteKey | undefined;
-  /** In place of a key. */
+  /** Set instead of `key`, never together with it. */
   readonly run?: KeyRun | undefined;
   readonly producer?: ProducerFields;
-  /** The newest id that the origin had committed when it took the write (PROTOCOL §8, `seen`). */
+  /** The newest id that the origin had committed when it accepted the write (PROTOCOL §8, `seen`). */
   readonly seen: number;
-  /** Wall clock of the origin in seconds, for people only. */
+  /** The origin's wall clock in seconds. Informational only. */
   readonly physicalSeconds: number;
-  /** UTF-8, one or more. */
+  /** One or more messages in UTF-8. */
   readonly contents: readonly Buffer[];
 }
 
@@ -76,7 +77,7 @@ export function encodeWrite(write: Write): Buffer {
   return out.finish();
 }
 
-/** Reads one write; the messages are views of the same memory. Faults show in `reader.ok`. */
+/** Reads one write. The messages are views of the reader's buffer. Check `reader.ok` for errors. */
 export function readWrite(reader: ByteReader): Write {
   const flags = reader.u8();
   if (!areFlags(flags)) reader.fail();
@@ -109,17 +110,17 @@ function readCount(reader: ByteReader, run: KeyRun | undefined): number {
   return count;
 }
 
-/** What most who read a write want of it. */
+/** The few fields of a write that most callers need. */
 export interface Outline {
   readonly tag: WriteTag;
-  /** Of messages. */
+  /** The number of messages. */
   readonly count: number;
-  /** Where its key stands, with the digest behind it; 0 without one. */
+  /** The offset of the key, which is followed by the body digest, or 0 if there is no key. */
   readonly keyAt: number;
   readonly run: KeyRun | undefined;
 }
 
-/** Passes over one write. It finds the faults that `readWrite` finds, and makes nothing for a message. */
+/** Skips over one write. It detects the same errors as `readWrite`, but allocates nothing per message. */
 export function skimWrite(reader: ByteReader): Outline {
   const flags = reader.u8();
   if (!areFlags(flags)) reader.fail();
@@ -139,7 +140,7 @@ export function skimWrite(reader: ByteReader): Outline {
   return { tag, count, keyAt, run };
 }
 
-/** Of exactly one write. */
+/** Validates bytes that must hold exactly one write. */
 export function checkWrite(bytes: Buffer): EncodedWrite | 'malformed' {
   const reader = new ByteReader(bytes);
   const { tag, count, keyAt, run } = skimWrite(reader);
@@ -153,7 +154,7 @@ const readKey = (reader: ByteReader): WriteKey => ({
   bodyHash: reader.raw(bodyHashBytes),
 });
 
-/** The encoded form of a write, with what its leader has to know to append it. */
+/** An encoded write, with the fields that the leader needs in order to append it. */
 export interface EncodedWrite {
   readonly bytes: Buffer;
   readonly tag: WriteTag;
@@ -162,7 +163,7 @@ export interface EncodedWrite {
   readonly run?: KeyRun | undefined;
 }
 
-/** A1: the writes that a run stands for. */
+/** Expands a run into the single-message writes that it stands for. */
 export function partsOfRun({ bytes }: EncodedWrite): readonly EncodedWrite[] {
   const { run, tag: whole, stream, seen, physicalSeconds, contents: all } = readWrite(new ByteReader(bytes));
   if (!run) throw new RangeError('this write is no run');
