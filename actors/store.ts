@@ -1,14 +1,14 @@
 /**
- * Log store: this node's disk. Recovers the log and the identity, then has its writer write them, and tells when there is
- * no room (R-D1 to R-D4). What that means for writes, the election knows: it hears of the other disks, too.
+ * The log store owns this node's disk. It recovers the log and the identity, spawns the writer, and reports when the disk is full
+ * (R-D1 to R-D4). The election actor decides what that means for writes, because it also knows about the peers' disks.
  *
  *   recovering --> ready: open <--> full --store.close--> closing --> closed
  *       |
  *       v
  *     failed
  *
- * A1. A failed disk ends the node (R-D2).
- * A2. A full one is no failure: writes are refused, reads go on.
+ * - A disk failure stops the node (R-D2).
+ * - A full disk is not a failure: writes are refused, but reads continue.
  */
 import { assign, enqueueActions, fromCallback, setup } from 'xstate';
 import type { NodeEvent, Recovered, StoreEvent } from './events.ts';
@@ -125,7 +125,7 @@ export const store = setup({
       context.closing?.();
     },
     fail: (_, reason: string) => {
-      throw new Error(reason); // The node's parent ends the process.
+      throw new Error(reason); // The node's parent exits the process.
     },
   },
 }).createMachine({
@@ -183,7 +183,7 @@ export const store = setup({
         full: { on: { 'disk.freed': { target: 'open', actions: 'announceRoom' } } },
       },
     },
-    // That the disk gets full now is no news for anybody.
+    // `disk.filled` is ignored here, because it no longer matters.
     closing: { entry: 'finishWriting', on: { 'writer.finished': 'closed' } },
     failed: {},
     closed: { entry: 'close' },

@@ -1,21 +1,22 @@
 /**
- * Writer: puts the log and the identity on the disk, one thing at a time, in the order in which it was asked (R-D1, R-D1a).
+ * The writer saves the log and the identity to disk, one operation at a time and in the order requested (R-D1, R-D1a).
  *
- *   idle --an order--> busy --done--> the next one, or idle --quiet for a while--> a marker
+ *   idle --a request-> busy --done--> the next one, or idle --quiet for a while--> a marker
  *                      |  ^
  *          no room     v  |  some time later
  *                    refusing
  *
- * Group commit: whatever came while a write was under way goes with the next one, and what a peer sent in one piece goes
- * together. It hears of every batch, so it is a service; the store, its parent, is the statechart.
+ * Group commit: everything that arrives during a write goes into the next one, and batches that a peer sent together are written
+ * together. The writer gets an event for every batch, so it is a plain service. Its parent, the store, is the statechart.
  *
- * A1. `log.persisted` and `promise.persisted` are sent when the disk has confirmed, never before.
- * A2. After a failed write or fsync nothing is written any more, and the node ends (R-D2): the page cache may have dropped
- *     what a retry would call written.
- * A3. A full disk is no failure: what waits is tried again, and the store tells everybody. It is told of before anything has
- *     to wait: while the last segment still has room for what others sent, and for a new leader's barrier.
- * A4. Files of before the agreed start go at once when the log says so. A full disk may lack the room for the entries up to
- *     there: it takes a leader's word, as far as it has committed (R35). So it has room for what follows, or to begin anew.
+ * - `log.persisted` and `promise.persisted` are sent only after the disk has confirmed the write.
+ * - After a failed write or fsync, nothing more is written and the node stops (R-D2). The page cache may have dropped data that
+ *   a retry would report as written.
+ * - A full disk is not a failure: pending writes are retried, and the store announces the condition. It does so early, while the
+ *   last segment still has room for batches in flight and for a new leader's barrier (no-op entry).
+ * - Files before the agreed start are deleted as soon as the log says so. A full disk may have no room for the entries that say
+ *   so. It then trusts the start in the leader's pings, up to its own commit index (R35). That frees room to continue the log or
+ *   to replace it.
  */
 import type { ReadReply, WriterEvent, WriterProgress } from './events.ts';
 import { beginningFormat, type Desk } from './log/desk.ts';
@@ -32,7 +33,7 @@ export interface WriterInput {
   readonly log: LogLines;
 }
 
-/** A marker costs an fsync: it is written once it has been quiet for a while. */
+/** A commit marker costs an fsync, so it is written only after the log has been idle for this long. */
 const quietMs = 200;
 const retryFullMs = 500;
 
@@ -43,13 +44,13 @@ export class Writer {
   readonly #quiet: Wake;
   readonly #retry: Wake;
   #state: 'idle' | 'busy' | 'refusing' | 'finished' = 'idle';
-  /** Of what waits nothing could be written the last time. */
+  /** Whether the last write was refused for lack of space. */
   #isRefused = false;
   #isFull = false;
   #isFinishing = false;
-  /** R35: what still has to go; 0 for nothing. */
+  /** The files before this index are waiting to be deleted (R35). 0 if there are none. */
   #dropBefore = 0;
-  /** A4: the start that a leader named, and up to where files have gone. */
+  /** `#heardStart` is the log start that a leader announced. The files before `#droppedBefore` have been deleted. */
   #heardStart = 0;
   #droppedBefore = 0;
 
@@ -61,11 +62,11 @@ export class Writer {
     this.#retry = new Wake(input.clock, () => this.#tellSelf({ type: 'retry.due' }));
     const { segments } = input.desk;
     segments.onRoomChanged = () => this.#tellSelf({ type: 'room.changed' });
-    // Found out while the log was read, when there was nobody to be told.
+    // Recovery may have found the disk full before there was a listener to notify.
     if (!segments.hasRoom) this.#retry.by(input.clock.now());
   }
 
-  /** Of the log on disk. */
+  /** The size of the log on disk. */
   get bytes(): number {
     return this.#input.desk.segments.bytes;
   }
@@ -95,7 +96,7 @@ export class Writer {
         desk.addSave({ kind: 'roster', clusterId: event.clusterId, roster: event.roster });
         return this.#next();
       case 'voice.lost':
-        // Who belongs to no cluster yet has nothing that could be wrong.
+        // A node that has not joined a cluster yet has no state that could be wrong.
         if (desk.identity.clusterId === null || desk.identity.damaged) return;
         desk.addSave({ kind: 'damage' });
         return this.#next();
@@ -169,7 +170,7 @@ export class Writer {
     }
   }
 
-  /** A3. While the disk is full it is asked again and again. */
+  /** Tells the store when the disk becomes full or has room again. Keeps retrying while it is full. */
   #noteRoom(): void {
     if (this.#state === 'finished') return;
     const isFull = this.#isRefused || !this.#input.desk.segments.hasRoom;
@@ -189,18 +190,18 @@ export class Writer {
     if (desk.next === 'batch') this.#write();
     else if (desk.next !== null) this.#save();
     else if (!this.#isFinishing) this.#beQuiet();
-    // The last marker tells the next start what was committed.
+    // A final marker records the commit index for the next startup.
     else if (desk.commit > desk.markedCommit) this.#mark();
     else this.#finish();
   }
 
-  /** A marker is due once the log has stood still for a while with a commit that no frame on disk names. */
+  /** Schedules a marker if the commit index is not yet recorded on disk. */
   #beQuiet(): void {
     const { desk, clock } = this.#input;
     if (desk.commit > desk.markedCommit) this.#quiet.by(clock.now() + quietMs);
   }
 
-  /** The node stops, and there is no room: what waits was never acknowledged. */
+  /** The node is stopping and the disk is full. Discarding the queue is safe, because nothing in it was acknowledged. */
   #giveUp(): void {
     const { desk } = this.#input;
     desk.done(desk.length);
@@ -218,7 +219,7 @@ export class Writer {
   #tellSelf(event: WriterEvent): void {
     tell(this.#scope, 'writer', event);
   }
-  /** A2: it stays busy for ever. */
+  /** The writer stays busy forever, so nothing is written after a failure (R-D2). */
   #fail(reason: string): void {
     tell(this.#scope, 'store', { type: 'disk.failed', reason });
   }
@@ -243,7 +244,7 @@ export class Writer {
     const { segments, commit } = this.#input.desk;
     segments.mark(commit, (outcome) => {
       if (outcome.kind === 'failed') return this.#fail(outcome.error.message);
-      this.#tellSelf({ type: 'commit.marked', commit }); // Also when the disk is full: it is only a help for the next start.
+      this.#tellSelf({ type: 'commit.marked', commit }); // Even if the disk was full: the marker is only a hint for startup.
     });
   }
 
@@ -252,14 +253,14 @@ export class Writer {
     if (this.#state === 'refusing') this.#drop();
     else this.#next();
   }
-  /** A4. */
+  /** On a full disk, deletes files up to the start that the leader announced, as far as this node has committed (R35). */
   #dropHeard(): void {
     const { commit, segments } = this.#input.desk;
     const before = Math.min(this.#heardStart, commit + 1, segments.last.index + 1);
     if (before > this.#droppedBefore) this.#dropUpTo(before);
   }
 
-  /** Before anything else: it makes room. The disk must know first that what goes is committed. */
+  /** Takes priority over other work, because it frees space. The commit index must be on disk before any file is deleted. */
   #drop(): void {
     this.#state = 'busy';
     const { desk } = this.#input;
@@ -280,7 +281,7 @@ export class Writer {
       outcome.kind === 'saved' ? mark() : this.#fail(outcome.error.message),
     );
   }
-  /** Where not even a marker has had room, it is tried again with the next start. */
+  /** If not even a marker fitted on the disk, the deletion is retried with the next log start that the writer is given. */
   #noteDropped({ before, isDone }: Extract<WriterProgress, { type: 'files.dropped' }>): void {
     if (this.#dropBefore === before) this.#dropBefore = 0;
     const { beginning, lowestId } = this.#input.desk.segments;
@@ -330,7 +331,7 @@ export class Writer {
       case 'format':
         return;
       case 'damage':
-        return; // It has no connection on which it could vote: this is for its next start.
+        return; // The node has no connection on which it could vote. The flag is for its next startup.
       case 'heal':
         log.write('info', 'log_healed', 'the log agrees with the leader again: this node may vote');
         for (const name of ['pipeline', 'election', 'formation'] as const)
@@ -343,7 +344,7 @@ export class Writer {
   #answer(reply: ReadReply, outcome: ReadOutcome): void {
     if (outcome.kind === 'batches') return reply(outcome.batches);
     if (outcome.kind === 'gone') return reply([]);
-    // Nobody takes it for the log's end: the node ends with this answer.
+    // The empty reply cannot be mistaken for the end of the log, because the node stops right after it.
     const fail = (why: string): void => {
       reply([]);
       this.#fail(`the log cannot be read: ${why}`);
@@ -353,7 +354,7 @@ export class Writer {
     this.#input.desk.segments.distrust(outcome.at.segment, () => fail(why));
   }
 
-  /** A mark may lie some batches before the message: what precedes it is left out, and the rest read on. */
+  /** The sparse index may point a few batches before the message. Skips those, and reads on if nothing else was returned. */
   #readMessages(event: Extract<WriterEvent, { type: 'messages.read' }>, after: number): void {
     const { afterId, maxBytes, reply } = event;
     this.#input.desk.segments.read(after, maxBytes, (outcome) => {

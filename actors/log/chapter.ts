@@ -1,7 +1,7 @@
 /**
- * The marks of one segment: where some of its live batches lie.
+ * The sparse index of one segment. Each mark gives the file offset of one live (not truncated) batch.
  *
- *   of each: entries since the segment's beginning u32 | messages since then u32 | offset u32
+ *   each mark: entries since the start of the segment u32 | messages since the start u32 | offset u32
  */
 import type { Index, Position } from '../protocol/epoch.ts';
 
@@ -13,14 +13,14 @@ const offset: Column = 2;
 
 export class Chapter {
   readonly segment: number;
-  /** The entry before its first live one. */
+  /** The entry before the segment's first live entry. */
   readonly before: Position;
-  /** Of the first message in it, or behind it. */
+  /** The id of the segment's first message, or of the next message if it has none. */
   readonly firstId: number;
   #marks: Uint32Array;
   #count: number;
 
-  /** With `marks`: those that `marks` of another one gave. */
+  /** Pass `marks` to restore an index from another one's `marks`. */
   constructor(segment: number, before: Position, firstId: number, marks?: Uint32Array) {
     this.segment = segment;
     this.before = before;
@@ -36,7 +36,7 @@ export class Chapter {
     return this.#at(this.#count - 1, offset);
   }
 
-  /** Of the batch at `at`: the entry before it, and its first id. */
+  /** Adds a mark for the batch at offset `at`, which follows entry `previous` and starts at `firstId`. */
   add(previous: Index, firstId: number, at: number): void {
     const end = this.#count * columns;
     if (end === this.#marks.length) {
@@ -48,7 +48,7 @@ export class Chapter {
     this.#count++;
   }
 
-  /** Forgets batches behind `index`; true when none is left. */
+  /** Removes the marks of batches after `index`. Returns true if no mark is left. */
   cutFrom(index: Index): boolean {
     while (this.#count > 0 && this.before.index + this.#at(this.#count - 1, entries) >= index) this.#count--;
     return this.#count === 0;
@@ -65,7 +65,7 @@ export class Chapter {
     return this.#marks[mark * columns + column] as number;
   }
 
-  /** The newest mark whose value in this column, which rises, is at most `value`. */
+  /** Binary search for the last mark whose value in this column is at most `value`. */
   #newest(column: Column, value: number): number {
     let low = 0;
     let high = this.#count;

@@ -1,12 +1,11 @@
 /**
- * The writer's desk: what waits to be written, and the two files that it is written to.
+ * The write queue: the pending disk writes, and the two destinations that they go to (the segments and the identity file).
  *
- * A1. Everything is written in the order in which it was asked for; consecutive batches share one write.
- * A2. Once a promise is on the desk no batch of an older office may follow it (R3): what stands before it was taken
- *     before the promise, and is flushed, not dropped. That is the same as if the PREPARE had come one fsync later, and
- *     so the PROMISE's position is simply the log's end.
- * A3. Before the first entry that agrees on a newer format, or needs it, the identity says so: an older release, which would cut
- *     the log off there, does not start on this folder any more (R41).
+ * - Everything is written in the order in which it was queued. Consecutive batches share one write (group commit).
+ * - Once a promise is queued, no batch of an older epoch may follow it (R3). Batches queued before the promise are flushed, not
+ *   dropped. That is equivalent to the PREPARE arriving one fsync later, so the PROMISE can simply report the end of the log.
+ * - The identity records a newer format before the first entry that agrees on it or needs it. An older release, which would
+ *   truncate the log at that entry, then refuses to start on this data directory (R41).
  */
 import type { Incarnation, Roster } from '../protocol/configuration.ts';
 import type { Epoch, Index } from '../protocol/epoch.ts';
@@ -25,7 +24,7 @@ type Order =
   | { readonly kind: 'heal' };
 export type SaveOrder = Exclude<Order, { kind: 'batch' }>;
 
-/** Older releases take a log without its first file for a damaged one. */
+/** The format needed to delete the first segment. Older releases would take such a log for a damaged one. */
 export const beginningFormat = 3;
 const maxGroupBytes = 4 * 1024 * 1024;
 
@@ -33,7 +32,7 @@ export class Desk {
   readonly segments: SegmentedLog;
   readonly identityFile: IdentityFile;
   identity: Identity;
-  /** Newest commit heard of, and the newest that a frame or marker on disk names. */
+  /** `commit` is the latest known commit index. `markedCommit` is the latest one recorded in a frame or marker on disk. */
   commit: Index;
   markedCommit: Index;
   readonly #orders: Order[] = [];
@@ -71,14 +70,14 @@ export class Desk {
     this.#orders.push(order);
   }
 
-  /** A3: whether the identity is to be saved for it. */
+  /** Raises the identity's format. Returns whether it changed and must be saved (R41). */
   agreeOn(format: number): boolean {
     if (format <= (this.identity.format ?? 1)) return false;
     this.identity = { ...this.identity, format };
     return true;
   }
 
-  /** The batches at the front, as many as fit into one write. They stay until `done`. */
+  /** The batches at the front of the queue, as many as fit into one write. They stay queued until `done`. */
   group(): { readonly items: readonly LogItem[]; readonly ticket: number } {
     const items: LogItem[] = [];
     let bytes = 0;
@@ -98,7 +97,7 @@ export class Desk {
     return order;
   }
 
-  /** The newest of the promises that wait at the front: who has it on disk has kept the others, too. */
+  /** The highest of the promises at the front of the queue. Saving it covers the others too. */
   newestPromise(): { readonly epoch: Epoch; readonly to: Incarnation | null } {
     let newest: { readonly epoch: Epoch; readonly to: Incarnation | null } = { epoch: 0, to: null };
     for (const order of this.#orders) {

@@ -1,4 +1,4 @@
-/** Reads the frames of one segment in blocks, one after the other, as long as each continues the one before it. */
+/** Reads the frames of one segment in order, block by block, for as long as the checksum chain continues. */
 import type { DiskError, DiskFile } from '../ports.ts';
 import type { Batch } from '../protocol/batch.ts';
 import {
@@ -13,19 +13,19 @@ export type EndOfFrames =
   /** No frame continues the log at `at`. */
   | { readonly kind: 'end'; readonly at: Place; readonly chain: number }
   | { readonly kind: 'unsupported'; readonly at: Place }
-  /** The taker did not want the frame at `at`. */
+  /** `take` rejected the frame at `at`. */
   | { readonly kind: 'refused'; readonly at: Place; readonly why: string }
   | { readonly kind: 'failed'; readonly error: DiskError };
 
 export interface FrameWalk {
   readonly file: DiskFile;
   readonly from: Place;
-  /** The crc of the frame before. */
+  /** The crc of the preceding frame. */
   readonly chain: number;
   readonly blockBytes: number;
-  /** Takes a frame, or says why it cannot stand here. The batch is a view of a big block. */
+  /** Accepts a frame by returning null, or returns why it is invalid here. The batch is a view of a large block. */
   readonly take: (header: FrameHeader, batch: Batch | null, place: Place) => string | null;
-  /** Between two blocks, for who has time. */
+  /** Called between blocks, so that a background reader can pause. */
   readonly rest?: (goOn: () => void) => void;
   readonly done: (end: EndOfFrames) => void;
 }
@@ -33,7 +33,7 @@ export interface FrameWalk {
 export function walkFrames({ file, from, take, done, rest = (goOn) => goOn(), ...walk }: FrameWalk): void {
   const { segment } = from;
   let { chain } = walk;
-  /** Gives how many bytes are to be read where the next frame begins; 0 at the end. */
+  /** Processes a block. Returns the offset of the next frame and how many bytes to read there, or 0 bytes at the end. */
   const takeAll = (block: Buffer, start: number): { readonly offset: number; readonly wanted: number } => {
     for (let offset = start; ; ) {
       const at = offset - start;

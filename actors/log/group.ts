@@ -1,4 +1,4 @@
-/** What one write puts into a segment: its header when it is the first one there, then the frames. Pure. */
+/** Encodes one group commit: the segment header if this is the segment's first write, and then the frames. Pure. */
 import type { Batch } from '../protocol/batch.ts';
 import type { Index, Position } from '../protocol/epoch.ts';
 import type { LogMark } from '../protocol/logicalLog.ts';
@@ -11,14 +11,14 @@ import {
   segmentHeaderBytes,
 } from '../protocol/record.ts';
 
-/** A batch, and the position that it follows: everything behind that is replaced. */
+/** A batch and the position that it follows. It replaces everything after that position. */
 export interface LogItem {
   readonly previous: Position;
   readonly batch: Batch;
-  /** It stands in place of the whole log (R34); `previous` is not here, and was committed elsewhere. */
+  /** The batch replaces the whole log (R34). This node lacks `previous`, which was committed elsewhere. */
   readonly begins?: true;
 }
-/** A marker has no batch; with `begins` it says that the log begins behind `previous`. */
+/** A marker has no batch. With `begins`, it records that the log starts after `previous`. */
 export type FrameItem = LogItem | { readonly previous: Position; readonly batch: null; readonly begins?: true };
 
 export interface Group {
@@ -28,9 +28,9 @@ export interface Group {
   readonly chain: number;
 }
 
-/** Where the group goes, and what its records say of the log before it. */
+/** Where the group is written, and the state of the log before it. */
 export interface GroupPlace {
-  /** Offset 0: the segment is blank. */
+  /** Offset 0 means that the segment is blank. */
   readonly at: Place;
   readonly write: number;
   readonly chain: number;
@@ -38,7 +38,7 @@ export interface GroupPlace {
   readonly commit: Index;
 }
 
-/** Batches below this are copied together: one big part is cheaper to write than many small ones. */
+/** Smaller batches are copied into one buffer, because writing one large part is cheaper than writing many small ones. */
 const copyBelowBytes = 16 * 1024;
 
 export const itemBytes = ({ batch }: FrameItem): number => frameBytes(batch?.bytes.length ?? 0);
@@ -62,7 +62,7 @@ export function encodeGroup(
     scratchBytes += length < copyBelowBytes ? frameBytes(length) : frameBytes(length) - length;
   }
   const scratch = Buffer.allocUnsafe(scratchBytes);
-  let taken = 0; // Of the scratch, into parts.
+  let taken = 0; // How much of `scratch` is already in `parts`.
   let at = 0;
   for (const { previous, batch, begins } of items) {
     const length = batch?.bytes.length ?? 0;

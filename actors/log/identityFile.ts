@@ -1,22 +1,20 @@
 /**
- * IdentityFile: the one small file that says who this node is and what it promised, in two slots (R-D1a, R-D4).
+ * The identity file: a small file with two slots that records who this node is and what it has promised (R-D1a, R-D4).
  *
  *   new > read --empty disk, found--> [save] > open
  *              --lost--> the node must be replaced
  *
- * A1. A save is durable only when both slots hold it: one is written and fsynced, then the other. So the rot of one slot
- *     never makes a promise go back, and a crash in the middle leaves one slot whole: the one that is not in work is
- *     always the newest readable one.
- *     What `read` found it has written once more: after kill -9 that may be in the page cache only, and after a failed
- *     fsync as well, where no later fsync saves it.
- * A2. What `read` found must be saved once (with the boot counted up and the promise raised to the last epoch of the log)
- *     before the node speaks: only that makes both slots equal again.
- * A3. Saves asked for while one is under way become one, the newest. Each caller hears only when what it asked for, or
- *     something newer, is in both slots.
- * A4. The file gets its 8 KiB once and is overwritten in place: a promise needs no room on a full disk. It is the reserve
- *     that R-D2 asks for.
- * A5. On an empty disk this file comes first, the log's segments after it. So segments without an identity mean that it
- *     was lost, and a crash in between means nothing.
+ * - A save is durable only when both slots hold it. One is written and fsynced, then the other. Corruption of one slot thus never
+ *   rolls a promise back. A crash in the middle leaves one slot intact, because the newest readable slot is written last.
+ * - `read` rewrites the slot that it found. After kill -9 that slot may exist only in the page cache. The same is true after a
+ *   failed fsync, and then no later fsync would flush it.
+ * - The identity from `read` must be saved once before the node talks to anyone, with the boot number incremented and the promise
+ *   raised to the log's last epoch. Only that makes both slots equal again.
+ * - Saves requested during a save are coalesced into the newest. A caller is called back only when its identity, or a newer one,
+ *   is in both slots.
+ * - The file's 8 KiB are allocated once and overwritten in place, so a promise can be saved on a full disk (R-D2).
+ * - On an empty disk, this file is created before any segment. Segments without an identity therefore mean that the identity was
+ *   lost, and a crash between the two steps is harmless.
  */
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../ports.ts';
 import { decodeSlot, encodeSlot, type Identity, type Slot, slotBytes } from '../protocol/identityRecord.ts';
@@ -26,13 +24,13 @@ import { segmentsAmong } from './segmentFiles.ts';
 export const identityName = 'identity';
 
 export type IdentityOutcome =
-  /** Nothing was ever saved here: a new incarnation begins. */
+  /** Nothing was ever saved here, so a new incarnation begins. */
   | { readonly kind: 'empty disk' }
   | { readonly kind: 'found'; readonly identity: Identity }
-  /** R-D4: there was an identity, and it cannot be read. Nothing was changed, and `save` is not allowed. */
+  /** An identity existed but cannot be read (R-D4). Nothing was changed, and `save` is not allowed. */
   | { readonly kind: 'lost'; readonly why: string }
   | { readonly kind: 'failed'; readonly error: DiskError };
-/** Any error of a save is fatal (R-D2); 'full' can come only from the very first one. */
+/** Any error during a save is fatal (R-D2). Only the very first save can fail with 'full'. */
 export type SaveOutcome = { readonly kind: 'saved' } | { readonly kind: 'failed'; readonly error: DiskError };
 
 export class IdentityFile {
@@ -40,7 +38,7 @@ export class IdentityFile {
   #file: DiskFile | null = null;
   #state: 'new' | 'readable' | 'failed' = 'new';
   #sequence = 0;
-  /** The slot to write first: never the newest readable one (A1). */
+  /** The slot to write first. It is never the newest readable one, which must survive a crash. */
   #first: 0 | 1 = 0;
   #wanted: Identity | null = null;
   #waiting: ((outcome: SaveOutcome) => void)[] = [];
@@ -50,7 +48,7 @@ export class IdentityFile {
     this.#disk = disk;
   }
 
-  /** Once, first. */
+  /** Must be called once, before anything else. */
   read(done: (outcome: IdentityOutcome) => void): void {
     invariant(this.#state === 'new', 'A2', `an identity read while ${this.#state}`);
     const or =
@@ -101,7 +99,7 @@ export class IdentityFile {
     const slots = [first, second].filter((slot): slot is Slot => typeof slot === 'object');
     if (slots.length === 0) {
       if (hasSegments) return { kind: 'lost', why: 'there are segments of a log, and no readable identity' };
-      // With the second slot never written no save was ever durable, and the node never said a word.
+      // If the second slot was never written, no save ever completed, so the node has never talked to anyone.
       if (second !== 'blank') return { kind: 'lost', why: 'both slots of the identity are unreadable' };
       this.#state = 'readable';
       return { kind: 'empty disk' };
@@ -134,7 +132,7 @@ export class IdentityFile {
     const finish = (outcome: SaveOutcome): void => {
       this.#saving = false;
       if (outcome.kind === 'failed') this.#state = 'failed';
-      else this.#next(); // Before the callers: what they ask for now comes after what waited.
+      else this.#next(); // Before the callbacks, so that any save they request runs after those already waiting.
       for (const done of waiting) done(outcome);
       if (outcome.kind === 'failed') for (const done of this.#waiting.splice(0)) done(outcome);
     };

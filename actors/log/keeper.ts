@@ -1,10 +1,11 @@
 /**
- * Keeper: looks at full segments in the background, one after the other.
+ * The scrubber: verifies full segments in the background, one at a time.
  *
- * A1. Of each that has none it writes the summary, which makes the next start quick. Then it reads those that the last start knew
- *     by their summary alone: so damage is found some time after a start, as reads find it where they come upon it.
- * A2. It works at most a tenth of the time, and reads at most some 20 MB a second.
- * A3. Damage ends nothing: what is read from there would. It is told, and the next start finds it (R-D3), since the summary goes.
+ * - It first writes the missing segment summaries, which make the next startup fast. Then it reads the segments for which the
+ *   last startup used only the summary. Damage is thus found some time after startup, even if no reader runs into it.
+ * - It works at most a tenth of the time and reads at most about 20 MB per second.
+ * - Finding damage does not stop the node, although a read of that part would. The scrubber logs the damage and deletes the
+ *   summary, so the next startup reads the segment and handles it (R-D3).
  */
 import type { Clock, LogLines } from '../ports.ts';
 import type { KeyTable } from '../protocol/keyTable.ts';
@@ -21,7 +22,7 @@ export class Keeper implements Pace {
   readonly #clock: Clock;
   readonly #log: LogLines;
   #timer: unknown;
-  /** What comes when the rest is over. */
+  /** What to run when the current pause ends. */
   #next = (): void => this.#look();
   #since = 0;
   isStopped = false;
@@ -34,7 +35,7 @@ export class Keeper implements Pace {
     this.#after(lookEveryMs, this.#next);
   }
 
-  /** A segment that is being read is closed. */
+  /** Runs the pending step at once, so that a segment that is being read gets closed. */
   stop(): void {
     this.isStopped = true;
     this.#clock.clearTimeout(this.#timer);

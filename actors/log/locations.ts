@@ -1,12 +1,12 @@
 /**
- * Where in the segments the batches of the log lie. Bounded by what is uncommitted, plus 12 bytes for about 64 KiB of log (so
- * some 6 KB a segment, whatever its messages are), plus one jump for every cut that ever was.
+ * Maps log indexes to locations in the segment files. Its memory use is one item per uncommitted batch, plus 12 bytes of sparse
+ * index per 64 KiB of log (about 6 KB per segment, whatever the message size), plus one jump for each truncation.
  *
- * A1. Of every live batch above the commit the exact place is known, so every place where the log may be cut is (R7).
- * A2. A mark names the place of a live batch. Live batches lie in the files in the order of the log, and what lies
- *     between two neighbours is dead: replaced by the later one.
- * A3. A reader that comes to the `from` of a jump goes on at its `to`: so it never sees a dead batch.
- * A4. The log may begin anywhere (R34, R35). What stands before `beginning` was committed, and is not here.
+ * - The exact location of every uncommitted live batch is known, and so is every point at which the log can be truncated (R7).
+ * - A mark of the sparse index points to a live batch. Live batches are stored in log order. Anything between two neighbours is
+ *   dead, because the later one replaced it.
+ * - A reader that reaches the `from` of a jump continues at its `to`, so it never sees a dead batch.
+ * - The log may start at any index (R34, R35). The entries up to `beginning` were committed and are no longer stored.
  */
 import type { Batch } from '../protocol/batch.ts';
 import { type Index, type Position, samePosition, start } from '../protocol/epoch.ts';
@@ -22,15 +22,15 @@ export interface Jump {
 }
 
 interface Recent {
-  /** The end of the batch before it. */
+  /** The end of the preceding batch. */
   readonly previous: Position;
   readonly place: Place;
 }
 
 export class Locations {
-  /** One for each segment that has a live batch, ascending. */
+  /** One sparse index for each segment that has a live batch, in ascending order. */
   #chapters: Chapter[] = [];
-  /** Batches above the commit; those before `#recentFrom` are no longer. */
+  /** The uncommitted batches. Those before `#recentFrom` have been committed since. */
   readonly #recent: Recent[] = [];
   #recentFrom = 0;
   #jumps: Jump[] = [];
@@ -44,11 +44,11 @@ export class Locations {
     this.#commit = beginning.index;
   }
 
-  /** The entry before the first one that is here. */
+  /** The entry just before the first stored one. */
   get beginning(): Position {
     return this.#beginning;
   }
-  /** Of the first message behind that; 1 while there is nothing. */
+  /** The id of the first stored message, or 1 if the log is empty. */
   get lowestId(): number {
     return this.#chapters[0]?.firstId ?? 1;
   }
@@ -59,12 +59,12 @@ export class Locations {
     return this.#commit;
   }
 
-  /** Whether a batch may stand behind `previous`: it is the end, or the end of a batch at or above the commit. */
+  /** Whether a batch may follow `previous`: it must be the end of the log, or the end of a batch at or above the commit index. */
   holds(previous: Position): boolean {
     return samePosition(previous, this.#last) || this.#recentPlace(previous) >= 0;
   }
 
-  /** A durable batch at `place`, behind everything else in file order, replaces what is behind `previous`. */
+  /** Records a durable batch at `place`, the current end of the files. It replaces everything after `previous`. */
   append(previous: Position, batch: Batch, place: Place): void {
     if (!samePosition(previous, this.#last)) this.#cut(previous, place);
     this.#recent.push({ previous, place });
@@ -78,7 +78,7 @@ export class Locations {
     chapter.add(previous.index, batch.firstId, place.offset);
   }
 
-  /** A whole segment, behind the log's end and committed up to `end`; `jumps` are offsets in it, from and to. */
+  /** Appends a whole segment that is committed up to `end`. `jumps` holds pairs of from and to offsets within the segment. */
   adopt(chapter: Chapter, jumps: readonly number[], end: Position): void {
     const { segment } = chapter;
     this.#chapters.push(chapter);
@@ -90,7 +90,7 @@ export class Locations {
     this.commitTo(end.index);
   }
 
-  /** A4: behind `previous` comes a batch that stands in place of the whole log. */
+  /** Clears everything, because the batch that follows `previous` replaces the whole log (R34). */
   beginAnew(previous: Position): void {
     this.#chapters = [];
     this.#jumps = [];
@@ -101,16 +101,16 @@ export class Locations {
     this.#commit = previous.index;
   }
 
-  /** The newest segment that the log could begin with, so that it still has the entry `first`; null for none. */
+  /** The newest segment at which the log could start and still contain the entry `first`, or null if there is none. */
   beginningBefore(first: Index): Chapter | null {
     return this.#chapters.findLast((each) => each.before.index < first && !this.#isCrossed(each)) ?? null;
   }
-  /** A batch behind this segment's beginning replaces some before it. */
+  /** Whether a batch in or after this segment replaces batches in an earlier segment. */
   #isCrossed({ segment }: Chapter): boolean {
     return this.#jumps.some(({ from, to }) => from.segment < segment && to.segment >= segment);
   }
 
-  /** The first segment of those that are wanted which is full, and all committed: no cut will ever reach it. */
+  /** The first wanted segment, provided that it is full and fully committed, so that no truncation can ever reach it. */
   firstSettled(
     isWanted: (segment: number) => boolean,
   ): { readonly segment: number; readonly isCrossed: boolean } | null {
@@ -119,13 +119,13 @@ export class Locations {
     if (at < 0 || !own || !next || next.before.index > this.#commit) return null;
     return { segment: own.segment, isCrossed: this.#isCrossed(own) || this.#isCrossed(next) };
   }
-  /** What a summary says of a log that lies in one segment. */
+  /** The sparse index and the jumps of a log that consists of one segment, for that segment's summary. */
   get onlyChapter(): { readonly marks: Uint32Array; readonly jumps: readonly number[] } | null {
     const [chapter] = this.#chapters;
     const jumps = this.#jumps.flatMap(({ from, to }) => [from.offset, to.offset]);
     return chapter ? { marks: chapter.marks, jumps } : null;
   }
-  /** R37. */
+  /** The first entry of the newest segments that fit into `bytes`, at least one segment. Used for retention by size (R37). */
   firstWithin(bytes: number, bytesOf: (segment: number) => number): Index {
     let left = bytes;
     let first = this.#last.index + 1;
@@ -136,7 +136,7 @@ export class Locations {
     }
     return first;
   }
-  /** The segments before this one go. */
+  /** Forgets the segments before this one. */
   beginWith({ segment, before }: Chapter): void {
     this.#chapters = this.#chapters.filter((each) => each.segment >= segment);
     this.#jumps = this.#jumps.filter(({ from }) => from.segment >= segment);
@@ -155,18 +155,18 @@ export class Locations {
     }
   }
 
-  /** Where to begin to read for the batch that holds `after + 1`: at it, or less than a mark's distance before it. */
+  /** Where to start reading to find the batch that holds `after + 1`: at that batch, or less than `markEveryBytes` before it. */
   placeFor(after: Index): Place | null {
     const chapter = this.#chapterFor((each) => each.before.index <= after);
     return chapter && { segment: chapter.segment, offset: chapter.offsetFor(after) };
   }
 
-  /** An index behind which, not far, the batch with the message `messageId` comes. */
+  /** An index shortly before the batch that holds the message `messageId`. */
   indexFor(messageId: number): Index {
     return this.#chapterFor((each) => each.firstId <= messageId)?.indexFor(messageId) ?? this.#beginning.index;
   }
 
-  /** The first jump at or behind `place`. A3. */
+  /** The first jump at or after `place`. */
   jumpFrom(place: Place): Jump | null {
     let low = 0;
     let high = this.#jumps.length;
@@ -190,7 +190,7 @@ export class Locations {
     this.#jumps.push({ from, to });
   }
 
-  /** Where in `#recent` the batch stands that follows `previous`; -1 when none does. */
+  /** The index in `#recent` of the batch that follows `previous`, or -1 if there is none. */
   #recentPlace(previous: Position): number {
     let low = this.#recentFrom;
     let high = this.#recent.length;
@@ -203,7 +203,7 @@ export class Locations {
     return found && samePosition(found.previous, previous) ? low : -1;
   }
 
-  /** The newest chapter that begins early enough: what is asked rises along the log. */
+  /** Binary search for the last sparse index that satisfies `isEarly`, which must be monotonic along the log. */
   #chapterFor(isEarly: (chapter: Chapter) => boolean): Chapter | null {
     let low = 0;
     let high = this.#chapters.length;

@@ -1,15 +1,15 @@
-/** The segment behind the one that is written to: it is made while that one is half full, so that no write waits for it. */
+/** Preallocates the next segment when the current one is half full, so that no write has to wait for it. */
 import type { Disk, DiskError, DiskFile, DiskOutcome } from '../ports.ts';
 import { segmentName } from './segmentFiles.ts';
 
 export class NextSegment {
   readonly #disk: Disk;
   readonly #segmentBytes: number;
-  /** Null while it is not there. */
+  /** Null until the file has been created. */
   file: DiskFile | null = null;
-  /** False while there is no room for it. */
+  /** False while the disk has no room for the file. */
   hasRoom = true;
-  /** Called when that changes. */
+  /** Called when `hasRoom` changes. */
   onRoomChanged: () => void = () => undefined;
   #isUnderWay = false;
   #whenMade: ((error: DiskError | null) => void) | null = null;
@@ -19,7 +19,7 @@ export class NextSegment {
     this.#segmentBytes = segmentBytes;
   }
 
-  /** Says at the end why it is not there, or null. */
+  /** Creates the file. Calls `done` with null on success, or with the error. */
   make(segment: number, done: ((error: DiskError | null) => void) | null = null): void {
     if (this.file) return done?.(null);
     if (done) this.#whenMade = done;
@@ -36,12 +36,12 @@ export class NextSegment {
     };
     const create = (): void =>
       this.#disk.create(name, this.#segmentBytes, (outcome) => {
-        // Recovery leaves none but blank segments behind the one that it opens.
+        // An existing file is safe to use: recovery leaves only blank segments after the one that it opens.
         if (!outcome.ok && outcome.error.kind === 'exists') this.#disk.open(name, finish);
         else finish(outcome);
       });
     if (this.hasRoom) return create();
-    // To try in vain fills the disk for a moment, and others write there, too: after the first time it is measured.
+    // A failed attempt briefly fills the disk, which hurts other writers. So after the first failure, check the free space first.
     this.#disk.space((outcome) => {
       const isFull = outcome.ok && outcome.value.totalBytes > 0 && outcome.value.freeBytes < this.#segmentBytes;
       if (isFull) finish({ ok: false, error: { kind: 'full', message: `${name}: there is still no room for it` } });

@@ -1,4 +1,4 @@
-/** The segments of a folder while it is recovered: which there are, and the open ones. What fails is told once, and ends all. */
+/** The segment files during recovery: which exist and which are open. Any I/O error is reported once and ends the recovery. */
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../ports.ts';
 import type { Place } from '../protocol/record.ts';
 import { copyFile, endOfData, freeQuarantine, segmentName, segmentsAmong } from './segmentFiles.ts';
@@ -8,11 +8,11 @@ export class OpenSegments {
   readonly #segmentBytes: number;
   readonly #failed: (error: DiskError) => void;
   readonly #files = new Map<number, DiskFile>();
-  /** Behind `end` are only zeros, as somebody found who looked from `from` on. */
+  /** Cached scans, by segment. A scan that started at `from` found only zeros after `end`. */
   readonly #zeros = new Map<number, { readonly from: number; readonly end: number }>();
-  /** Of all files in the folder. */
+  /** The names of all files in the data directory. */
   names: readonly string[] = [];
-  /** Of segments, ascending. */
+  /** The segment numbers, in ascending order. */
   numbers: readonly number[] = [];
 
   constructor(disk: Disk, segmentBytes: number, failed: (error: DiskError) => void) {
@@ -34,7 +34,7 @@ export class OpenSegments {
   has(segment: number): boolean {
     return this.numbers.includes(segment);
   }
-  /** The first segment that is not there although a lower and a higher one are; 0 for none. */
+  /** The first segment that is missing between two existing ones, or 0 if there is none. */
   get missing(): number {
     const [lowest = 0] = this.numbers;
     const gap = this.numbers.findIndex((segment, i) => segment !== lowest + i);
@@ -74,7 +74,7 @@ export class OpenSegments {
       file.read(offset, Math.min(bytes, file.bytes - offset), this.or(then));
     });
   }
-  /** Where behind `place` only zeros come. Looked for once: who settles the log asks for what the judge has read. */
+  /** Finds the offset at or after the given place from which the file is all zeros. Cached, because settling asks again. */
   endOfData({ segment, offset }: Place, then: (end: number) => void): void {
     const known = this.#zeros.get(segment);
     if (known && known.from <= offset) {
@@ -87,7 +87,7 @@ export class OpenSegments {
     };
     this.open(segment, (file) => endOfData(file, offset, this.or(note)));
   }
-  /** The file from `place` to its end; empty when it is all zeros. */
+  /** Reads the file from `place` to its end. The result is empty if that part is all zeros. */
   dataBehind(place: Place, then: (data: Buffer) => void): void {
     const { segment, offset } = place;
     this.endOfData(place, (end) => {
@@ -96,7 +96,7 @@ export class OpenSegments {
     });
   }
 
-  /** Renames what stands behind `at`, and copies the file that it cuts: nothing is deleted. */
+  /** Quarantines everything after `at`: renames the later segments and copies the one that is cut. Nothing is deleted. */
   putAside(at: Place, then: () => void): void {
     const aside = freeQuarantine(this.names);
     const isMoved = (segment: number): boolean => segment > at.segment || (segment === at.segment && at.offset === 0);
@@ -114,7 +114,7 @@ export class OpenSegments {
     this.open(at.segment, (file) => copyFile(this.#disk, file, aside + segmentName(at.segment), this.or(moveNext)));
   }
 
-  /** Goes on with the value. */
+  /** A disk callback that passes the value to `then`, or reports the error. */
   or<T>(then: (value: T) => void): DiskCallback<T> {
     return (outcome) => (outcome.ok ? then(outcome.value) : this.#failed(outcome.error));
   }

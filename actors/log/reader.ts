@@ -1,11 +1,11 @@
 /**
- * Reads batches from the segments in big blocks, never frame by frame.
+ * Reads batches from the segments, in large blocks rather than frame by frame.
  *
- * A1. Gives only what is durable, live and whole. Every checksum is checked, and that the batches follow one another: what
- *     does not is 'damaged', never left out in silence.
- * A2. A reader that goes on where it stopped does not search again: the places behind the last reads are remembered.
- * A3. However many read, a few blocks are read at a time, and a few files are open. The others wait in the order in which
- *     they came; behind all of them at once the log's own writes would wait.
+ * - It returns only durable, live, complete batches. It verifies every checksum and that the batches are contiguous. Anything
+ *   else is reported as 'damaged' and never skipped silently.
+ * - The end locations of recent reads are cached, so a reader that continues where it stopped needs no new search.
+ * - Only a few blocks are read at a time and only a few files are open, however many readers there are. The others wait in FIFO
+ *   order. Without this limit, the log's own writes would queue behind all the reads.
  */
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../ports.ts';
 import type { Batch } from '../protocol/batch.ts';
@@ -22,31 +22,31 @@ import {
 import type { Jump, Locations } from './locations.ts';
 import { segmentName } from './segmentFiles.ts';
 
-/** What is read at once: the asked bytes and what lies between a mark and them, within these. */
+/** Bounds for the size of one disk read, which covers the requested bytes plus the distance from the sparse index mark. */
 const blockBytesMin = 64 * 1024;
 const blockBytesMax = 2 * 1024 * 1024;
-/** Readers that catch up at the same time: as many peers, and some tails. */
+/** Enough for all the peers and several live tails to catch up at the same time. */
 const rememberedPlaces = 32;
 const openFiles = 8;
 const readsAtOnce = 4;
 
 export type ReadOutcome =
   | { readonly kind: 'batches'; readonly batches: readonly Batch[] }
-  /** It stands before the log's beginning, or does so since the read began (R35). */
+  /** The requested entries are trimmed, possibly since the read began (R35). */
   | { readonly kind: 'gone' }
   | { readonly kind: 'damaged'; readonly at: Place; readonly why: string }
   | { readonly kind: 'failed'; readonly error: DiskError };
 
 export interface ReadRequest {
   readonly locations: Locations;
-  /** Where the frames of each segment end, by number - 1. */
+  /** The offset at which each segment's frames end, indexed by segment number - 1. */
   readonly ends: readonly number[];
   readonly after: Index;
   readonly maxBytes: number;
   readonly done: (outcome: ReadOutcome) => void;
 }
 
-/** One read under way. */
+/** A read in progress. */
 interface Walk extends ReadRequest {
   readonly batches: Batch[];
   bytes: number;
@@ -83,11 +83,11 @@ export class SegmentReader {
     this.#go({ ...request, batches: [], bytes: 0, upTo: after, place, jump: locations.jumpFrom(place) });
   }
 
-  /** The log was cut: what is remembered may be dead. */
+  /** Clears the cached locations, which may point to dead batches after a truncation. */
   forget(): void {
     this.#places.clear();
   }
-  /** The files below this segment go: an open one would keep its room. */
+  /** Closes the files below segment `lowest` before they are deleted. An open file would keep its disk space. */
   close(lowest: number): void {
     for (const [segment, file] of this.#files) {
       if (segment >= lowest) continue;
@@ -96,7 +96,7 @@ export class SegmentReader {
     }
   }
 
-  /** Reads one block, and on until there is enough. */
+  /** Reads blocks until there is enough data. */
   #go(walk: Walk): void {
     this.#skip(walk);
     const { place, ends } = walk;
@@ -116,13 +116,13 @@ export class SegmentReader {
       const outcome = this.#take(walk, read.value, place);
       if (typeof outcome === 'string') return this.#damaged(walk, outcome);
       if (outcome > left) return this.#damaged(walk, 'a frame beyond the end of its segment');
-      if (outcome > 0 && samePlace(walk.place, place)) return this.#block(walk, outcome, left); // One frame is bigger.
+      if (outcome > 0 && samePlace(walk.place, place)) return this.#block(walk, outcome, left); // The frame needs a bigger block.
       if (walk.batches.length > 0 && walk.bytes >= walk.maxBytes) return this.#finish(walk);
       this.#go(walk);
     });
   }
 
-  /** A3. */
+  /** Reads from the disk, with at most `readsAtOnce` reads in flight. */
   #read(place: Place, bytes: number, done: DiskCallback<Buffer>): void {
     if (this.#reads >= readsAtOnce) {
       this.#waiting.push(() => this.#read(place, bytes, done));
@@ -140,7 +140,7 @@ export class SegmentReader {
     });
   }
 
-  /** Takes the whole frames of a block that begins at `start`. Says how many bytes the next frame needs, or what is wrong. */
+  /** Takes the complete frames from a block that starts at `start`. Returns the size that the next frame needs, or an error. */
   #take(walk: Walk, block: Buffer, start: Place): number | string {
     const end = start.offset + block.length;
     while (walk.batches.length === 0 || walk.bytes < walk.maxBytes) {
@@ -166,7 +166,7 @@ export class SegmentReader {
     return 0;
   }
 
-  /** Moves over what is dead, and from the end of a segment into the next. */
+  /** Skips dead batches, and moves from the end of a segment to the next one. */
   #skip(walk: Walk): void {
     for (;;) {
       const { place, jump, ends, locations } = walk;
@@ -208,7 +208,7 @@ export class SegmentReader {
     }
     this.#disk.open(segmentName(segment), (outcome) => {
       if (outcome.ok) {
-        this.#files.get(segment)?.close(); // Another reader was as quick.
+        this.#files.get(segment)?.close(); // Another reader opened it at the same time.
         this.#files.set(segment, outcome.value);
         for (const [oldest, file] of this.#files) {
           if (this.#files.size <= openFiles) break;

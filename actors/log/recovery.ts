@@ -1,22 +1,24 @@
 /**
- * Reads the segments when a node starts, and judges what it finds (R-D3).
+ * Crash recovery: reads the segments at startup and decides whether the log is clean, torn or damaged (R-D3).
  *
  *   list > enter segment > frames ... > end of segment --next one chains--> enter segment
  *                                            `--else--> judge > clean or torn: settle > done
  *                                                             > damaged: done; later quarantine > settle
  *
- * A1. The bad place is the first where no frame chains. It is damage iff something was written after it had been fsynced:
- *     a valid frame behind it whose write began behind it (record.ts A5), or any valid record in a later segment. Else it
- *     is a torn tail: a power cut keeps any subset of the sectors of the one write in flight, and that proves nothing.
- * A2. Damage: nothing is changed until `quarantine` is called. That copies or renames before it cuts, and cuts last: a
- *     crash in the middle leaves damage, or a log that ends where it was cut.
- * A3. Torn: what stands behind the cut is lost for good (settling.ts).
- * A4. The lowest file that is there need not be the first (R35): then a record behind its header says that the log begins there
- *     or later (record.ts A8), also behind damage. Without one a file is missing, and nothing tells what was in it: all is put aside.
- * A5. Of full segments that have a summary only that is read (summary.ts), but for the newest. So damage in them is not found here:
- *     whoever finds it later, a reader or the check that runs behind each start (keeper.ts), removes the summary, and the next
- *     start reads the segment and judges.
- * A6. Memory does not grow with the log: one block is held at a time, and of the log its newest part (replay.ts).
+ * - The bad place is the first one at which the checksum chain breaks. It is damage if and only if something was written after it
+ *   had been fsynced. The proof is a valid frame whose write began after it (`writeStart` in record.ts), or any valid record
+ *   in a later segment. Otherwise it is a torn tail: a power cut can keep any subset of the sectors of the write in flight, so
+ *   valid frames of that write prove nothing.
+ * - A damaged log is not changed until `quarantine` is called. That copies or renames first and truncates last, so a crash in the
+ *   middle leaves either the damage or a cleanly truncated log.
+ * - A torn tail is discarded for good (settling.ts).
+ * - The lowest existing file need not be segment 1 (R35). In that case a later record, possibly beyond any damage, must say that
+ *   the log starts there or later (`begins` in record.ts). Without such a record, a file of unknown content is missing, and the
+ *   whole log is quarantined.
+ * - For a full segment that has a summary (summary.ts), only the summary is read, except for the newest segments. Damage in such
+ *   a segment is not found here. A reader or the scrubber (keeper.ts) finds it later and deletes the summary, so that the next
+ *   startup reads the segment.
+ * - Memory use does not grow with the log: it holds one block at a time, plus the log's tail (replay.ts).
  */
 import type { Disk, DiskError, DiskFile } from '../ports.ts';
 import type { Index } from '../protocol/epoch.ts';
@@ -43,19 +45,19 @@ export type Verdict =
   | { readonly kind: 'torn'; readonly at: Place }
   | { readonly kind: 'damaged'; readonly at: Place; readonly why: string };
 
-/** Where the writer goes on. */
+/** The state from which the writer continues. */
 export interface WriterState {
   readonly segment: number;
-  /** The lowest segment that is there. */
+  /** The lowest existing segment. */
   readonly lowest: number;
   readonly file: DiskFile;
-  /** Where the next write begins; 0 when the segment is blank. */
+  /** The offset of the next write, or 0 if the segment is blank. */
   readonly end: number;
-  /** The next segment, when it is there already. */
+  /** The next segment, if it already exists. */
   readonly next: DiskFile | null;
-  /** End of every segment, by number - 1. */
+  /** The end offset of each segment, indexed by segment number - 1. */
   readonly ends: number[];
-  /** Segments of which only the summary was read, ascending. */
+  /** The segments for which only the summary was read, in ascending order. */
   readonly adopted: readonly number[];
   readonly chain: number;
   /** The highest write number ever found. */
@@ -79,7 +81,7 @@ export class Recovery {
   #done: (outcome: ScanOutcome) => void = () => {};
   #ends: number[] = [];
   #lowest = 1;
-  /** Entries up to here may be missing in front, and those up to there are known to have been dropped. A4. */
+  /** The files lack the entries up to `#missingTo`. That is fine if a record says that they were trimmed (`#droppedTo`). */
   #missingTo: Index = 0;
   #droppedTo: Index = 0;
   #chain = 0;
@@ -90,7 +92,7 @@ export class Recovery {
   readonly #summaries: Summaries | null;
   #known: ReadonlyMap<number, KnownSegment> = new Map();
   #keys: KeysAhead | null = null;
-  /** Keys up to here have been forgotten for good. */
+  /** The key table's floor: keys up to here have been evicted for good. */
   #keyFloor: LogPlace = { index: 0, lamport: 0 };
   readonly #adopted: number[] = [];
 
@@ -100,7 +102,7 @@ export class Recovery {
     this.#replay = replay;
   }
 
-  /** Reads and judges everything. */
+  /** Reads the log and reports the verdict. */
   run(done: (outcome: ScanOutcome) => void): void {
     this.#done = done;
     const segments = this.#segments;
@@ -135,7 +137,7 @@ export class Recovery {
     }
   }
 
-  /** That are remembered. */
+  /** Whether the segment holds keys that the key table still needs. */
   #hasKeys({ next, summary }: KnownSegment): boolean {
     return summary.keysBytes > 0 && (summary.tellsKeys || next.begin.position.index > this.#keyFloor.index);
   }
@@ -153,7 +155,7 @@ export class Recovery {
     return { segment: segment - 1, offset: this.#ends[segment - 2] ?? 0 };
   }
 
-  /** Whether the log goes on with the segment of this header; else that is judged. */
+  /** Whether the segment with this header continues the log. If not, reports the damage. */
   #continues(segment: number, { previousCrc, begin }: SegmentHeader): boolean {
     const isLowest = segment === this.#lowest;
     if (isLowest && segment > 1) {
@@ -170,7 +172,7 @@ export class Recovery {
     return fits;
   }
 
-  /** A5. */
+  /** Takes a segment from its summary, without reading its frames. */
   #adopt(segment: number, { summary, next }: KnownSegment, keys: Uint32Array | null): void {
     this.#replay.adopt(segment, summary, next.begin, keys);
     this.#droppedTo = Math.max(this.#droppedTo, summary.droppedTo);
@@ -226,7 +228,7 @@ export class Recovery {
 
   // ------------------------------------------------------------------------------------------------------ judging
 
-  /** A1. No frame chains at `bad`, nor does the segment behind it. */
+  /** Decides between clean, torn and damaged when the chain continues neither at `bad` nor in the next segment. */
   #judge(bad: Place): void {
     this.#segments.dataBehind(bad, (data) => {
       for (const frame of findFrames(data, bad)) {
@@ -246,8 +248,8 @@ export class Recovery {
   }
 
   /**
-   * Only zeros at `bad`, as at the end of a segment, but the next one begins badly: its first write was torn, or it was
-   * damaged. Unless its first frame follows one that is not here: then there was more before the zeros.
+   * There are only zeros at `bad`, as at the normal end of a segment, but the next segment starts badly. Usually its first write
+   * was torn or damaged. If its first frame chains to a frame that we do not have, though, the zeros have replaced data.
    */
   #judgeNext(bad: Place): void {
     const next = { segment: bad.segment + 1, offset: 0 };
@@ -259,7 +261,7 @@ export class Recovery {
     });
   }
 
-  /** Whether any segment from this one on holds a valid record, or anything but zeros. */
+  /** Checks whether this or any later segment holds a valid record (`isProof`), or at least non-zero bytes (`hasData`). */
   #evidence(segment: number, hadData: boolean, then: (isProof: boolean, hasData: boolean) => void): void {
     if (!this.#segments.has(segment)) {
       then(false, hadData);
@@ -311,11 +313,11 @@ export class Recovery {
     });
   }
 
-  /** A4. */
+  /** Whether the log starts at segment 1, or a record confirms that the entries before the lowest segment were trimmed. */
   #beginsWell(): boolean {
     return this.#lowest === 1 || (this.#missingTo > 0 && this.#droppedTo >= this.#missingTo);
   }
-  /** Looks for the record that says so behind the damage, from the newest segment on: there it stands most often. */
+  /** Searches beyond the damage for the record of the trim. Starts with the newest segment, where it is most likely to be. */
   #findBeginning(segment: number, lowest: number, then: () => void): void {
     if (this.#beginsWell() || this.#missingTo === 0 || segment < lowest) return then();
     const note = (droppedTo: Index): void => {
@@ -329,7 +331,7 @@ export class Recovery {
     });
   }
 
-  /** Puts the damaged part aside, and ends the log before it (A2). */
+  /** Quarantines the damaged part, and then truncates the log before it. */
   quarantine(verdict: Verdict & { readonly kind: 'damaged' }, done: (outcome: ScanOutcome) => void): void {
     this.#done = done;
     const { at } = verdict;

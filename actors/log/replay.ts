@@ -1,9 +1,9 @@
 /**
- * Replays the frames of the files, in their order, into the logical log that they make up.
+ * Replays frames in file order to rebuild the logical log.
  *
- * A1. The tail holds every batch above the commit, and older ones as `tailBytesMax` allows.
- * A2. The commit is the highest that any frame named, and the end of a batch. Nothing at or below it is replaced (R7).
- * A3. What stands before the log's beginning was committed.
+ * - The tail holds every uncommitted batch, and older ones as `tailBytesMax` allows.
+ * - The commit index is the highest one recorded in any frame, and is the end of a batch. No committed entry is replaced (R7).
+ * - Everything before the start of the log was committed.
  */
 import { type Batch, firstIdBehind } from '../protocol/batch.ts';
 import type { Index, Lamport, Position } from '../protocol/epoch.ts';
@@ -21,26 +21,26 @@ import { Chapter } from './chapter.ts';
 import { Locations } from './locations.ts';
 import type { Summary } from './summary.ts';
 
-/** Who looks at every batch while the log is recovered. What is given is in the order of the files. */
+/** Callbacks that observe the log during recovery. They are called in file order. */
 export interface RecoveryReader {
   /**
-   * A batch that stands at the log's end now; `previousLamport` is that of the entry before it. A view of a big block:
-   * whoever keeps bytes of it copies them.
+   * Reports a batch that is now the end of the log. `previousLamport` is the Lamport time of the entry before it. The batch is a
+   * view of a large block, so copy any bytes that you keep.
    */
   onBatch?(batch: Batch, previousLamport: Lamport): void;
-  /** Everything reported behind `after` was replaced; what replaces it comes next. */
+  /** Everything reported after index `after` was replaced. The replacement is reported next. */
   onReplaced?(after: Index): void;
-  /** Nothing up to here is replaced any more; batches up to here may yet come. */
+  /** Nothing up to this index will be replaced. Some of the batches up to it may not have been reported yet. */
   onCommit?(commit: Index): void;
-  /** Of a segment that is not read batch by batch, in its place among them: the marks of its keys (`addPacked`). */
+  /** Replaces the `onBatch` calls for a segment that is taken from its summary. Pass the key digests to `addPacked`. */
   onKeys?(packed: Uint32Array): void;
-  /** This segment is read batch by batch; `last` is the newest there is. */
+  /** This segment is about to be read batch by batch. `last` is the newest existing segment. */
   onSegment?(segment: number, last: number): void;
-  /** Before anything else: keys up to here have been forgotten, and so many marks will come by `onKeys`. */
+  /** Called first. Keys up to `floor` have been evicted, and `onKeys` will deliver `marks` key digests. */
   onFloor?(floor: LogPlace, marks: number): void;
   /** The log has nothing before this entry. */
   onStart?(first: Index): void;
-  /** The log begins anew (R34): nothing that was reported counts any more. */
+  /** The whole log was replaced (R34). Discard everything reported so far. */
   onBeginning?(): void;
 }
 
@@ -60,7 +60,7 @@ export class Replay {
   #tailFrom = 0;
   #tailBytes = 0;
   #floor: LogMark = logStart;
-  /** Of the newest message before the tail. */
+  /** The Lamport time of the newest message before the tail. */
   #messageLamport: Lamport = 0;
   #end: LogMark = logStart;
   #configurations: Batch[] = [];
@@ -74,7 +74,7 @@ export class Replay {
     return this.#end;
   }
 
-  /** The files begin behind `mark`. */
+  /** Resets the replay to a log that starts after `mark`. */
   beginWith(mark: LogMark): void {
     this.reader.onStart?.(mark.position.index + 1);
     this.#lowestId = mark.nextId;
@@ -89,13 +89,13 @@ export class Replay {
     this.#messageLamport = 0;
   }
 
-  /** What was read cannot be told from a log that lacks its beginning. */
+  /** Discards everything read so far, because the beginning of the log may have been lost. */
   forget(): void {
     this.reader.onBeginning?.();
     this.beginWith(logStart);
   }
 
-  /** Takes a batch that stands in place of the whole log (R34), or says why it cannot. */
+  /** Applies a batch that replaces the whole log (R34). Returns null, or the reason why it cannot. */
   beginAnew(previous: Position, batch: Batch, place: Place): string | null {
     const { commit } = this.locations;
     if (previous.index <= commit) return `begins the log anew behind ${previous.index}, committed up to ${commit}`;
@@ -104,7 +104,7 @@ export class Replay {
     return this.add(previous, batch, place);
   }
 
-  /** Takes a whole segment, all of it committed, which ends at `end`. */
+  /** Applies the summary of a fully committed segment that ends at `end`. */
   adopt(segment: number, summary: Summary, end: LogMark, keys: Uint32Array | null): void {
     const { position, nextId } = this.#end;
     this.locations.adopt(new Chapter(segment, position, nextId, summary.marks), summary.jumps, end.position);
@@ -124,7 +124,7 @@ export class Replay {
     return newest?.endLamport ?? this.#messageLamport;
   }
 
-  /** Takes a frame's batch, or says why it cannot stand behind `previous`. */
+  /** Applies a frame's batch. Returns null, or the reason why it cannot follow `previous`. */
   add(previous: Position, batch: Batch, place: Place): string | null {
     const { locations } = this;
     if (previous.index < locations.commit)

@@ -1,4 +1,4 @@
-/** The disk's part of a rescue (R42): what `rescued` has decided enters the log when the node starts. */
+/** The disk side of a rescue (R42): saves the new identity, and appends the rescue's entry to the log at the next startup. */
 import type { Recovered as RecoveredNode } from '../events.ts';
 import type { Dice, LogLines } from '../ports.ts';
 import { Configurations } from '../protocol/configurations.ts';
@@ -9,7 +9,7 @@ import type { Desk } from './desk.ts';
 import type { SaveOutcome } from './identityFile.ts';
 import type { Recovered, RecoverOutcome, SegmentedLog, Trouble } from './segments.ts';
 
-/** Calls back with the log as it is then; at once where no rescue waits. */
+/** Completes a pending rescue and calls back with the resulting log. Calls back immediately if no rescue is pending. */
 export function endRescue(
   segments: SegmentedLog,
   identity: Identity,
@@ -45,19 +45,19 @@ export function endRescue(
   };
   const { verdict } = recovered;
   if (verdict.kind !== 'damaged') return write();
-  // Nobody is left who could heal it.
+  // No other node is left from which the damage could be repaired.
   log.write('error', 'log_damaged', `the log is damaged: ${verdict.why}. What stands behind is lost, and put aside`);
   segments.quarantine((outcome) => (outcome.kind === 'written' ? write() : fail(outcome)));
 }
 
 export interface RescueWish {
-  /** Of the next message; null: the next billion that is far enough. */
+  /** The id of the next message. Null picks the next multiple of a billion that is far enough ahead. */
   readonly nextId: number | null;
   /** In seconds. */
   readonly wallTime: number;
   readonly dice: Dice;
 }
-/** Makes a stopped node's folder the beginning of another cluster: what `recoverNode` has found there. */
+/** Turns a stopped node's data directory into the start of a new cluster. Takes the results of `recoverNode`. */
 export function beginRescue(
   desk: Desk,
   { log }: Pick<RecoveredNode, 'log'>,

@@ -1,4 +1,4 @@
-/** Names of the log's files, and what is done to a whole file. */
+/** The names of the log's files, and operations on whole files. */
 import type { Disk, DiskCallback, DiskFile } from '../ports.ts';
 
 const prefix = 'segment-';
@@ -6,14 +6,14 @@ const quarantine = 'quarantined-';
 
 export const segmentName = (segment: number): string => `${prefix}${String(segment).padStart(10, '0')}`;
 
-/** The numbers of the segments among these files, ascending. */
+/** The numbers of the segments among these files, in ascending order. */
 export const segmentsAmong = (names: readonly string[]): number[] =>
   names
     .filter((name) => /^segment-\d{10}$/.test(name))
     .map((name) => Number(name.slice(prefix.length)))
     .sort((a, b) => a - b);
 
-/** A prefix for names that no file has yet: `quarantined-3-`. */
+/** A file name prefix that is not in use yet, such as `quarantined-3-`. */
 export function freeQuarantine(names: readonly string[]): string {
   let highest = 0;
   for (const name of names) {
@@ -28,14 +28,14 @@ export const zeros = Buffer.alloc(blockBytes);
 
 const isZero = (block: Buffer): boolean => block.equals(zeros.subarray(0, block.length));
 
-/** As many parts of zeros as make up `bytes`. */
+/** Buffers of zeros that add up to `bytes`. */
 export function zeroParts(bytes: number): Buffer[] {
   const parts: Buffer[] = [];
   for (let left = bytes; left > 0; left -= blockBytes) parts.push(zeros.subarray(0, Math.min(left, blockBytes)));
   return parts;
 }
 
-/** Where, at or behind `from`, the last block ends that is not all zeros; `from` when all are. */
+/** Finds the end of the last non-zero block at or after `from`. Yields `from` if all blocks are zero. */
 export function endOfData(file: DiskFile, from: number, done: DiskCallback<number>): void {
   let end = from;
   const next = (at: number): void => {
@@ -53,7 +53,7 @@ export function endOfData(file: DiskFile, from: number, done: DiskCallback<numbe
   next(from);
 }
 
-/** Copies a whole file to a new name; durable when it calls back. */
+/** Copies a whole file to a new name. The copy is durable when `done` is called. */
 export function copyFile(disk: Disk, from: DiskFile, name: string, done: DiskCallback): void {
   disk.create(name, from.bytes, (created) => {
     if (!created.ok) return done(created);

@@ -1,25 +1,25 @@
 /**
- * SegmentedLog: the log's batches in segment files, written in groups, read in blocks (R-D1, R-D3).
+ * SegmentedLog stores the log's batches in segment files. It writes them by group commit and reads them in blocks (R-D1, R-D3).
  *
  *   new > recover --clean, torn--> open
  *                 --damaged--> [the caller makes `damaged` durable] > quarantine > open
  *
- * It knows where bytes lie; what they mean to the protocol, and the newest batches themselves, are the LogicalLog's. The
- * logical log may be ahead of this one by what is being written.
+ * It knows where the bytes are. LogicalLog knows what they mean to the protocol and holds the newest batches. The logical log
+ * may be ahead of this one by the writes in progress.
  *
- * A1. One write or mark at a time; the next only after the last has called back. A write is one DiskFile.write, or one
- *     for each segment when the group does not fit into the current one (then each has a write number of its own).
- * A2. 'full' means that nothing was written and nothing has changed: the same call may be made again. 'failed' is for
- *     ever (R-D2): the process must end.
- * A3. A segment is made, pre-zeroed, when the one before it is half full; so a roll waits for it only when the disk is
- *     slower than the writes. It needs no room on the disk later: a full disk stops writes here and nowhere else, and is
- *     known (`hasRoom`) while half a segment is left for what is under way. At its end some room is kept for markers, without
- *     which no file may go.
- * A4. Segments are never reused. A frame replaces what stands behind `previous`, never at or below the commit (R7).
- * A5. A read gives only whole, live, checked batches, the first one with `after + 1`, the others following it without gap.
- * A6. The log may begin anywhere. Files go from the front, the oldest first, behind a marker that says so on disk (R35); and a
- *     batch that `begins` takes the place of the whole log, in one frame (R34). Whoever writes either has made sure that
- *     older releases do not start on this folder (R41).
+ * - Only one write or marker is in flight at a time. A write is one DiskFile.write, or one per segment if the group does not fit
+ *   into the current segment. Each of those has its own write number.
+ * - 'full' means that nothing was written or changed, so the call can be retried. 'failed' is permanent, and the process must
+ *   exit (R-D2).
+ * - A segment is created and zero-filled when the previous one is half full, so a roll waits for it only if the disk is slower
+ *   than the writes. It needs no more disk space later. A full disk therefore stops writes only here, and is detected (`hasRoom`)
+ *   while half a segment is still left for writes in flight. The end of that segment is reserved for markers, because no file
+ *   can be deleted without one.
+ * - Segments are never reused. A frame replaces everything after `previous`, but never a committed entry (R7).
+ * - A read returns only complete, live, verified and contiguous batches, starting with the one that holds `after + 1`.
+ * - The log may start at any index. Files are deleted oldest first, after a marker has recorded the new start on disk (R35). A
+ *   batch with `begins` replaces the whole log in a single frame (R34). Before writing either, the caller must make sure that
+ *   older releases refuse to start on this data directory (R41).
  */
 import type { Disk, DiskError, DiskFile } from '../ports.ts';
 import { type Index, type Lamport, type Position, samePosition, start } from '../protocol/epoch.ts';
@@ -42,13 +42,13 @@ export type { Verdict } from './recovery.ts';
 export type { RecoveryReader } from './replay.ts';
 
 export interface SegmentedLogOptions {
-  /** Size of a segment's file. Must hold the biggest group that is ever written: see `maxGroupBytes`. */
+  /** The size of a segment file. It must hold the largest group that is ever written; see `maxGroupBytes`. */
   readonly segmentBytes: number;
-  /** How many bytes of committed batches recovery hands over, beside all the uncommitted ones. */
+  /** How many bytes of committed batches recovery returns, in addition to all uncommitted ones. */
   readonly cacheBytes: number;
   /**
-   * Of whatever summaries of segments depend on beside the log (summary.ts); absent: none are used, and a start reads all that
-   * there is.
+   * A fingerprint of the settings that segment summaries depend on (summary.ts). If it is absent, summaries are not used and
+   * startup reads every segment.
    */
   readonly stamp?: number;
 }
@@ -56,7 +56,7 @@ export const defaultSegments: SegmentedLogOptions = { segmentBytes: 32 * 1024 * 
 
 export interface Recovered {
   readonly kind: 'recovered';
-  /** After 'damaged' the log is what stands before the damage; `quarantine` must be called before anything else. */
+  /** If 'damaged', the log holds only what precedes the damage, and `quarantine` must be called before anything else. */
   readonly verdict: Verdict;
   /** For `new LogicalLog`. */
   readonly log: RecoveredLog;
@@ -65,8 +65,8 @@ export interface Recovered {
   readonly nextId: number;
   readonly commit: Index;
   /**
-   * There was no segment at all. With an identity that is bound to a cluster this is a lost log, not a new one: segments
-   * are made before a node is bound. The caller must treat it as damage (so does `--memory` after a restart).
+   * True if there were no segments at all. If the identity is bound to a cluster, this is a lost log rather than a new one, since
+   * segments are created before binding. The caller must then treat it as damage. This also happens when `--memory` restarts.
    */
   readonly fresh: boolean;
 }
@@ -74,7 +74,7 @@ export type RecoverOutcome = Recovered | { readonly kind: 'failed'; readonly err
 export type WriteOutcome = { readonly kind: 'written' } | Trouble;
 export type Trouble = { readonly kind: 'full' | 'failed'; readonly error: DiskError };
 
-/** A3. */
+/** The space at the end of a segment that is reserved for markers while the disk is full. */
 const roomForMarkers = 16 * frameBytes(0);
 
 export class SegmentedLog {
@@ -82,7 +82,7 @@ export class SegmentedLog {
   readonly #options: SegmentedLogOptions;
   readonly #reader: SegmentReader;
   readonly #summaries: Summaries | null;
-  /** Segments that have a summary, or cannot; and those of which nothing else was read yet. */
+  /** `#summarized` segments have a summary or cannot get one. For `#unread` segments, only the summary has been read so far. */
   readonly #summarized = new Set<number>();
   #unread: number[] = [];
   #recovery: Recovery | null = null;
@@ -95,13 +95,13 @@ export class SegmentedLog {
   #writing = false;
 
   #segment = 0;
-  /** The lowest that is there, and the lowest that is to stay. */
+  /** `#lowest` is the lowest existing segment. Segments below `#firstKept` are waiting to be deleted. */
   #lowest = 1;
   #firstKept = 1;
   #unlinking = false;
   #file: DiskFile | null = null;
   #fileEnd = 0;
-  /** By number - 1: where the frames of each segment end. */
+  /** The offset at which each segment's frames end, indexed by segment number - 1. */
   #ends: number[] = [];
   #bytesBefore = 0;
   #chain = 0;
@@ -117,15 +117,15 @@ export class SegmentedLog {
     this.#summaries = options.stamp === undefined ? null : new Summaries(disk, options.stamp);
   }
 
-  /** The entry before the first one that can be read here; `start` for a whole log. */
+  /** The entry just before the first readable one, or `start` if the log was never trimmed. */
   get beginning(): Position {
     return this.#locations.beginning;
   }
-  /** Of the first message behind it. */
+  /** The id of the first readable message. */
   get lowestId(): number {
     return this.#locations.lowestId;
   }
-  /** The durable end. */
+  /** The last durable entry. */
   get last(): Position {
     return this.#locations.last;
   }
@@ -136,7 +136,7 @@ export class SegmentedLog {
   get segments(): number {
     return this.#segment;
   }
-  /** The first entry of the oldest segment that is among the newest `bytes`; of the newest one, if that alone is more. */
+  /** The first entry of the newest segments that fit into `bytes`. The newest segment counts even if it alone is larger. */
   firstWithin(bytes: number): Index {
     return this.#locations.firstWithin(bytes, (segment) => this.#ends[segment - 1] ?? 0);
   }
@@ -144,18 +144,18 @@ export class SegmentedLog {
   get hasRoom(): boolean {
     return this.#next.hasRoom;
   }
-  /** Called when that changes. */
+  /** Called when `hasRoom` changes. */
   set onRoomChanged(hear: () => void) {
     this.#next.onRoomChanged = hear;
   }
-  /** What one `write` may take on disk at most: the sum of `frameBytes(batch.bytes.length)`. */
+  /** The maximum size of one `write` on disk, measured as the sum of `frameBytes(batch.bytes.length)`. */
   get maxGroupBytes(): number {
     return this.#options.segmentBytes - segmentHeaderBytes;
   }
 
   // --------------------------------------------------------------------------------------------------- recovering
 
-  /** Reads the whole log. Once, first. A full disk matters only when there is no segment yet: then it is 'failed'. */
+  /** Reads the whole log. Call it once, before anything else. A full disk makes it fail only if there is no segment yet. */
   recover(reader: RecoveryReader, done: (outcome: RecoverOutcome) => void): void {
     invariant(this.#state === 'new', 'A1', `recover while ${this.#state}`);
     this.#state = 'recovering';
@@ -178,7 +178,7 @@ export class SegmentedLog {
     });
   }
 
-  /** After the verdict 'damaged', and only once `damaged` is durable: puts the damaged part aside, never deletes it. */
+  /** Moves the damaged part aside without deleting it. Call it after a 'damaged' verdict, once the `damaged` flag is durable. */
   quarantine(done: (outcome: WriteOutcome) => void): void {
     invariant(this.#damage !== null && this.#recovery !== null, 'A1', 'quarantine without damage');
     this.#recovery.quarantine(this.#damage, (outcome) => {
@@ -186,7 +186,7 @@ export class SegmentedLog {
         this.#damage = null;
         this.#open(outcome.writer);
         if (this.beginning.index === 0) return done({ kind: 'written' });
-        // The record that said where the log begins may have stood in the damaged part.
+        // The record of the log's start may have been in the damaged part, so write it again.
         return this.#begin([{ previous: this.beginning, batch: null, begins: true }], this.#locations.commit, done);
       }
       this.#state = 'failed';
@@ -215,25 +215,25 @@ export class SegmentedLog {
 
   // ------------------------------------------------------------------------------------------------------ writing
 
-  /** Appends a group; durable, all of it, when it reports 'written'. `commit` is this node's own, for its next start. */
+  /** Appends a group, all of which is durable on 'written'. `commit` is this node's commit index, saved for the next startup. */
   write(items: readonly LogItem[], commit: Index, done: (outcome: WriteOutcome) => void): void {
     invariant(items.length > 0, 'A1', 'an empty group');
     this.#begin(items, commit, done);
   }
 
-  /** A frame without a batch that carries the newest commit: when there is nothing to write it with. */
+  /** Writes a marker: a frame without a batch, which records the commit index when there is no batch to carry it. */
   mark(commit: Index, done: (outcome: WriteOutcome) => void): void {
     this.#begin([{ previous: start, batch: null }], commit, done);
   }
 
-  /** Whether `drop` finds a file. */
+  /** Whether `drop` would find a file to delete. */
   hasFileBefore(first: Index): boolean {
     return (this.#locations.beginningBefore(first)?.before.index ?? 0) > this.beginning.index;
   }
   /**
-   * Drops the files that hold nothing but entries before `first`, which is committed. `beginning` is the new one when it calls
-   * back 'written', and those entries can be read no more; the files go one after the other while writes go on, and what a crash
-   * leaves of them goes with the next call. A write like others (A1, A2); without anything to drop it writes nothing.
+   * Deletes the files that hold only entries before `first`, all of which must be committed. On 'written', `beginning` has moved
+   * and those entries can no longer be read. The files are then deleted one by one in the background, and the next call deletes
+   * any that a crash left behind. This counts as a write, and can report 'full'. It writes nothing if there is nothing to drop.
    */
   drop(first: Index, commit: Index, done: (outcome: WriteOutcome) => void): void {
     invariant(first <= this.#locations.commit + 1, 'R35', `entries before ${first} are not all committed`);
@@ -266,7 +266,7 @@ export class SegmentedLog {
       bytes += itemBytes(item);
       if (!batch) continue;
       if (!this.hasRoom) spare = roomForMarkers;
-      // A4. Also a batch of the same group may be replaced; that it stands there, `append` asserts.
+      // A batch may also replace one from the same group. `append` asserts that `previous` is really in the log.
       const lowest = this.#locations.commit + (begins ? 1 : 0);
       invariant(previous.index >= lowest, 'R7', `an order to replace entries behind ${previous.index}`);
       const follows = begins || samePosition(previous, end) || previous.index < end.index;
@@ -296,12 +296,12 @@ export class SegmentedLog {
     return this.#file;
   }
 
-  /** Where the next frame lies. */
+  /** The offset of the next frame. */
   #start(): number {
     return this.#fileEnd === 0 ? segmentHeaderBytes : this.#fileEnd;
   }
 
-  /** Writes the items from `from` on: into this segment what fits, the rest into the next, which is ready then. */
+  /** Writes the items starting at `from`: those that fit go into this segment, the rest into the next, which is ready by then. */
   #put(items: readonly FrameItem[], from: number, commit: Index, done: (outcome: WriteOutcome) => void): void {
     const file = this.#currentFile();
     let end = this.#start();
@@ -327,7 +327,7 @@ export class SegmentedLog {
     const group = encodeGroup(items.slice(from, to), { at, write, chain: this.#chain, end: this.#end, commit });
     file.write(this.#fileEnd, group.parts, (outcome) => {
       if (!outcome.ok) {
-        // Half a group is durable already: not "nothing has changed" (A2).
+        // 'full' promises that nothing has changed, which is no longer true once part of the group is durable.
         const kind = outcome.error.kind === 'full' && from === 0 ? 'full' : 'failed';
         done({ kind, error: outcome.error });
         return;
@@ -359,7 +359,7 @@ export class SegmentedLog {
 
   // ----------------------------------------------------------------------------------------------------- segments
 
-  /** A6. One that cannot go now is tried again behind the next write. */
+  /** Deletes the trimmed segments, oldest first. If one cannot be deleted, it is retried after the next write. */
   #unlink(): void {
     if (this.#unlinking || this.#lowest >= this.#firstKept) return;
     this.#unlinking = true;
@@ -392,19 +392,19 @@ export class SegmentedLog {
     this.#next.file = null;
   }
 
-  /** Tries again to make the next segment, after there was no room for it. */
+  /** Retries creating the next segment after the disk was full. */
   seekRoom(): void {
     if (!this.hasRoom) this.#next.make(this.#segment + 1);
   }
 
-  /** A3. Once for every segment: of a disk that is full then `seekRoom` is to be asked. */
+  /** Preallocates the next segment, once per segment. If the disk is full, the caller must retry with `seekRoom`. */
   #prepareEarly(): void {
     if (this.#preparedFor === this.#segment || this.#fileEnd < this.#currentFile().bytes / 2) return;
     this.#preparedFor = this.#segment;
     this.#next.make(this.#segment + 1);
   }
 
-  /** Calls back when the next segment is there. */
+  /** Calls back when the next segment exists. */
   #prepare(done: (outcome: WriteOutcome) => void): void {
     this.#next.make(this.#segment + 1, (error) => {
       if (error) done({ kind: error.kind === 'full' ? 'full' : 'failed', error });
@@ -415,9 +415,8 @@ export class SegmentedLog {
   // ------------------------------------------------------------------------------------------------------ reading
 
   /**
-   * Committed batches from the disk, about `maxBytes`, at least one, the first holding `after + 1`; none at the log's end.
-   * What is newer than the commit is the LogicalLog's to give. Calls back at once when there is nothing to read, and 'gone' for
-   * what stands before the beginning.
+   * Reads about `maxBytes` of committed batches from disk, at least one, starting with the batch that holds `after + 1`. At the
+   * end of the log it calls back immediately with none. Trimmed entries yield 'gone'. Uncommitted batches come from LogicalLog.
    */
   read(after: Index, maxBytes: number, done: (outcome: ReadOutcome) => void): void {
     this.#reader.read({ locations: this.#locations, ends: this.#ends, after, maxBytes, done });
@@ -425,7 +424,7 @@ export class SegmentedLog {
 
   // ---------------------------------------------------------------------------------------------------- summaries
 
-  /** A full segment that lacks its summary, else one of which the start has read nothing else; null for none. */
+  /** The next segment to scrub: a full one without a summary, or else one that startup did not read. Null if there is none. */
   nextToSurvey(): FullSegment | null {
     if (!this.#summaries || this.#state !== 'open') return null;
     const settled = this.#locations.firstSettled((segment) => !this.#summarized.has(segment));
@@ -434,7 +433,7 @@ export class SegmentedLog {
     return found && { ...found, end: this.#ends[found.segment - 1] ?? 0 };
   }
 
-  /** Reads it, and writes its summary where it has none. Says what is damaged, or null. */
+  /** Verifies the segment and writes its summary if it has none. Calls back with a description of any damage, or null. */
   survey(full: FullSegment, keys: KeyTable, pace: Pace, done: (why: string | null) => void): void {
     const summaries = this.#summaries as Summaries;
     const { segment } = full;
@@ -448,14 +447,14 @@ export class SegmentedLog {
     });
   }
 
-  /** There is damage in this segment: the next start must read it. */
+  /** Deletes the summary of a damaged segment, so that the next startup reads the segment itself. */
   distrust(segment: number, done: () => void): void {
     this.damageFound = true;
     if (this.#summaries) this.#summaries.remove(segment, done);
     else done();
   }
 
-  /** An index to read after, so that the batch with this message is among the first 64 KiB that come. */
+  /** An index to read after, such that the batch with this message starts within the first 64 KiB. */
   locateId(id: number): Index {
     return this.#locations.indexFor(id);
   }

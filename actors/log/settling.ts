@@ -1,18 +1,18 @@
 /**
- * Makes the end of a recovered log durable, so that it can be written on.
+ * Makes the end of a recovered log durable, so that it is safe to append to it.
  *
- * A1. Everything behind the end becomes zeros, so that stale frames never lie behind frames of later writes. A crash in the middle
- *     leaves a torn tail again: zeroing makes no frame valid. Zeros that are there already are synced all the same: those of a
- *     killed recovery may be in the page cache only.
- * A2. The last write is written once more and fsynced: after kill -9 it may be in the page cache only, and after a failed fsync
- *     (R-D2) Linux forgets that it never reached the disk. Earlier writes were fsynced before the last one began.
+ * - Everything after the end is zeroed, so stale frames never follow the frames of later writes. A crash in the middle leaves
+ *   a torn tail again, since zeroing cannot make a frame valid. Existing zeros are synced too, because those written by a killed
+ *   recovery may exist only in the page cache.
+ * - The last write is rewritten and fsynced. After kill -9 it may exist only in the page cache, and after a failed fsync (R-D2)
+ *   Linux forgets that it never reached the disk. Earlier writes were fsynced before the last one began.
  */
 import type { DiskFile } from '../ports.ts';
 import type { Place } from '../protocol/record.ts';
 import type { OpenSegments } from './openSegments.ts';
 import { zeroParts } from './segmentFiles.ts';
 
-/** `writeStart`: where the last write began. Gives the file with the end, and the next one if it is there. */
+/** `writeStart` is where the last write began. Calls back with the file that holds the end, and the next file if it exists. */
 export function settle(
   segments: OpenSegments,
   { segment, offset: end }: Place,
@@ -31,7 +31,7 @@ export function settle(
   );
 }
 
-/** Makes every segment from this one on all zeros. */
+/** Zeroes this segment and all later ones. */
 function blank(segments: OpenSegments, segment: number, then: (first: DiskFile | null) => void): void {
   if (!segments.has(segment)) {
     then(null);
@@ -44,7 +44,7 @@ function blank(segments: OpenSegments, segment: number, then: (first: DiskFile |
   });
 }
 
-/** A write syncs what it writes; this one all of the file (A1). */
+/** An ordinary write syncs only its own bytes. This also syncs the rest of the file, including the existing zeros. */
 function writeAndSync(
   segments: OpenSegments,
   file: DiskFile,

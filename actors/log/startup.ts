@@ -1,12 +1,13 @@
 /**
- * Start of a node from its disk: identity, log, boot number; what a restart finds decides who this node is (R-D1a, R-D3,
- * R-D4, R25).
+ * Starts a node from its disk: reads the identity and the log, and increments the boot number. What it finds there decides who
+ * this node is (R-D1a, R-D3, R-D4, R25).
  *
  *   read identity --empty--> draw an incarnation, save --> read log --clean, torn--> count the boot, save --> recovered
  *                 --found-------------------------------->          --damaged------> save `damaged`, quarantine --^
  *
- * A1. Incarnation and boot are on disk before anybody hears of this node; `damaged` before anything is put aside.
- * A2. A bound node without a log has lost it: that is damage, not a fresh start (also `--memory` after a restart).
+ * - The incarnation and boot number are on disk before any peer hears from this node.
+ * - The `damaged` flag is on disk before anything is quarantined.
+ * - A bound node without a log has lost it, which counts as damage and not as a fresh start. This includes a `--memory` restart.
  */
 
 import { crc32 } from 'node:zlib';
@@ -34,12 +35,12 @@ export interface RecoveryInput {
   readonly segmentBytes: number;
   readonly tailBytes: number;
   readonly keyMemory: KeyMemory;
-  /** The log's segments are kept in memory. */
+  /** Whether the segments are kept in memory (`--memory`). */
   readonly memory: boolean;
 }
 
 const firstBoots = 2 ** 40;
-/** Segments without summaries are read whole: that may take minutes. */
+/** Log the progress every this many segments. Those without a summary are read in full, which can take minutes. */
 const toldEvery = 50;
 
 export type StartOutcome =
@@ -69,7 +70,7 @@ export function recoverNode(input: RecoveryInput, done: (outcome: StartOutcome) 
       membership: input.voters,
       promised: 0,
       promisedTo: null,
-      // R31: another disk may have written under this id, and none of its tags (R10a) may come again.
+      // Start at a random boot number: an earlier disk may have used this id, and its write tags must not repeat (R10a, R31).
       boot: Math.floor(input.dice.next() * firstBoots),
       damaged: false,
     };
@@ -88,8 +89,8 @@ function foreign(identity: Identity, { nodeId }: RecoveryInput): string | null {
 }
 
 /**
- * Voters of whom nothing says where they are: neither PEERS nor the log. Only those that formed the cluster must find them so:
- * who joined is told (directory.ts).
+ * Returns an error if a voter's address is neither in PEERS nor in the log. This applies only to the cluster's founders. A node
+ * that joined later learns the addresses from its peers (directory.ts).
  */
 function unreachable({ nodeId, voters }: RecoveryInput, identity: Identity, log: RecoveredLog): string | null {
   if (hasJoined(identity)) return null;
@@ -120,7 +121,7 @@ function recoverLog(
   let keys = new KeyTable(input.keyMemory, seed);
   const violations: Violation[] = [];
   let segmentsRead = 0;
-  /** Key tables are of the committed log: these wait until they are known to be. */
+  /** The key table reflects only the committed log, so these key digests wait until their batches are known to be committed. */
   const keyed: BatchMarks[] = [];
   const commitKeys = (commit: Index): void => {
     let count = 0;
@@ -198,13 +199,13 @@ function recoverLog(
   };
 }
 
-/** Nobody outside knows it, and no two nodes have the same. */
+/** The seed of the key hash. Clients do not know it, and it differs from node to node. */
 const seedOf = ({ incarnation }: Identity): HashSeed => [
   Number.parseInt(incarnation.slice(0, 8), 16) | 0,
   Number.parseInt(incarnation.slice(8, 16), 16) | 0,
 ];
 
-/** What summaries of segments depend on beside the log: the digests of keys, and how many are remembered. */
+/** A fingerprint of what segment summaries depend on besides the log: the key hash seed and the size of the key table. */
 const stampOf = (seed: HashSeed, { volumes, marks }: KeyMemory): number =>
   crc32(Buffer.from([...seed, volumes, marks].join()));
 

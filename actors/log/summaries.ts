@@ -1,9 +1,9 @@
 /**
- * The summaries' files: one beside each full segment.
+ * Reads and writes the summary files, one next to each full segment.
  *
- * A1. Nothing depends on them. What is missing, of another version, or not of this segment is as if it were not there.
- * A2. Their names have more digits than those of segments: releases up to 0.3.0 pass them over when they read a folder, and know
- *     them as a node's files when they remove one.
+ * - Summaries are only a cache. One that has another version or does not match its segment is treated as missing.
+ * - Their names have more digits than segment names. Releases up to 0.3.0 thus ignore them when reading a data directory, but
+ *   still recognize them as node files when deleting one.
  */
 import type { Disk, DiskCallback, DiskFile } from '../ports.ts';
 import { decodeSegmentHeader, type SegmentHeader, segmentHeaderBytes } from '../protocol/record.ts';
@@ -20,15 +20,15 @@ import {
 
 const summaryName = (segment: number): string => `segment-${String(segment).padStart(20, '0')}`;
 
-/** Most heads are smaller. */
+/** Enough to read the head of most summaries in one call. */
 const firstReadBytes = 12 * 1024;
 const atOnce = 16;
 const keysAhead = 8;
 
-/** A segment that need not be read. */
+/** A segment with a valid summary, which does not need to be read. */
 export interface KnownSegment {
   readonly header: SegmentHeader;
-  /** Of the segment behind it. */
+  /** The header of the following segment. */
   readonly next: SegmentHeader;
   readonly summary: Summary;
 }
@@ -39,11 +39,11 @@ interface Header {
   readonly fileBytes: number;
 }
 
-/** Reads the keys of segments in their order, some ahead of who takes them. */
+/** Reads the key digests from summaries in segment order, a few segments ahead of the consumer. */
 export class KeysAhead {
   readonly #summaries: Summaries;
   readonly #wanted: (readonly [segment: number, known: KnownSegment])[];
-  /** There are so many. */
+  /** The total number of key digests. */
   readonly marks: number;
   readonly #read = new Map<number, Uint32Array | null>();
   #taker: { readonly segment: number; readonly take: (marks: Uint32Array | null) => void } | null = null;
@@ -55,7 +55,7 @@ export class KeysAhead {
     for (let i = 0; i < keysAhead; i++) this.#readNext();
   }
 
-  /** Null when they cannot be read. Once for each segment, in their order. */
+  /** Call this once for each segment, in order. Yields null if the digests cannot be read. */
   take(segment: number, take: (marks: Uint32Array | null) => void): void {
     this.#taker = { segment, take };
     this.#give();
@@ -83,7 +83,7 @@ export class KeysAhead {
 
 export class Summaries {
   readonly #disk: Disk;
-  /** Of what summaries depend on beside the log. */
+  /** The fingerprint of the settings that summaries depend on. */
   readonly #stamp: number;
 
   constructor(disk: Disk, stamp: number) {
@@ -91,7 +91,7 @@ export class Summaries {
     this.#stamp = stamp;
   }
 
-  /** Those of these segments that fit, but for the newest two segments: the end of the log is always read. */
+  /** Loads the valid summaries of these segments, except for the newest two, because the end of the log is always read. */
   read(segments: readonly number[], names: readonly string[], done: (known: Map<number, KnownSegment>) => void): void {
     const all = new Set(names);
     const wanted = segments.slice(0, -2).filter((segment) => all.has(summaryName(segment)));
@@ -118,7 +118,7 @@ export class Summaries {
     forEach([...ends], readHeader, () => forEach(wanted.filter(hasBounds), readSummary, () => done(known)));
   }
 
-  /** Null when they cannot be read. */
+  /** Reads a summary's key digests. Yields null if they cannot be read. */
   keys(segment: number, { keysBytes }: Summary, done: (marks: Uint32Array | null) => void): void {
     this.#start(summaryName(segment), summaryHeaderBytes, (start, file) => {
       if (!start || !file) return done(null);
@@ -145,7 +145,7 @@ export class Summaries {
       }),
     );
   }
-  /** So that the next start reads the segment. */
+  /** Deletes a summary, so that the next startup reads the segment. */
   remove(segment: number, done: () => void): void {
     this.#disk.remove(summaryName(segment), done);
   }
@@ -164,7 +164,7 @@ export class Summaries {
     });
   }
 
-  /** The beginning of a file, which stays open; null when there is none. */
+  /** Reads the start of a file and leaves the file open. Yields null on failure. */
   #start(name: string, bytes: number, done: (start: Buffer | null, file: DiskFile | null) => void): void {
     this.#disk.open(name, (opened) => {
       if (!opened.ok) return done(null, null);
@@ -174,7 +174,7 @@ export class Summaries {
   }
 }
 
-/** Some at a time. */
+/** Runs `each` for every segment, at most `atOnce` at a time. */
 function forEach(
   segments: readonly number[],
   each: (segment: number, then: () => void) => void,

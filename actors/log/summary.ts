@@ -1,13 +1,14 @@
 /**
- * Summary: what a start takes from a full segment instead of reading it. A cache: it can be made from the segment again.
+ * A summary holds what startup needs from a full segment, so that it does not have to read the segment. It is only a cache and
+ * can be rebuilt from the segment.
  *
- *   magic u32 | crc u32 of the head behind it | head bytes u32 | crc u32 of the keys | then the head, then the keys
+ *   magic u32 | crc u32 of the head | head bytes u32 | crc u32 of the keys | then the head, then the keys
  *
- * A1. It says which segment it is of by the checksums of the two headers that enclose that: its own, and the next one's, which
- *     has the checksum of its last frame. A file that was replaced, or continued by an older release, has others.
- * A2. It is made only of entries that are committed, and only where no cut goes over an edge of the segment: so nothing that
- *     comes later changes it, and it needs nothing of the segments before.
- * A3. Keys stand in it as the key table's marks. `floor` is where the oldest marks that count began when it was made.
+ * - It identifies its segment by the checksums of two headers: the segment's own, and the next segment's, which includes the
+ *   checksum of this one's last frame. They no longer match if the file was replaced, or continued by an older release.
+ * - It is made only if all entries are committed and no truncation crosses a boundary of the segment. So it never changes later,
+ *   and does not depend on earlier segments.
+ * - Keys are stored as the key table's digests. `floor` is the table's floor at the time when the summary was made.
  */
 import { crc32 } from 'node:zlib';
 import { type Batch, decodeBatch } from '../protocol/batch.ts';
@@ -16,35 +17,35 @@ import type { Index, Lamport } from '../protocol/epoch.ts';
 import type { LogPlace } from '../protocol/keyedWrites.ts';
 import type { EpochRun } from '../protocol/logicalLog.ts';
 
-/** Changes with the format. */
+/** Changes whenever the summary format changes. */
 const magic = 0xd15c_5a01;
 export const summaryHeaderBytes = 16;
 
 export interface Summary {
   readonly bounds: Bounds;
-  /** Where its frames end. */
+  /** The offset at which the segment's frames end. */
   readonly end: number;
-  /** A record in it says that the log begins behind this entry, or later; 0 for none. */
+  /** The highest index that a record in the segment declares as trimmed, or 0 if there is none. */
   readonly droppedTo: Index;
-  /** Of its newest message; 0 for none. */
+  /** The Lamport time of the segment's newest message, or 0 if there is none. */
   readonly messageLamport: Lamport;
   readonly runs: readonly EpochRun[];
   readonly configurations: readonly Batch[];
-  /** Of its chapter. */
+  /** The segment's sparse index. */
   readonly marks: Uint32Array;
-  /** Offsets: from, to, and so on. */
+  /** Pairs of from and to offsets. */
   readonly jumps: readonly number[];
   readonly floor: LogPlace;
   readonly keysBytes: number;
   readonly keyMarks: number;
-  /** Some are told again, and with them what was remembered by then: that is always read. */
+  /** Whether the segment holds a key checkpoint. If so, its keys are always read, because they include the key table's state. */
   readonly tellsKeys: boolean;
 }
 export interface Bounds {
-  /** Checksums of the segment's header and of the next one's. A1. */
+  /** The checksums of this segment's header and of the next segment's header. */
   readonly header: number;
   readonly next: number;
-  /** Of what it depends on beside the log: how keys are remembered. */
+  /** The fingerprint of the key table's seed and size. */
   readonly stamp: number;
 }
 export const sameBounds = (a: Bounds, b: Bounds): boolean =>
@@ -65,7 +66,7 @@ export function encodeSummary(summary: Omit<Summary, 'keysBytes'>, keys: Buffer)
   head.varint(jumps.length);
   for (const offset of jumps) head.varint(offset);
   head.varint(marks.length);
-  // Each column rises: the differences are small.
+  // Delta-encode the sparse index. Each column increases, so the differences are small.
   marks.forEach((value, i) => {
     head.varint(value - (marks[i - markColumns] ?? 0));
   });
@@ -76,7 +77,7 @@ export function encodeSummary(summary: Omit<Summary, 'keysBytes'>, keys: Buffer)
   return Buffer.concat([sums.finish(), body, keys]);
 }
 
-/** How long the head is of which this is the beginning; 0 when it is none. */
+/** The length of the head, given the start of a summary file. Returns 0 if the bytes are not a summary. */
 export const headBytesOf = (bytes: Buffer): number =>
   bytes.length >= summaryHeaderBytes && bytes.readUInt32BE(0) === magic ? bytes.readUInt32BE(8) : 0;
 
@@ -101,7 +102,7 @@ export function decodeSummary(bytes: Buffer): Summary | 'malformed' {
 
 // ------------------------------------------------------------------------------------------------------------ keys
 
-/** The first of the words says in which order this machine has the bytes of one. */
+/** A byte order mark. The keys are stored in the machine's native byte order. */
 const byteOrder = 0x0102_0304;
 
 export function encodeKeys(packed: Uint32Array): Buffer {
@@ -112,7 +113,7 @@ export function encodeKeys(packed: Uint32Array): Buffer {
   return Buffer.from(words.buffer);
 }
 
-/** `start` is the beginning of the summary, `bytes` what stands behind its head. */
+/** `start` is the start of the summary file, and `bytes` is what follows its head. */
 export function decodeKeys(start: Buffer, bytes: Buffer): Uint32Array | 'malformed' {
   if (crc32(bytes) !== start.readUInt32BE(12)) return 'malformed';
   const { buffer, byteOffset } = bytes.byteOffset % 4 === 0 ? bytes : Uint8Array.from(bytes);

@@ -1,9 +1,9 @@
 /**
- * Reads a full segment of which every entry is committed: whether it is as it was written, and what its summary says.
+ * The scrubber's pass over one full, committed segment: verifies that it is intact and builds its summary.
  *
- * A1. Damage is what the next start would call so: a frame that is none, or that does not continue the chain, before the end.
- * A2. No summary is made of what it could not tell: entries that replace some of another segment, a log that begins anew in the
- *     middle, messages stored against the order. Such a segment is read at each start.
+ * - Damage means the same as at startup: an invalid frame, or a break in the checksum chain, before the end of the segment.
+ * - A summary cannot express entries that replace those of another segment, a replacement of the whole log, or Lamport times that
+ *   are out of order. Such a segment gets no summary and is read at every startup.
  */
 import type { Disk, DiskCallback, DiskFile } from '../ports.ts';
 import { samePosition } from '../protocol/epoch.ts';
@@ -20,22 +20,22 @@ const blockBytes = 128 * 1024;
 
 export interface FullSegment {
   readonly segment: number;
-  /** Where its frames end. */
+  /** The offset at which the segment's frames end. */
   readonly end: number;
-  /** A cut goes over one of its edges. */
+  /** Whether a truncation crosses one of its boundaries. */
   readonly isCrossed: boolean;
 }
 
 export type Survey =
   | { readonly kind: 'whole'; readonly summary: Buffer | null }
   | { readonly kind: 'damaged'; readonly why: string }
-  /** It cannot be read, or is not there any more, or the node stops. */
+  /** The segment could not be read or no longer exists, or the node is stopping. */
   | { readonly kind: 'failed' };
 
 export interface Pace {
-  /** Between two blocks. */
+  /** Pauses between two blocks. */
   rest(goOn: () => void): void;
-  /** The node stops: nothing more is read. */
+  /** True once the node is stopping, which ends the scan. */
   readonly isStopped: boolean;
 }
 
