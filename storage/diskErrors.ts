@@ -1,4 +1,4 @@
-/** What an error of the file system means, and what a person can do about it. */
+/** Classifies file system errors and tells the operator what to do about them. */
 import { spawnSync } from 'node:child_process';
 import { type Stats, statSync } from 'node:fs';
 import { userInfo } from 'node:os';
@@ -6,8 +6,8 @@ import { dirname, resolve } from 'node:path';
 import type { DiskError } from '../actors/ports.ts';
 
 /**
- * A full disk is no failure, wherever it is told: at the fsync of a file system that allocates late (ext4, btrfs) as well.
- * The store writes the same bytes again before it syncs again, so that nothing rests on a page that an fsync gave up.
+ * A full disk is never fatal, even when it is reported by fsync on a file system with delayed allocation (ext4, btrfs). The store
+ * rewrites the same bytes before it syncs again, so it never relies on a page that a failed fsync dropped.
  */
 const kinds: Readonly<Record<string, DiskError['kind']>> = {
   ENOSPC: 'full',
@@ -19,8 +19,8 @@ export const kindOf = (error: NodeJS.ErrnoException): DiskError['kind'] => kinds
 
 const tooMany = 'too many files are open: raise the limit of this process (ulimit -n)';
 /**
- * What to do. A copy that fills what cannot be read with zeros is not among it: zeros at the end of the log look like a
- * write that was cut short, and what was acknowledged would be forgotten.
+ * Advice by error code. We deliberately do not suggest a copy that fills unreadable sectors with zeros. Zeros at the end of the
+ * log look like a torn write, so acknowledged messages would be lost silently.
  */
 const advice: Readonly<Record<string, string>> = {
   EIO:
@@ -35,7 +35,7 @@ const advice: Readonly<Record<string, string>> = {
   EEXIST: 'there is a file of this name: choose another folder',
 };
 
-/** The words of an error, with what to do about it where that is known. `whole` is what a person gives away at once: the folder, or the one file. */
+/** The error's message plus advice, if we have any. `whole` is the folder or file that a suggested chown or chmod applies to. */
 export function explainDiskError(error: NodeJS.ErrnoException, whole?: string): string {
   const { code = '', path } = error;
   const next = code === 'EACCES' || code === 'EPERM' ? denialOf(path ?? whole, whole ?? path) : advice[code];
@@ -44,7 +44,7 @@ export function explainDiskError(error: NodeJS.ErrnoException, whole?: string): 
 
 const inGeneral = 'the user of this process may not do that: give it the folder and everything in it';
 
-/** Who owns what this process may not use, and the command that mends it. */
+/** Explains a permission error: who owns the path, and which command fixes it. */
 function denialOf(path: string | undefined, whole: string | undefined): string {
   const me = process.getuid?.();
   if (me === undefined || path === undefined || whole === undefined) return inGeneral;
@@ -54,13 +54,13 @@ function denialOf(path: string | undefined, whole: string | undefined): string {
   if (found.stats.uid === me) return `${found.path} is closed to its own user: chmod -R u+rwX ${word(folder)}`;
   const whose = `${found.path} belongs to ${nameOf(found.stats.uid)}, and this process runs as ${user}`;
   const given = `sudo chown -R ${user} ${word(folder)}`;
-  // Nobody should be told to give away what stands above.
+  // If the folder does not exist, never suggest changing the owner of its parent.
   return nearest(folder).path === folder
     ? `${whose}. To give it to ${user}: ${given}`
     : `${whose}. Choose another folder, or make this one: sudo mkdir -p ${word(folder)} && ${given}`;
 }
 
-/** What is there of a path, and may be looked at. */
+/** The path itself, or its nearest ancestor that exists and can be inspected. */
 function nearest(path: string): { readonly path: string; readonly stats: Stats } {
   try {
     return { path, stats: statSync(path) };
@@ -75,7 +75,7 @@ function nameOf(uid: number): string {
     try {
       return userInfo().username;
     } catch {
-      return `${uid}`; // In a container it may have no name.
+      return `${uid}`; // In a container, the user may have no name.
     }
   }
   return spawnSync('id', ['-nu', `${uid}`], { encoding: 'utf8' }).stdout?.trim() || `${uid}`;

@@ -1,17 +1,17 @@
 /**
- * The real disk: one folder, through the callbacks of node:fs, so that every system call waits in the thread pool.
+ * The real disk: one folder, accessed through the callback API of node:fs so that all system calls run in the thread pool.
  *
- * A1. A write that called back ok is on the disk (R-D1). Where files can be opened with O_DSYNC, one pwritev writes and
- *     syncs, with one way through the thread pool; else an fdatasync follows (fileSystem.ts). Files have their full size
- *     and their blocks before anybody writes to them, so no write changes metadata that it would have to wait for.
- * A2. A new file is written with zeros under a name that `list` hides, fsynced, renamed, and the folder is fsynced: no
- *     crash leaves half a file. The zeros go in pieces, each durable before the next, so that the log's own writes
- *     wait behind a piece and never behind a whole segment.
- * A3. No space and no quota are 'full'. Everything else that the caller does not ask for is 'failed', and fatal (R-D2).
- *     Such an error names its file and says what a person can do about it (diskErrors.ts).
- * A4. `close` waits for what is under way on that file.
- * A5. What `list` names is durable: kill -9 may have fallen between a rename and the fsync of the folder (A2). The next process
- *     sees that name and writes there, and a write syncs the file alone; a power cut would take the name with all of it.
+ * - A write that reports success is durable (R-D1). Where O_DSYNC works, one pwritev writes and syncs in one trip through the
+ *   thread pool. Elsewhere an fdatasync follows (fileSystem.ts). Files are fully allocated in advance, so a write never has to
+ *   wait for a metadata update.
+ * - A new file is zero-filled under a name that `list` hides, fsynced and renamed, and then the folder is fsynced. A crash never
+ *   leaves a partial file. The zeros are written and synced in pieces, so a log write waits for one piece at most and never for
+ *   a whole segment.
+ * - Running out of space or quota is 'full'. Any unexpected error is 'failed', which is fatal (R-D2). That error names the file
+ *   and tells the operator what to do (diskErrors.ts).
+ * - `close` waits for the operations in flight on that file.
+ * - The names that `list` returns are durable. A kill -9 may have come between a rename and the fsync of the folder. The next
+ *   process would see that name and write to the file, but a write syncs only the file, so a power cut could lose all of it.
  */
 import {
   access,
@@ -37,7 +37,7 @@ import { SpareFiles } from './spareFiles.ts';
 
 const pieceBytes = 1024 * 1024;
 const zeros = Buffer.alloc(pieceBytes);
-/** Linux takes at most this many parts in one call. */
+/** The most buffers that Linux accepts in one writev call. */
 const partsMax = 1024;
 
 type Failure = { readonly ok: false; readonly error: DiskError };
@@ -49,7 +49,7 @@ function failure(error: NodeJS.ErrnoException, name?: string, folder?: string): 
 }
 const success = { ok: true, value: undefined } as const;
 
-/** Turns a callback of node:fs into one of ours; the value is for calls that have none. */
+/** Adapts a node:fs callback that has no result to a DiskCallback. */
 const report =
   (done: DiskCallback, name?: string) =>
   (error: NodeJS.ErrnoException | null): void =>
@@ -73,7 +73,7 @@ class OpenFile implements DiskFile {
   }
 
   read(offset: number, length: number, done: DiskCallback<Buffer>): void {
-    // Not from the pool: a reader may keep a view of it.
+    // Avoid the shared buffer pool, because a reader may keep a view of this buffer.
     const bytes = Buffer.allocUnsafeSlow(length);
     const finish = this.#begin(done);
     const next = (at: number): void => {
@@ -88,7 +88,7 @@ class OpenFile implements DiskFile {
 
   write(offset: number, parts: readonly Uint8Array[], done: DiskCallback): void {
     const finish = this.#begin(done);
-    // Without parts what another process has left in the page cache is synced.
+    // An empty write syncs whatever an earlier process left in the page cache.
     if (parts.length === 0) this.#sync(finish);
     else this.#writeAll(offset, parts, finish);
   }
@@ -117,7 +117,7 @@ class OpenFile implements DiskFile {
     fdatasync(this.#fd, report(done, this.name));
   }
 
-  /** A4. */
+  /** Counts an operation in flight, so that `close` can wait for it. */
   #begin<T>(done: DiskCallback<T>): DiskCallback<T> {
     this.#underWay++;
     return (outcome: DiskOutcome<T>) => {
@@ -128,7 +128,7 @@ class OpenFile implements DiskFile {
   }
 }
 
-/** What is left of the parts when their first `written` bytes are written. */
+/** The parts that remain after the first `written` bytes have been written. */
 function partsAfter(parts: readonly Uint8Array[], written: number): readonly Uint8Array[] {
   let left = written;
   for (const [i, part] of parts.entries()) {
@@ -141,8 +141,8 @@ function partsAfter(parts: readonly Uint8Array[], written: number): readonly Uin
 const hidden = (name: string): string => `.new-${name}`;
 
 /**
- * Makes the folder when it is not there; its name is durable in any case, also where a process that made it was killed
- * before it was (A5). Throws when that fails.
+ * Creates the folder if it does not exist. Always makes its name durable, because an earlier process may have been killed between
+ * creating it and syncing its parent. Throws on failure.
  */
 export function makeFolder(folder: string): void {
   const first = makeAll(folder);
@@ -150,31 +150,31 @@ export function makeFolder(folder: string): void {
     try {
       syncNames(dirname(path));
     } catch (error) {
-      // Above a folder that may not be read, nothing was made by us.
+      // We created nothing above a folder that we may not read, so there is nothing more to sync.
       if (first !== undefined && path.length >= first.length) throw error;
       return;
     }
   }
 }
 
-/** Returns the first folder that was made. */
+/** Returns the first folder that was created. */
 function makeAll(folder: string): string | undefined {
   try {
     return mkdirSync(folder, { recursive: true });
   } catch (error) {
-    // Of a read-only file system node says here that the folder is missing.
+    // On a read-only file system, a recursive mkdir reports ENOENT. A plain mkdir throws the real error.
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') mkdirSync(folder);
     throw error;
   }
 }
 
-/** The disk of an existing folder, which nobody else may write to (folderLock.ts). Files whose name begins with a dot are not its own. */
+/** A Disk on an existing folder that no other process may write to (folderLock.ts). It ignores files that start with a dot. */
 export function fileDisk(folder: string, fileSystem: FileSystem = fileSystemAt(folder)): Disk {
   const { hasSyncFlag, folderFlags } = fileSystem;
   const fileFlags = hasSyncFlag ? constants.O_RDWR | constants.O_DSYNC : constants.O_RDWR;
   const path = (name: string): string => join(folder, name);
   const spares = new SpareFiles(folder);
-  /** A4 may hold a file that is closed. */
+  /** The files whose descriptor is still open, including closed files with operations in flight. */
   const inUse = new Set<DiskFile>();
 
   const syncFolder = (done: DiskCallback): void => {
@@ -198,7 +198,7 @@ export function fileDisk(folder: string, fileSystem: FileSystem = fileSystemAt(f
     rename(path(from), path(to), (error) => (error ? done(failure(error)) : syncFolder(done)));
   };
 
-  /** A2: the file `fd` gets `left` bytes of zeros. */
+  /** Fills the file with zeros from `at` up to `bytes`, syncing after each piece. */
   const fill = (fd: number, at: number, bytes: number, done: DiskCallback): void => {
     if (at >= bytes) {
       fsync(fd, report(done));
@@ -212,7 +212,7 @@ export function fileDisk(folder: string, fileSystem: FileSystem = fileSystemAt(f
   const fillAndName = (name: string, fd: number, bytes: number, done: DiskCallback<DiskFile>): void => {
     fill(fd, 0, bytes, (filled) => {
       closeFile(fd, () => {
-        if (!filled.ok) return unlink(path(hidden(name)), () => done(filled)); // Gives the room back.
+        if (!filled.ok) return unlink(path(hidden(name)), () => done(filled)); // Frees the space.
         renameFile(hidden(name), name, (renamed) => (renamed.ok ? openFile(name, done) : done(renamed)));
       });
     });
@@ -224,7 +224,7 @@ export function fileDisk(folder: string, fileSystem: FileSystem = fileSystemAt(f
         if (error) return done(failure(error));
         spares.find(names);
         const value = names.filter((name) => !name.startsWith('.')).sort();
-        syncFolder((synced) => done(synced.ok ? { ok: true, value } : synced)); // A5.
+        syncFolder((synced) => done(synced.ok ? { ok: true, value } : synced)); // Makes the listed names durable.
       });
     },
     create(name, bytes, done) {
@@ -242,7 +242,7 @@ export function fileDisk(folder: string, fileSystem: FileSystem = fileSystemAt(f
     rename: renameFile,
     remove(name, done) {
       const removed = (error: NodeJS.ErrnoException | null): void => (error ? done(failure(error)) : syncFolder(done));
-      // Who still reads it must not see what comes next.
+      // Do not recycle a file that is still open, or its reader would see the next segment's data.
       if ([...inUse].some((file) => file.name === name)) return unlink(path(name), removed);
       spares.put(path(name), (isPut) => (isPut ? syncFolder(done) : unlink(path(name), removed)));
     },

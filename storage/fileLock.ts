@@ -1,18 +1,18 @@
 /**
- * Locks a folder by a file in it that is open for one process alone. The kernel ends that with the process, however it
- * dies. For folders that take no socket (folderLock.ts): those of Windows, there and under WSL, and shared ones.
+ * Locks a folder by holding a file in it exclusively. The kernel releases the lock however the process dies. This is the fallback
+ * for folders that cannot hold a socket (folderLock.ts): Windows folders, also under WSL, and shared folders.
  *
- *   Windows      `.lock` is opened without sharing; a Windows and a WSL process keep each other out, too
+ *   Windows      `.lock` is opened without sharing, which also works between a Windows process and a WSL process
  *   macOS, BSD   O_EXLOCK
- *   Linux        flock(1) locks the descriptor that it inherits. Such a lock is the open file's, so it stays when flock ends
+ *   Linux        flock(1) locks an inherited descriptor. The lock belongs to the open file, so it outlives the flock process
  *
- * `.lock-holder` says who it is: others cannot read a file that is not shared.
+ * The holder identifies itself in a separate file, `.lock-holder`, because others cannot read a file that is not shared.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Values of the systems' own headers; node passes them on, and names neither. */
+/** The exclusive-open flag of each platform, from the system headers. Node passes these through but has no names for them. */
 const alone: Partial<Record<NodeJS.Platform, number>> = {
   win32: 0x10000000,
   darwin: 0x20,
@@ -23,7 +23,7 @@ const heldCodes = new Set(['EBUSY', 'EAGAIN', 'ETXTBSY']);
 
 export type FileLock =
   | { readonly kind: 'held'; release(): void }
-  /** `holder`: what the other process has said of itself. */
+  /** `holder` is the other process's description of itself. */
   | { readonly kind: 'refused'; readonly holder: string };
 
 export function lockFile(folder: string, introduction: string): FileLock {
@@ -34,7 +34,7 @@ export function lockFile(folder: string, introduction: string): FileLock {
   return { kind: 'held', release: () => closeSync(fd) };
 }
 
-/** Null when another process has it. */
+/** Returns null if another process holds the lock. */
 function openAlone(path: string): number | null {
   const flag = alone[process.platform];
   let fd: number;

@@ -1,19 +1,19 @@
 /**
- * What a write needs to outlive a power cut: that depends on the system, and on who keeps the files of the folder.
+ * What it takes for a write to survive a power cut. This depends on the operating system and on the folder's file system.
  *
  *   Linux      the flag O_DSYNC: one call writes and syncs
- *   macOS      an fdatasync after each write: it empties the drive's cache (F_FULLFSYNC), which Apple's O_DSYNC does not
- *   Windows    an fdatasync after each write: node knows no such flag there
- *   9p, FUSE   an fdatasync after each write: they leave the flag to the other side
+ *   macOS      an fdatasync after each write: it flushes the drive's cache (F_FULLFSYNC), which Apple's O_DSYNC does not
+ *   Windows    an fdatasync after each write: Node has no such flag there
+ *   9p, FUSE   an fdatasync after each write: they leave it to the host whether the flag is honoured
  */
 import { closeSync, fsyncSync, openSync, statfsSync } from 'node:fs';
 
 export interface FileSystem {
-  /** Files are opened with O_DSYNC; else an fdatasync follows each write. */
+  /** If true, files are opened with O_DSYNC. Otherwise an fdatasync follows each write. */
   readonly hasSyncFlag: boolean;
-  /** How a folder is opened to be synced: Windows wants the right to write. */
+  /** The flags for opening a folder in order to sync it. Windows requires write access. */
   readonly folderFlags: 'r' | 'r+';
-  /** Why a power cut may take what was synced; null = it does not. */
+  /** Why a power cut may lose synced data, or null if it cannot. */
   readonly forgets: string | null;
 }
 
@@ -22,7 +22,7 @@ const elsewhere = {
   hasSyncFlag: false,
   forgets: 'another program keeps its files, as for a Windows folder under WSL, and may not sync them',
 };
-/** By the `type` of statfs(2) on Linux. */
+/** File systems that may lose synced data, by the `type` of statfs(2) on Linux. */
 const forgetful: ReadonlyMap<number, Pick<FileSystem, 'hasSyncFlag' | 'forgets'>> = new Map([
   [0x01021994, inMemory], // tmpfs
   [0x858458f6, inMemory], // ramfs
@@ -31,7 +31,7 @@ const forgetful: ReadonlyMap<number, Pick<FileSystem, 'hasSyncFlag' | 'forgets'>
   [0x786f4256, { hasSyncFlag: false, forgets: 'shared folders of VirtualBox do not sync' }],
 ]);
 
-/** Pure. */
+/** The behaviour of the file system with this statfs `type` on this platform. */
 export const fileSystemOf = (platform: NodeJS.Platform, type: number): FileSystem => ({
   hasSyncFlag: platform !== 'darwin' && platform !== 'win32',
   folderFlags: platform === 'win32' ? 'r+' : 'r',
@@ -39,7 +39,7 @@ export const fileSystemOf = (platform: NodeJS.Platform, type: number): FileSyste
   ...(platform === 'linux' && forgetful.get(type)),
 });
 
-/** Of an existing folder. */
+/** The fields of a statfs result that give the size and free space. */
 interface BlockCounts {
   readonly bavail: number;
   readonly blocks: number;
@@ -57,13 +57,13 @@ export const spaceOf = ({ bavail, blocks, bsize, frsize = bsize }: BlockCounts) 
 export const fileSystemAt = (folder: string): FileSystem => fileSystemOf(process.platform, statfsSync(folder).type);
 
 /**
- * A file system that cannot sync folders says EINVAL (POSIX), or EISDIR for a network drive of Windows. Its names are as
- * safe as it makes them.
+ * A file system that cannot sync folders reports EINVAL (POSIX), or EISDIR for a Windows network drive. File names are then only
+ * as durable as that file system makes them.
  */
 export const cannotSync = ({ code }: NodeJS.ErrnoException): boolean =>
   code === 'EINVAL' || code === 'ENOTSUP' || code === 'EISDIR';
 
-/** Makes the names in a folder durable; throws when that fails. */
+/** Makes the names in a folder durable. Throws on failure. */
 export function syncNames(folder: string): void {
   try {
     const fd = openSync(folder, fileSystemOf(process.platform, 0).folderFlags);

@@ -1,23 +1,22 @@
 /**
- * Keeps a second process out of a data folder: two writers would tear the log.
+ * Keeps a second process out of a data directory, because two writers would corrupt the log.
  *
- * Node has no flock, and a file with a pid proves nothing: in containers every process is pid 1. So the holder listens on
- * a Unix socket in the folder, `.lock-<generation>`. The kernel ends that with the process, however it dies: who connects
- * is told by ECONNREFUSED that the holder is gone. The socket is found by its inode, so this works between containers
- * that share a volume of one host; it does not between hosts (a network file system). Abstract sockets would need no
- * cleaning, but each network namespace has its own.
+ * Node has no flock, and a pid file proves nothing, since in containers every process is pid 1. Instead, the holder listens on a
+ * Unix socket in the folder, `.lock-<generation>`. The kernel closes it however the process dies, so ECONNREFUSED means that the
+ * holder is gone. The socket is found by its inode, so this works between containers that share a volume on one host, but not
+ * between hosts on a network file system. Abstract sockets would need no cleanup, but each network namespace has its own.
  *
- *   listen on a name of one's own > read the generations --the highest answers--> refused
- *                                          ^  `--nobody answers--> link own socket as the next generation
- *                                          `-----EEXIST, or a higher one has come---'  `--> held, lower ones removed
+ *   listen on a private name  >   read the generations --the highest answers--> refused
+ *                                          ^  `--no answer--> link our socket as the next generation
+ *                                          `-----EEXIST, or a higher one appeared--'  `--> held, lower ones removed
  *
- * A1. A socket listens before it gets a name that others look at, so a living holder never looks dead.
- * A2. link(2) lets one process make generation g + 1, and only one that saw g as the highest and dead.
- * A3. Who made g + 1 holds the lock only if after that no higher generation is there. A generation is removed only when a
- *     higher one exists, and the highest is never removed. So a slow process that makes an old generation anew, after
- *     it was removed, sees the higher one and steps back; and no two ever hold.
- * A4. Anything but ECONNREFUSED counts as life. A stopped holder (SIGSTOP) still holds.
- * A5. A folder that takes no sockets takes none from anybody: there all processes lock a file (fileLock.ts).
+ * - A socket is listening before it gets a name that others check, so a live holder never looks dead.
+ * - link(2) lets only one process create generation g + 1, and that process saw that g was the highest and dead.
+ * - The creator of g + 1 holds the lock only if it then finds no higher generation. A generation is removed only if a higher one
+ *   exists, so the highest is never removed. A slow process that recreates a removed generation therefore sees the higher one and
+ *   backs off, and there are never two holders.
+ * - Anything but ECONNREFUSED counts as alive. A suspended holder (SIGSTOP) keeps the lock.
+ * - If a folder does not support sockets, that is true for every process, so they all fall back to a file lock (fileLock.ts).
  */
 import { randomBytes } from 'node:crypto';
 import { closeSync, constants, linkSync, openSync, readdirSync, rmSync } from 'node:fs';
@@ -28,11 +27,11 @@ import { explainDiskError } from './diskErrors.ts';
 import { lockFile } from './fileLock.ts';
 
 const prefix = '.lock-';
-/** How long a holder may take to say who it is. Its silence does not make it dead. */
+/** How long we wait for a holder to identify itself. A silent holder still counts as alive. */
 const introductionMs = 500;
-/** A socket's path may have 107 bytes on Linux, 103 on macOS; longer ones are cut off in silence. */
+/** A socket path is limited to 107 bytes on Linux and 103 on macOS. Longer paths are silently truncated. */
 const socketPathBytes = 103;
-/** Each round another process was quicker; who loses that often is refused. */
+/** We give up after losing the race to other processes this many times. */
 const rounds = 100;
 
 export class FolderLocked extends Error {
@@ -40,27 +39,27 @@ export class FolderLocked extends Error {
 }
 
 export interface FolderLock {
-  /** Lets the next process in. */
+  /** Releases the lock, so that another process can take it. */
   release(): void;
 }
 
 type Holder =
   | { readonly kind: 'gone' }
   | { readonly kind: 'alive'; readonly who: string }
-  /** Another user's: whether it lives cannot be asked. */
+  /** The socket belongs to another user, so we cannot check whether its holder is alive. */
   | { readonly kind: 'closed'; readonly error: Error };
 
-/** What bind(2) and link(2) say of a file system that has no such thing; EPERM and ENOTSUP are the common ones. */
+/** The errors of bind(2) and link(2) on a file system that does not support them. EPERM and ENOTSUP are the common ones. */
 const unsupported = new Set(['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EINVAL']);
 
 /** Locks an existing folder until `release` or the end of this process. Rejects with `FolderLocked`. */
 export async function lockFolder(folder: string): Promise<FolderLock> {
-  // What node calls a socket's path is a named pipe there, which is in no folder.
+  // On Windows, Node treats a socket path as a named pipe, which does not live in a folder.
   if (process.platform === 'win32') return lockByFile(folder);
   try {
     return await lockBySocket(folder);
   } catch (error) {
-    if (unsupported.has((error as NodeJS.ErrnoException).code ?? '')) return lockByFile(folder); // A5.
+    if (unsupported.has((error as NodeJS.ErrnoException).code ?? '')) return lockByFile(folder);
     throw error;
   }
 }
@@ -116,7 +115,7 @@ export async function lockBySocket(folder: string): Promise<FolderLock> {
   }
 }
 
-/** The path itself when it fits into a socket's address, else the same through the open folder (Linux). */
+/** The path itself if it fits into a socket address. Otherwise, on Linux, a shorter one through the folder's descriptor. */
 function shortPath(folder: string, directory: number, name: string): string {
   const path = join(folder, name);
   if (Buffer.byteLength(path) <= socketPathBytes) return path;
@@ -130,20 +129,20 @@ const generations = (folder: string): number[] =>
     .map((name) => Number(name.slice(prefix.length)))
     .sort((a, b) => a - b);
 
-/** A2. False when another process was quicker. */
+/** Links our socket as the next generation. Returns false if another process was faster. */
 function take(own: string, name: string): boolean {
   try {
     linkSync(own, name);
     return true;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    // ENOENT: the new holder has swept away the sockets of those that compete with it, ours too.
+    // ENOENT means that a new holder has removed the sockets of its competitors, including ours.
     if (code === 'EEXIST' || code === 'ENOENT') return false;
     throw error;
   }
 }
 
-/** Sockets of the dead. One that was just about to compete loses its name too; it looks again, and finds us. */
+/** Removes stale sockets. A process that was about to compete loses its socket too, but it checks again and finds us. */
 function removeOthers(folder: string, mine: number): void {
   for (const name of readdirSync(folder)) {
     const generation = /^\.lock-(\d+)$/.exec(name)?.[1];
@@ -169,7 +168,7 @@ function listen(path: string): Promise<Server> {
   });
 }
 
-/** A4. */
+/** Connects to a lock socket to find out whether its holder is alive. */
 function ask(path: string): Promise<Holder> {
   return new Promise((resolved) => {
     const socket = createConnection(path);
@@ -188,7 +187,7 @@ function ask(path: string): Promise<Holder> {
       alive();
     });
     socket.on('error', (error: NodeJS.ErrnoException) => {
-      // ENOENT: removed since we looked; whoever did that holds a higher one, which the next look finds.
+      // ENOENT means that the holder of a higher generation has removed it. The next round finds that generation.
       if (error.code === 'ECONNREFUSED' || error.code === 'ENOENT') resolved({ kind: 'gone' });
       else if (error.code === 'EACCES') resolved({ kind: 'closed', error });
     });

@@ -1,8 +1,8 @@
 /**
- * A disk in memory: for tests, and for the log of a node that was started with `--memory`.
+ * An in-memory disk, used in tests and for the log of a node started with `--memory`.
  *
- * A1. It forgets everything when the process ends. A node that has its log here starts without any segment, which it
- *     must treat as a lost log (R-D3), because its identity and promise stay on the real disk.
+ * Its content is lost when the process exits. Such a node restarts without any segments. It must treat that as a lost log (R-D3),
+ * because its identity and promise remain on the real disk.
  */
 import type { Disk, DiskCallback, DiskFile, DiskOutcome } from '../actors/ports.ts';
 
@@ -71,11 +71,11 @@ export function memoryDisk(totalBytes = Number.POSITIVE_INFINITY): Disk {
   };
 }
 
-/** Keeps the log's segments, also quarantined ones, in memory and everything else on the real disk. */
+/** Keeps the log's segments, including quarantined ones, in memory, and everything else on the real disk. */
 export function logInMemory(real: Disk, memory: Disk = memoryDisk()): Disk {
   const at = (name: string): Disk => (/^(quarantined-\d+-)?segment-/.test(name) ? memory : real);
   return {
-    /** Segments that an earlier start without `--memory` left on the real disk are not seen, and not touched. */
+    /** Segments left on the real disk by an earlier run without `--memory` are hidden and left untouched. */
     list(done) {
       real.list((onDisk) => {
         if (!onDisk.ok) return done(onDisk);

@@ -1,6 +1,6 @@
 /**
- * Opens a file, and waits where for a moment none can be had: other processes of the machine may hold them all. Nothing is
- * wrong with the disk then, and a node whose log cannot go on would have to end (R-D2).
+ * Opens a file, retrying while file descriptors are exhausted, for example by other processes on the machine. Nothing is wrong
+ * with the disk in that case, and reporting a failure would stop the node (R-D2).
  */
 import { open as openAtOnce } from 'node:fs';
 

@@ -1,23 +1,23 @@
 /**
- * Spare files: a big file that goes becomes the next one that is made. A file system that tells the disk of all that is free (ext4 with
- * `discard`) lets every write wait meanwhile, and a log that is kept small frees a file for each that it makes.
+ * Recycles large files: a deleted file becomes the next one that is created. A file system that reports freed blocks to the disk
+ * (ext4 with `discard`) stalls every write while it does so, and a log with retention deletes one file for each that it creates.
  *
- * A1. `sparesMax` stay. What is more is given back in small pieces, so that no write waits long, and within some ten minutes.
- * A2. While the disk is filling nothing is put by, and what was is removed at once: somebody wants the room.
- * A3. Their names are those of files that were never finished: `list` hides them, and they mean nothing to any release.
- * A4. They are only a help: where one cannot be put by or taken, the file is removed or made as ever.
+ * - Up to `sparesMax` files are kept. Any more are freed within about ten minutes, in small pieces so that no write stalls long.
+ * - When the disk is nearly full, no new spares are kept and surplus ones are deleted at once, because the space is needed.
+ * - Spares are named like unfinished files, so `list` hides them and every release ignores them.
+ * - Recycling is best effort. If it fails, the file is deleted or created normally.
  */
 import { close, fstat, fsync, ftruncate, open, rename, type Stats, stat, statfs, truncate, unlink } from 'node:fs';
 import { join } from 'node:path';
 
 const sparesMax = 4;
-/** Smaller ones are not worth it. */
+/** Smaller files are not worth recycling. */
 const leastBytes = 1024 * 1024;
-/** A2: of a disk that is free. */
+/** Spares are kept only while at least this share of the disk is free. */
 const leastFree = 0.1;
 const leastPiece = 1024 * 1024;
 const restMs = 100;
-/** A1. */
+/** The backlog is freed in about this many pieces, `restMs` apart, which takes ten minutes. */
 const piecesMax = 6_000;
 
 const prefix = '.new-spare-';
@@ -33,7 +33,7 @@ export class SpareFiles {
     this.#folder = folder;
   }
 
-  /** Of all names in the folder: what an earlier process has put by. Later there is nothing that is not known, or about to go. */
+  /** Picks up the spares that an earlier process left. Runs only once: any later spare is already known or is being freed. */
   find(names: readonly string[]): void {
     if (this.#hasLooked || this.#number > 0) return;
     this.#hasLooked = true;
@@ -43,7 +43,7 @@ export class SpareFiles {
     this.#giveBack();
   }
 
-  /** Says whether the file is no longer at `path`. */
+  /** Tries to keep the file at `path` as a spare. Reports whether it was moved away. */
   put(path: string, done: (isPut: boolean) => void): void {
     stat(path, (missing, file) => {
       if (missing || file.size < leastBytes) return done(false);
@@ -59,19 +59,19 @@ export class SpareFiles {
     });
   }
 
-  /** Says whether there is a file of so many bytes at `path` now, whatever they are. */
+  /** Tries to move a spare to `path` and resize it to `bytes`. Reports whether that worked. The content is arbitrary. */
   take(path: string, bytes: number, done: (isTaken: boolean) => void): void {
     const spare = bytes < leastBytes ? undefined : this.#paths.pop();
     if (spare === undefined) return done(false);
     rename(spare, path, (error) => (error ? done(false) : truncate(path, bytes, (fault) => done(!fault))));
   }
 
-  /** A2. */
+  /** Reports whether the disk has enough free space to keep spares. */
   #hasRoom(done: (hasRoom: boolean) => void): void {
     statfs(this.#folder, (unknown, disk) => done(!unknown && disk.bavail >= disk.blocks * leastFree));
   }
 
-  /** A1. What a process does not come to, the next one does. */
+  /** Frees the surplus spares, one at a time. If the process exits first, the next one continues. */
   #giveBack(): void {
     if (this.#isGivingBack || this.#paths.length <= sparesMax) return;
     this.#isGivingBack = true;
@@ -84,7 +84,7 @@ export class SpareFiles {
     this.#hasRoom((hasRoom) => (hasRoom ? this.#shorten(path, remove) : remove()));
   }
 
-  /** Until nearly nothing is left of it. */
+  /** Truncates the file piece by piece until almost nothing is left. */
   #shorten(path: string, done: () => void): void {
     open(path, 'r+', (error, fd) => {
       if (error) return done();
@@ -94,7 +94,7 @@ export class SpareFiles {
         const piece = Math.max(leastPiece, Math.ceil((size * this.#paths.length) / piecesMax));
         const next = (bytes: number): void => {
           if (bytes <= 0) return end();
-          // On disk before the next one: else all go together.
+          // Sync each piece before the next, or the file system would free them all at once.
           ftruncate(fd, bytes, (fault) =>
             fault ? end() : fsync(fd, () => setTimeout(next, restMs, bytes - piece).unref()),
           );
