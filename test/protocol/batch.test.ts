@@ -56,7 +56,7 @@ function randomBatch(dice: SeededDice): { batch: Batch; writes: readonly Write[]
   return { batch: encodeBatch(header, writes.map(encoded)), writes };
 }
 
-Batches('a write comes back as it was', () => {
+Batches('a write survives encoding and decoding', () => {
   const dice = new SeededDice('write');
   for (let i = 0; i < 500; i++) {
     const write = randomWrite(dice);
@@ -66,7 +66,7 @@ Batches('a write comes back as it was', () => {
   }
 });
 
-Batches('a batch comes back as it was, byte for byte, with the ids and Lamport times of its messages', () => {
+Batches('a batch survives encoding and decoding byte for byte, including the ids and Lamport times of its messages', () => {
   const dice = new SeededDice('batch');
   for (let i = 0; i < 200; i++) {
     const { batch, writes } = randomBatch(dice);
@@ -93,7 +93,7 @@ Batches('a batch comes back as it was, byte for byte, with the ids and Lamport t
   }
 });
 
-Batches('a barrier is one entry and no message', () => {
+Batches('a barrier is one entry and holds no message', () => {
   const barrier = aBatch(nothingBefore, e(1, 1), 'barrier');
   assert.is(barrier.count, 1);
   assert.is(barrier.messageCount, 0);
@@ -102,7 +102,7 @@ Batches('a barrier is one entry and no message', () => {
   assert.not.equal(decodeBatch(barrier.bytes), 'malformed');
 });
 
-Batches('one flipped bit makes a batch malformed, wherever it is', () => {
+Batches('any single flipped bit makes a batch malformed', () => {
   const { batch } = randomBatch(new SeededDice('flip'));
   for (let bit = 0; bit < batch.bytes.length * 8; bit++) {
     const rotten = Buffer.from(batch.bytes);
@@ -111,14 +111,14 @@ Batches('one flipped bit makes a batch malformed, wherever it is', () => {
   }
 });
 
-Batches('a batch cut short or drawn out is malformed', () => {
+Batches('a truncated or extended batch is malformed', () => {
   const { batch } = randomBatch(new SeededDice('cut'));
   for (let length = 0; length < batch.bytes.length; length++)
     assert.is(decodeBatch(Buffer.from(batch.bytes.subarray(0, length))), 'malformed', `${length} bytes`);
   assert.is(decodeBatch(Buffer.concat([batch.bytes, Buffer.alloc(1)])), 'malformed');
 });
 
-/** A liar with a right checksum: an authenticated peer of another release, or a bug. */
+/** Alters a batch and fixes its checksum, as a bug or an authenticated peer of another release might. */
 function forged(batch: Batch, change: (bytes: Buffer) => void): Buffer {
   const bytes = Buffer.from(batch.bytes);
   change(bytes);
@@ -126,7 +126,7 @@ function forged(batch: Batch, change: (bytes: Buffer) => void): Buffer {
   return bytes;
 }
 
-Batches('a right checksum does not make a wrong header right', () => {
+Batches('an invalid header is malformed even with a correct checksum', () => {
   const batch = aBatch(nothingBefore, e(1, 1), [aWrite({ contents: ['a', 'b'] })]);
   assert.not.equal(decodeBatch(forged(batch, () => undefined)), 'malformed');
   const lies: readonly (readonly [string, (bytes: Buffer) => void])[] = [
@@ -148,7 +148,7 @@ Batches('a right checksum does not make a wrong header right', () => {
   for (const [name, lie] of lies) assert.is(decodeBatch(forged(batch, lie)), 'malformed', name);
 });
 
-Batches('random bytes with a right checksum never throw, and end soon', () => {
+Batches('decoding random bytes with a correct checksum neither throws nor hangs', () => {
   const dice = new SeededDice('noise');
   const { batch } = randomBatch(dice);
   for (let i = 0; i < 3000; i++) {
@@ -170,7 +170,7 @@ Batches('a write with no messages, or with too many, is malformed', () => {
   }
 });
 
-Batches('a length beyond the bound begins no batch', () => {
+Batches('a length outside the limits is not accepted as the start of a batch', () => {
   const bytes = Buffer.alloc(batchHeaderBytes + 10);
   for (const [length, found] of [
     [batchHeaderBytes - 1, 0],

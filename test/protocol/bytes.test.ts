@@ -21,7 +21,7 @@ const edges = [
   Number.MAX_SAFE_INTEGER,
 ];
 
-Bytes('every kind of number comes back, at its edges', () => {
+Bytes('every number type round-trips at its boundary values', () => {
   for (const value of edges) {
     assert.is(new ByteReader(new ByteWriter().varint(value).finish()).varint(), value);
     assert.is(new ByteReader(new ByteWriter().f64(value).finish()).integer(), value);
@@ -37,7 +37,7 @@ Bytes('a small number takes a small varint', () => {
   assert.equal([0, 127, 128, 16_383, 16_384, Number.MAX_SAFE_INTEGER].map(length), [1, 1, 2, 2, 3, 8]);
 });
 
-Bytes('a writer that begins with nothing grows to whatever is written', () => {
+Bytes('a writer grows as needed from any initial size', () => {
   const dice = new SeededDice('grow');
   for (const initial of [0, 1, 7, 256]) {
     const writer = new ByteWriter(initial);
@@ -62,12 +62,12 @@ Bytes('a writer that begins with nothing grows to whatever is written', () => {
   }
 });
 
-Bytes('one write larger than twice the room is taken whole', () => {
+Bytes('a single write of more than twice the capacity is stored completely', () => {
   const big = Buffer.alloc(100_000, 3);
   assert.ok(new ByteReader(new ByteWriter(16).bytes(big).finish()).bytes().equals(big));
 });
 
-Bytes('behind its end a reader gives nothing, says so, and stays so (B1)', () => {
+Bytes('reading past the end returns empty values and leaves the reader failed', () => {
   const empty: readonly (readonly [string, (r: ByteReader) => unknown, unknown])[] = [
     ['u8', (r) => r.u8(), 0],
     ['bool', (r) => r.bool(), false],
@@ -89,7 +89,7 @@ Bytes('behind its end a reader gives nothing, says so, and stays so (B1)', () =>
   }
 });
 
-Bytes('a length that lies reads and allocates nothing', () => {
+Bytes('an oversized length prefix fails without reading or allocating anything', () => {
   const reader = new ByteReader(
     new ByteWriter()
       .varint(2 ** 40)
@@ -103,7 +103,7 @@ Bytes('a length that lies reads and allocates nothing', () => {
   assert.not.ok(bounded.ok);
 });
 
-Bytes('what is no safe integer is a fault (B2)', () => {
+Bytes('a value that is not a safe integer is an error', () => {
   for (const value of [-1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 2 ** 53]) {
     const reader = new ByteReader(new ByteWriter().f64(value).finish());
     assert.is(reader.integer(), 0);
@@ -123,7 +123,7 @@ Bytes('a boolean is 0 or 1', () => {
   assert.not.ok(reader.ok);
 });
 
-Bytes('a reader is done when everything was read, and not before', () => {
+Bytes('a reader is done only when it has read everything', () => {
   const reader = new ByteReader(Buffer.from([1, 2]));
   assert.is(reader.u8(), 1);
   assert.not.ok(reader.done);

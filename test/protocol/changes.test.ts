@@ -9,7 +9,7 @@ const connected = (...formats: readonly number[]): readonly Candidate[] =>
 
 const Formats = suite('agreeing on a format (R40)');
 
-Formats('goes by way of the empty entry that the oldest release can keep', () => {
+Formats('an upgrade starts with the empty entry that the oldest release can store', () => {
   const order = { revision: 0, change: { format: 3 } };
   const first = judgeOrder(order, formed, connected(3, 3, 3));
   assert.is(first.kind === 'append' && first.configuration(5), null);
@@ -19,7 +19,7 @@ Formats('goes by way of the empty entry that the oldest release can keep', () =>
   assert.is(judgeOrder(order, agreed as Configuration, connected(3, 3, 3)).kind, 'done');
 });
 
-Formats('waits for each voter that is there, and for a majority', () => {
+Formats('an upgrade needs a connected majority, and every connected voter must support the format', () => {
   const refusal = (format: number, ...formats: readonly number[]): string => {
     const verdict = judgeOrder({ revision: null, change: { format } }, formed, connected(...formats));
     return verdict.kind === 'refused' ? verdict.reason : verdict.kind;
@@ -32,7 +32,7 @@ Formats('waits for each voter that is there, and for a majority', () => {
   assert.match(refusal(newestFormat + 1, 3, 3, 3), /knows formats up to/);
 });
 
-Formats('a new cluster begins with the newest one, unless a founder is away or of an older release', () => {
+Formats('a new cluster starts with the newest format unless a founder is absent or runs an older release', () => {
   const begins = (...formats: readonly number[]): string => judgeBeginning(formed, connected(...formats), 3).kind;
   assert.is(begins(3, 3, 3), 'append');
   for (const old of [1, 2]) assert.is(begins(3, old, 3), 'done');
@@ -45,7 +45,7 @@ Formats('an empty cluster keeps its format when only a rolling restart made all 
   assert.is(judgeBeginning(new Configuration({ ...formed, format: 3 }), connected(4, 4, 4), 3).kind, 'done');
 });
 
-Formats('founders of two releases begin with the newest one that both know', () => {
+Formats('founders that run different releases start with the newest format that they all support', () => {
   const begins = (...formats: readonly number[]): number | undefined => {
     const verdict = judgeBeginning(new Configuration({ ...formed, format: 2 }), connected(...formats), 1);
     return verdict.kind === 'append' ? verdict.configuration(6)?.format : undefined;
@@ -57,7 +57,7 @@ Formats.run();
 
 const Ids = suite('the next id');
 
-Ids('is what a restore wants: any in a log without messages, else one behind a wide gap', () => {
+Ids('a restore can set any next id in an empty log, and otherwise only one after a wide gap', () => {
   const agreed = new Configuration({ ...formed, format: 3 });
   const judged = (next_id: number, nextId: number, configuration = agreed) =>
     judgeOrder({ revision: null, change: { next_id } }, configuration, [], nextId - 1, nextId);
@@ -73,7 +73,7 @@ Ids('is what a restore wants: any in a log without messages, else one behind a w
   assert.is(judged(2_000_000, 500, rescued).kind, 'refused');
 });
 
-Ids('of an order are bounded', () => {
+Ids('the next id in an admin request is validated', () => {
   const changes = [
     { next_id: 5 },
     { next_id: 0 },
@@ -88,14 +88,14 @@ Ids('of an order are bounded', () => {
 
 Ids.run();
 
-const Changing = suite('a change of voters (R28)');
+const Changing = suite('a membership change (R28)');
 
 Changing('needs a log that can hold configurations', () => {
   const verdict = judgeOrder({ revision: null, change: { voters: [{ id: 1 }] } }, formed, connected(3, 3, 3));
   assert.match(verdict.kind === 'refused' ? verdict.reason : verdict.kind, 'not agreed on format 2');
 });
 
-Changing('keeps what else was agreed on', () => {
+Changing('preserves the rest of the configuration', () => {
   const gap = { firstId: 10, nextId: 1000, wallTime: 5 };
   const before = new Configuration({ ...formed, format: 3, gap, keep: { bytes: 0, seconds: 60 } });
   const order = { revision: null, change: { voters: [{ id: 1 }] } };
@@ -107,7 +107,7 @@ Changing('keeps what else was agreed on', () => {
   assert.equal([after.ids, after.revision, after.isSettled], [[1], 9, true]);
 });
 
-Changing('says where the voters are that only PEERS knew', () => {
+Changing('records the addresses of voters that were known only through PEERS', () => {
   const there = connected(3, 3).map((one) => ({ ...one, address: `host${one.id}:1` }));
   const order = { revision: null, change: { voters: [{ id: 1 }] } };
   const verdict = judgeOrder(order, new Configuration({ ...formed, format: 3 }), there);

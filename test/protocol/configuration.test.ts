@@ -32,9 +32,9 @@ const entry = (index: number, configuration: Configuration | null): Batch =>
     configuration,
   );
 
-const Counting = suite('who decides (R27)');
+const Counting = suite('counting a majority (R27)');
 
-Counting('a majority of the voters, whoever else is there', () => {
+Counting('a decision needs a majority of the voters, and other nodes do not count', () => {
   const three = aConfiguration(voter(1), voter(2), voter(3));
   assert.ok(three.decides(({ id }) => id > 1));
   assert.not.ok(three.decides(({ id }) => id > 2));
@@ -49,7 +49,7 @@ Counting('a majority of the voters, whoever else is there', () => {
   );
 });
 
-Counting('while voters change, a majority of both sets', () => {
+Counting('during joint consensus, a decision needs a majority of both sets', () => {
   assert.not.ok(exchange.isSettled);
   const having =
     (...ids: readonly number[]) =>
@@ -66,7 +66,7 @@ Counting('while voters change, a majority of both sets', () => {
   );
 });
 
-Counting('a disk, not an id (R31): a lost one is replaced under its name', () => {
+Counting('a vote belongs to a disk, so a lost node can be replaced under the same id (R31)', () => {
   const replaced = aConfiguration(voter(1), voter(2), voter(3, 'before', 'old'), voter(3, 'now', 'new'));
   assert.equal(replaced.ids, [1, 2, 3]);
   assert.ok(replaced.hasVoter(3, 'old') && replaced.hasVoter(3, 'new'));
@@ -76,13 +76,13 @@ Counting('a disk, not an id (R31): a lost one is replaced under its name', () =>
 });
 Counting.run();
 
-const Bytes = suite('a configuration in bytes');
+const Bytes = suite('an encoded configuration');
 
-Bytes('comes back as it was', () => {
+Bytes('decodes to the original', () => {
   assert.equal(decodeConfiguration(encodeConfiguration(exchange)), exchange);
 });
 
-Bytes('is refused where it is cut short, or names no electorate', () => {
+Bytes('is malformed if it is truncated or has an invalid set of voters', () => {
   const bytes = encodeConfiguration(exchange);
   for (let length = 0; length < bytes.length; length++)
     assert.is(decodeConfiguration(bytes.subarray(0, length)), 'malformed', `${length} bytes`);
@@ -98,7 +98,7 @@ Bytes('is refused where it is cut short, or names no electorate', () => {
   for (const each of wrong) assert.is(decodeConfiguration(encodeConfiguration(each)), 'malformed');
 });
 
-Bytes('what only format 3 can say stands behind the rest, and nowhere else', () => {
+Bytes('ends with the format 3 fields, but only if one of them is set', () => {
   const { length } = encodeConfiguration(exchange);
   const extents: readonly Partial<Configuration>[] = [
     { time: 7 },
@@ -124,7 +124,7 @@ Bytes.run();
 
 const Entries = suite('configurations in a log (R26)');
 
-Entries('are read back from their batch; one that agrees on format 2 is empty, as format 1 can keep it (R40)', () => {
+Entries('are decoded from their batch, and the switch to format 2 is an empty entry that format 1 can store (R40)', () => {
   const [full, empty] = [entry(3, exchange), entry(3, null)];
   assert.equal([full.version, empty.version], [2, 1]);
   const read = [full, empty].map((batch) => decodeBatch(batch.bytes));
@@ -134,7 +134,7 @@ Entries('are read back from their batch; one that agrees on format 2 is empty, a
   );
 });
 
-Entries('count from when they are there, until they are cut off', () => {
+Entries('apply from when they are appended until they are truncated', () => {
   const roster = new Map([1, 2, 3].map((id) => [id, `disk ${id}`]));
   const log = new Configurations(roster);
   assert.equal(log.newest, formedWith(roster));
@@ -147,7 +147,7 @@ Entries('count from when they are there, until they are cut off', () => {
   assert.equal([log.newest.ids, log.newestIndex], [[1, 2, 3], 5]);
 });
 
-Entries('say which ids there are, once they are committed: not before the start, nor in a gap (R42)', () => {
+Entries('once committed, exclude the ids before the start and in a gap (R42)', () => {
   const log = new Configurations(new Map([[1, 'x']]));
   const one = log.newest;
   const all = Number.MAX_SAFE_INTEGER;
@@ -161,7 +161,7 @@ Entries('say which ids there are, once they are committed: not before the start,
   assert.equal([seen(0, 12), seen(9, 12)], [[10, 19, 'trimmed'], [10, 19, null]]); // biome-ignore format: one line
 });
 
-Entries('before a cluster is formed nobody votes', () => {
+Entries('have no voters before the cluster is formed', () => {
   const log = new Configurations(null);
   assert.is(log.newest, nobodyVotes);
   log.formed(new Map([[1, 'x']]));

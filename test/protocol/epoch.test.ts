@@ -17,7 +17,7 @@ import { SeededDice } from '../support/dice.ts';
 
 const Epochs = suite('epochs (PROTOCOL §2)');
 
-Epochs('an epoch says its round and its owner, up to the highest of both', () => {
+Epochs('an epoch encodes its round and its owner, up to the maximum of both', () => {
   for (const round of [0, 1, 77, 2 ** 36]) {
     for (const owner of [1, 2, 255, maxNodeId]) {
       const epoch = epochOf(round, owner);
@@ -28,7 +28,7 @@ Epochs('an epoch says its round and its owner, up to the highest of both', () =>
   }
 });
 
-Epochs('the next epoch is above everything seen and belongs to who opens it (R2)', () => {
+Epochs('the next epoch is higher than every epoch seen and belongs to the node that opens it (R2)', () => {
   const dice = new SeededDice('next');
   for (let i = 0; i < 5000; i++) {
     const seen = dice.int(2) === 0 ? 0 : epochOf(dice.int(1000), 1 + dice.int(maxNodeId));
@@ -39,7 +39,7 @@ Epochs('the next epoch is above everything seen and belongs to who opens it (R2)
   }
 });
 
-Epochs('in a tie of rounds the higher id has the higher epoch', () => {
+Epochs('within a round, the higher id has the higher epoch', () => {
   assert.ok(nextEpoch(3, 0) > nextEpoch(2, 0));
   assert.ok(nextEpoch(1, nextEpoch(3, 0)) > nextEpoch(3, 0));
 });
@@ -56,7 +56,7 @@ Epochs('two nodes never open the same epoch', () => {
   }
 });
 
-Epochs('more complete is the greater position, never the longer log (R4)', () => {
+Epochs('the more complete log is the one with the greater position, not the longer one (R4)', () => {
   assert.ok(comparePositions({ epoch: 2, index: 1 }, { epoch: 1, index: 100 }) > 0);
   assert.ok(comparePositions({ epoch: 2, index: 1 }, { epoch: 2, index: 2 }) < 0);
   assert.is(comparePositions({ epoch: 2, index: 2 }, { epoch: 2, index: 2 }), 0);
@@ -74,7 +74,7 @@ Epochs('any two majorities share a voter', () => {
   assert.equal([1, 3, 5, 7].map(majorityOf), [1, 2, 3, 4]);
 });
 
-Epochs('what a majority has reached is the highest value that so many have (R9)', () => {
+Epochs('reachedByMajority returns the highest value that a majority has reached (R9)', () => {
   const dice = new SeededDice('reached');
   for (let i = 0; i < 2000; i++) {
     const reached = Array.from({ length: 1 + dice.int(7) }, () => dice.int(10));
@@ -90,7 +90,7 @@ Epochs('what a majority has reached is the highest value that so many have (R9)'
   assert.is(reachedByMajority([5]), 5);
 });
 
-Epochs('an id is a whole number from 1 to 65535', () => {
+Epochs('a node id is an integer from 1 to 65535', () => {
   for (const id of [1, 2, 65_535]) assert.ok(isNodeId(id));
   for (const id of [0, -1, 65_536, 1.5, Number.NaN, '1', null, undefined]) assert.not.ok(isNodeId(id));
 });

@@ -150,7 +150,7 @@ function aFrame(kind: FrameKind, dice: SeededDice): Frame {
 }
 const encode = (frame: Frame, lamport = 77): Buffer => Buffer.from(encodeFrame(frame as never, lamport));
 
-Frames('of every kind come back as they were sent, with their Lamport time', () => {
+Frames('every kind of frame round-trips with its Lamport time', () => {
   const dice = new SeededDice('frames');
   for (const kind of kinds) {
     for (let i = 0; i < 100; i++) {
@@ -161,7 +161,7 @@ Frames('of every kind come back as they were sent, with their Lamport time', () 
   }
 });
 
-Frames('with one flipped bit are malformed, wherever it is', () => {
+Frames('any single flipped bit makes a frame malformed', () => {
   const dice = new SeededDice('flips');
   for (const kind of kinds) {
     for (let i = 0; i < 3; i++) {
@@ -175,7 +175,7 @@ Frames('with one flipped bit are malformed, wherever it is', () => {
   }
 });
 
-Frames('whose kind was changed into any other are malformed', () => {
+Frames('a frame whose kind was changed is malformed', () => {
   const dice = new SeededDice('kinds');
   for (const kind of kinds) {
     const bytes = encode(aFrame(kind, dice));
@@ -188,7 +188,7 @@ Frames('whose kind was changed into any other are malformed', () => {
   }
 });
 
-Frames('cut short anywhere, or drawn out, are malformed', () => {
+Frames('a truncated or extended frame is malformed', () => {
   const dice = new SeededDice('cuts');
   for (const kind of kinds) {
     for (let i = 0; i < 3; i++) {
@@ -204,7 +204,7 @@ Frames('cut short anywhere, or drawn out, are malformed', () => {
   }
 });
 
-Frames('that are noise neither throw nor take long', () => {
+Frames('decoding random bytes neither throws nor hangs', () => {
   const dice = new SeededDice('noise');
   for (let i = 0; i < 20_000; i++) {
     const bytes = Buffer.from(Array.from({ length: dice.int(80) }, () => dice.int(256)));
@@ -213,8 +213,8 @@ Frames('that are noise neither throw nor take long', () => {
   }
 });
 
-/** Beyond what a flipped bit does: the fields themselves say too much, under a right checksum. */
-Frames('with more in a list than is allowed are malformed', () => {
+/** Unlike a flipped bit, these frames have a correct checksum, but their fields exceed the limits. */
+Frames('a frame with too long a list is malformed', () => {
   const write = { write: aWrite(), firstTry: 0 };
   const tooLong: readonly Frame[] = [
     { kind: 'hello', ...makers.hello(new SeededDice(1)), membership: Array<number>(maxMembers + 1).fill(1) },
@@ -227,7 +227,7 @@ Frames('with more in a list than is allowed are malformed', () => {
   for (const frame of tooLong) assert.is(decodeFrame(encode(frame)), 'malformed', frame.kind);
 });
 
-Frames('whose text is longer than is allowed are malformed', () => {
+Frames('a frame with too long a string is malformed', () => {
   const hello = makers.hello(new SeededDice(1));
   const long = 'x'.repeat(65);
   assert.is(decodeFrame(encode({ kind: 'hello', ...hello, incarnation: long })), 'malformed');
@@ -235,7 +235,7 @@ Frames('whose text is longer than is allowed are malformed', () => {
   assert.is(decodeFrame(encode({ kind: 'proposal', clusterId: long, roster: new Map() })), 'malformed');
 });
 
-Frames('that name a voter without a usable id or address are malformed', () => {
+Frames('a frame that lists a voter without a valid id or address is malformed', () => {
   const told = (id: number, address: string) =>
     decodeFrame(encode({ kind: 'voters', revision: 1, voters: [{ id, address }] }));
   assert.is.not(told(1, 'x'.repeat(maxAddressBytes)), 'malformed');
@@ -244,7 +244,7 @@ Frames('that name a voter without a usable id or address are malformed', () => {
   assert.is(told(0, 'a:1'), 'malformed');
 });
 
-Frames('with a longer view, or a rarer trace, than is allowed are malformed', () => {
+Frames('a frame with too large a view or an invalid trace sampling rate is malformed', () => {
   const view = (bytes: number) => decodeFrame(encode({ kind: 'view', bytes: Buffer.alloc(bytes, ' ') }));
   assert.is.not(view(maxViewBytes), 'malformed');
   assert.is(view(maxViewBytes + 1), 'malformed');
@@ -255,14 +255,14 @@ Frames('with a longer view, or a rarer trace, than is allowed are malformed', ()
   assert.is(watch(0), 'malformed');
 });
 
-Frames('with numbers that are no safe integers are malformed', () => {
+Frames('a frame with a number that is not a safe integer is malformed', () => {
   for (const epoch of [-1, 0.5, Number.NaN, 2 ** 53]) {
     assert.is(decodeFrame(encode({ kind: 'handover', epoch })), 'malformed', String(epoch));
     assert.is(decodeFrame(encode({ kind: 'handover', epoch: 1 }, epoch)), 'malformed', `Lamport time ${epoch}`);
   }
 });
 
-Frames('hold the writes of a FORWARD in their order, each with its tag and key', () => {
+Frames('a FORWARD keeps its writes in order, each with its tag and key', () => {
   const writes = [1, 2, 3].map((n) => ({
     firstTry: n * 10,
     write: aWrite({ n, key: `key ${n}`, contents: ['a', 'b'] }),

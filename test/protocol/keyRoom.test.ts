@@ -1,16 +1,16 @@
-/** How fast keys may come: none is forgotten too soon, whoever leads (R10c). */
+/** The rate limit for new idempotency keys: no key is evicted too early, whichever node leads (R10c). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KeyRoom } from '../../actors/protocol/keyRoom.ts';
 import type { KeyMemory } from '../../actors/protocol/keyTable.ts';
 import { SeededDice } from '../support/dice.ts';
 
-const Room = suite('room for idempotency keys');
+const Room = suite('the rate limit for idempotency keys');
 
 const memory: KeyMemory = { volumes: 5, marks: 1600, lastMs: 10_000 };
 const sure = (memory.volumes - 1) * memory.marks;
 
-Room('is there at once for a burst, then for so many a second', () => {
+Room('allows an initial burst, and then a steady rate', () => {
   const room = new KeyRoom(memory, 0, 0);
   const take = (now: number): number => {
     let taken = 0;
@@ -24,7 +24,7 @@ Room('is there at once for a burst, then for so many a second', () => {
   assert.is(take(1e9), sure / 8);
 });
 
-Room('what is appended and not committed takes some of it', () => {
+Room('counts keys that are appended but not yet committed', () => {
   const room = new KeyRoom(memory, 0, 0);
   assert.equal(
     [0, sure / 8 - 1, sure / 8].map((marks) => room.isLeft(marks, 0)),
@@ -32,17 +32,17 @@ Room('what is appended and not committed takes some of it', () => {
   );
 });
 
-Room('a start knows of no burst, if there are keys at all', () => {
+Room('allows no burst after a restart if the table already holds a burst of keys', () => {
   assert.ok(new KeyRoom(memory, 10, 0).isLeft(100, 0));
   const full = new KeyRoom(memory, sure, 0);
   assert.equal([full.isLeft(0, 0), full.isLeft(0, 2)], [false, true]);
 });
 
 /**
- * Nodes that hear of what is committed sooner or later, start anew and know nothing, and lead in turn: as fast as each thinks
- * that it may, in small batches.
+ * The nodes learn of commits with varying delays, restart without any memory, and take turns leading. Each leader accepts keys
+ * in small batches, as fast as it believes it may.
  */
-Room('is never more than the table has, across leaders, late news and restarts', () => {
+Room('never admits more keys than the table holds, across leader changes, delayed commits and restarts', () => {
   for (let seed = 1; seed <= 40; seed++) {
     const dice = new SeededDice(`room ${seed}`);
     const makesNews = dice.pick([0.2, 0.02, 0.002]);
@@ -61,7 +61,7 @@ Room('is never more than the table has, across leaders, late news and restarts',
       const other = dice.pick(nodes);
       if (other !== leader && dice.chance(makesNews)) hear(other);
       if (dice.chance(0.003)) other.room = new KeyRoom(memory, Math.min(other.heard, sure), now);
-      // It leads only with all that is committed.
+      // A node becomes leader only once it has everything that is committed.
       if (dice.chance(0.01)) leader = other;
       hear(leader);
       const wanted = dice.int(200);

@@ -10,7 +10,7 @@ const Keys = suite('idempotency keys (PROTOCOL §8)');
 const epoch = e(1, 1);
 const roomy = { volumes: 3, marks: 1000, lastMs: 1000 };
 
-/** A batch with these keys, one message each; those without are undefined. */
+/** A batch with one single-message write per key. `undefined` stands for a write without a key. */
 const keyed = (before: Batch | undefined, ...keys: readonly (string | undefined)[]): Batch =>
   aBatch(
     before ?? nothingBefore,
@@ -18,7 +18,7 @@ const keyed = (before: Batch | undefined, ...keys: readonly (string | undefined)
     keys.map((key, n) => aWrite({ n, ...(key !== undefined && { key }) })),
   );
 
-Keys('a key gives the batch of its write', () => {
+Keys('a key maps to the batch that holds its write', () => {
   const table = new KeyTable(roomy);
   const first = keyed(undefined, undefined, 'a', undefined);
   const second = keyed(first, 'b', 'c');
@@ -29,13 +29,13 @@ Keys('a key gives the batch of its write', () => {
   );
 });
 
-Keys('a batch without keys leaves nothing', () => {
+Keys('a batch without keys adds nothing to the table', () => {
   const table = new KeyTable(roomy);
   assert.is(table.commit(keyed(undefined, undefined)).count, 0);
   assert.is(table.count, 0);
 });
 
-Keys('those of a session share a mark, up to a hundred, and others are not taken for them', () => {
+Keys('up to a hundred keys of a session share one digest, and similar keys do not match it', () => {
   const table = new KeyTable(roomy);
   const numbers = Array.from({ length: 250 }, (_, i) => i + 95);
   const batch = keyed(undefined, ...numbers.map((n) => `import:${n}`));
@@ -45,7 +45,7 @@ Keys('those of a session share a mark, up to a hundred, and others are not taken
     assert.is(table.find(other), 0, other);
 });
 
-Keys('numbers of one, two and more digits are different keys, with and without a zero', () => {
+Keys('keys that differ only in their number of digits or in leading zeros are distinct', () => {
   const table = new KeyTable(roomy);
   const all = ['7', '07', '007', 's7', 's07', 's007', 's', 's0', 's00', '0', '00', 'é7', 'é'];
   let before: Batch | undefined;
@@ -60,7 +60,7 @@ Keys('numbers of one, two and more digits are different keys, with and without a
   );
 });
 
-Keys('only newer keys push a key out, however many messages others write (K1)', () => {
+Keys('only newer keys evict a key, however many unkeyed messages are written', () => {
   const table = new KeyTable({ volumes: 3, marks: 2, lastMs: 1 });
   let last = keyed(undefined, 'k');
   table.commit(last);
@@ -81,7 +81,7 @@ Keys('only newer keys push a key out, however many messages others write (K1)', 
   assert.is(table.floor.index, last.endIndex - 4, 'a was in the same volume');
 });
 
-Keys('what was tried before the newest forgotten key may have been forgotten, and nothing else (K2)', () => {
+Keys('only a write first tried before the newest evicted key may have been forgotten', () => {
   const table = new KeyTable({ volumes: 1, marks: 1, lastMs: 1 });
   const first = aBatch(nothingBefore, epoch, [aWrite({ key: 'a' })], 100);
   const second = aBatch(first, epoch, [aWrite({ key: 'b' })], 200);
@@ -98,7 +98,7 @@ Keys('what was tried before the newest forgotten key may have been forgotten, an
   );
 });
 
-Keys('a key that stands in the log twice gives its newest write', () => {
+Keys('a key that appears in the log twice maps to its newest write', () => {
   const table = new KeyTable(roomy);
   let last: Batch | undefined;
   for (let i = 0; i < 500; i++) {

@@ -11,7 +11,7 @@ const Keys = suite('runs of keys');
 
 const batchOf = (writes: readonly EncodedWrite[]) => aBatch(nothingBefore, e(1, 1), writes);
 
-Keys('one leaves the marks that its keys leave one by one (A1)', () => {
+Keys('a run leaves the same digests as its keys would individually', () => {
   const table = new KeyTable({ volumes: 2, marks: 100, lastMs: 1 }, [1, 2]);
   const firsts = fc.oneof(fc.nat(12), fc.nat(1100), fc.constant(2 ** 52));
   const property = fc.property(
@@ -26,7 +26,7 @@ Keys('one leaves the marks that its keys leave one by one (A1)', () => {
   fc.assert(property, { seed: 1, numRuns: 60 });
 });
 
-Keys('a key is in one only as it is spelt there', () => {
+Keys('a key belongs to a run only if it is spelled exactly the same way', () => {
   const run = { session: 's', first: 9, count: 3 };
   assert.equal(
     ['s:9', 's:11'].map((key) => indexIn(run, key)),
@@ -36,7 +36,7 @@ Keys('a key is in one only as it is spelt there', () => {
     assert.is(indexIn(run, key), -1, key);
 });
 
-Keys('one that is too long, or whose keys would be, is malformed', () => {
+Keys('a run with too many keys, or with keys that are too long, is malformed', () => {
   assert.is.not(checkWrite(aRun(1, 's'.repeat(126), 8, ['a', 'b']).bytes), 'malformed');
   for (const { bytes } of [
     aRun(1, 's'.repeat(126), 9, ['a', 'b']),
@@ -46,7 +46,7 @@ Keys('one that is too long, or whose keys would be, is malformed', () => {
     assert.is(checkWrite(bytes), 'malformed');
 });
 
-Keys('a batch needs format 4 exactly when it holds one', () => {
+Keys('a batch needs format 4 if and only if it holds a run', () => {
   const [run, keyed] = [aRun(1, 's', 1, ['a']), aWrite({ key: 'k' })];
   assert.equal([batchOf([keyed]).format, batchOf([keyed, run]).format], [1, 4]);
   assert.is(decodeBatch(batchOf([{ ...keyed, bytes: run.bytes }]).bytes), 'malformed');

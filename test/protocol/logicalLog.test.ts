@@ -23,11 +23,11 @@ const breaks = (rule: string, act: () => unknown): void => {
 };
 const messages = (dice: SeededDice) => [aWrite({ n: 1, contents: Array.from({ length: 1 + dice.int(4) }, () => 'm') })];
 
-/** The same, as plainly as can be: all batches in an array, everything by looking at all of them. */
+/** A reference model: all batches in one array, with every query answered by a linear scan. */
 class Model {
   batches: Batch[] = [];
   commit = 0;
-  /** The first batch that may be asked for. */
+  /** The batch that the next one follows. */
   get before(): Before {
     return this.batches.at(-1) ?? nothingBefore;
   }
@@ -55,7 +55,7 @@ class Model {
 const isPrefix = (found: readonly Batch[], of: readonly Batch[]): boolean =>
   found.every((batch, i) => batch === of[i]) && (found.length > 0 || of.length === 0);
 
-Logs('agree with a plain array of batches through any appends, cuts and commits', () => {
+Logs('matches a plain array of batches under random appends, truncations and commits', () => {
   let cold = 0;
   for (let seed = 0; seed < 40; seed++) {
     const dice = new SeededDice(`log ${seed}`);
@@ -120,14 +120,14 @@ Logs('agree with a plain array of batches through any appends, cuts and commits'
         const [first] = read;
         if (first) assert.ok(first.type === 'data' && first.firstId <= id + 1 && id + 1 < first.nextId);
       }
-      // A1: what is not committed is never cold.
+      // Uncommitted batches always stay in memory.
       assert.not.equal(log.batchesAfter(model.commit, 1), 'cold');
     }
   }
   assert.ok(cold > 100, 'the budget was never reached: the test tried nothing');
 });
 
-Logs('never replace what is committed (R7)', () => {
+Logs('never replaces a committed entry (R7)', () => {
   const log = logOf(aLogOf([e(1, 1), 0], [e(1, 1), 3], [e(1, 1), 2]), 4);
   breaks('R7', () => log.cutAfter(1));
   breaks('R7', () => log.cutAfter(0));
@@ -135,7 +135,7 @@ Logs('never replace what is committed (R7)', () => {
   assert.is(log.last.index, 4);
 });
 
-Logs('leave ids out only where a configuration says so (A3, R42)', () => {
+Logs('skips ids only where a configuration declares a gap (R42)', () => {
   const log = logOf(aLogOf([e(1, 1), 3]));
   const roster = formedWith(new Map([[1, 'x']]));
   const config = (firstId: number, gap = roster.gap): Batch =>
@@ -156,13 +156,13 @@ Logs('leave ids out only where a configuration says so (A3, R42)', () => {
   for (const id of [3, 500, 999]) assert.is((log.committedAfterId(id, big) as readonly Batch[]).at(-1)?.firstId, 1000);
 });
 
-Logs('split no batch (A3)', () => {
+Logs('never splits a batch', () => {
   const log = logOf(aLogOf([e(1, 1), 3], [e(1, 1), 3]));
   breaks('A3', () => log.cutAfter(4));
   breaks('R8', () => logOf(aLogOf([e(1, 1), 3])).commitTo(2));
 });
 
-Logs('take only what joins: index, id and epoch', () => {
+Logs('accepts a batch only if its index, id and epoch continue the log', () => {
   const [first, second] = aLogOf([e(2, 1), 3], [e(2, 1), 1]) as [Batch, Batch];
   breaks('A3', () => new LogicalLog(emptyLog, big).append(second));
   const shifted = aBatch({ end: first.end, endLamport: 3, nextId: 9 }, e(2, 1), [aWrite()]);
@@ -170,18 +170,18 @@ Logs('take only what joins: index, id and epoch', () => {
   breaks('L2', () => logOf([first]).append(aBatch(first, e(1, 1), [aWrite()])));
 });
 
-Logs('commit only forward, to the end of a batch', () => {
+Logs('commits only forward, and only to the end of a batch', () => {
   const log = logOf(aLogOf([e(1, 1), 3], [e(1, 1), 3]), 3);
   breaks('R8', () => log.commitTo(3));
   breaks('R8', () => log.commitTo(7));
   assert.is(log.commitTo(6).length, 1);
 });
 
-Logs('refuse a recovered tail that does not reach the commit (A1)', () => {
+Logs('rejects a recovered tail that does not reach the commit index', () => {
   breaks('A1', () => logOf(aLogOf([e(1, 1), 3]), 2));
 });
 
-Logs('keep in memory what is not on the own disk, although a majority has it', () => {
+Logs('keeps a committed batch in memory until it is on the local disk', () => {
   const log = logOf([], 0, 0);
   const batches = aLogOf([e(1, 1), 2], [e(1, 1), 2]);
   for (const batch of batches) log.append(batch);
@@ -195,12 +195,12 @@ Logs('keep in memory what is not on the own disk, although a majority has it', (
   assert.is(log.batchesAfter(0, big), 'cold');
 });
 
-Logs('know the newest message that is committed, behind barriers too', () => {
+Logs('finds the newest committed message, even if barriers follow it', () => {
   const log = logOf(aLogOf([e(1, 1), 0], [e(1, 1), 3], [e(2, 2), 0]), 5);
   assert.is(log.lastCommittedMessageLamport, 4);
   assert.is(log.commitLamport, 5);
   assert.is(logOf(aLogOf([e(1, 1), 0]), 1).lastCommittedMessageLamport, 0);
-  // The newest message may have left the memory before the restart.
+  // The newest message may be older than the recovered tail.
   const [barrier, data, last] = aLogOf([e(1, 1), 0], [e(1, 1), 3], [e(2, 2), 0]) as [Batch, Batch, Batch];
   const floor = { position: data.end, lamport: data.endLamport, nextId: data.nextId };
   const reopened = {
@@ -214,7 +214,7 @@ Logs('know the newest message that is committed, behind barriers too', () => {
   assert.is(new LogicalLog(reopened, big).lastCommittedMessageLamport, 4);
 });
 
-Logs('that begin later answer as whole ones do, and have what any leader has before (R34, R35)', () => {
+Logs('answers like a full log when trimmed, and matches any leader before its start (R34, R35)', () => {
   const dice = new SeededDice('beginnings');
   for (let round = 0; round < 200; round++) {
     const shape = Array.from(
@@ -250,7 +250,7 @@ Logs('that begin later answer as whole ones do, and have what any leader has bef
   }
 });
 
-Logs('never begin anew before what is committed (R7)', () => {
+Logs('is never replaced from a point that it has already committed (R7)', () => {
   const [first, second] = aLogOf([e(1, 1), 2], [e(1, 1), 2]) as [Batch, Batch];
   breaks('R7', () => logOf([first, second], 2).beginAnew(first.end, second));
 });
@@ -259,11 +259,11 @@ Logs.run();
 
 const Search = suite('search for the common prefix (R5, R7)');
 
-/** Two logs that obey log matching: cut from one tree of leaders' logs. */
+/** Two logs with the Log Matching property, both taken from one tree of leader logs. */
 function twoLogs(dice: SeededDice): readonly [Batch[], Batch[]] {
   const logs: Batch[][] = [[], []];
   for (let round = 1; round <= 8; round++) {
-    // A leader of this round has a log that is a prefix of one of the two, and gives it to one or both, in part.
+    // This round's leader starts from a prefix of one log, and replicates part of its entries to one or both logs.
     const owner = dice.pick(logs);
     const base = owner.slice(0, dice.int(owner.length + 1));
     const fits = base.every((batch) => batch.epoch < e(round, 1));
@@ -288,7 +288,7 @@ const commonEnd = (a: readonly Batch[], b: readonly Batch[]): number => {
   return end;
 };
 
-Search('of a leader at a follower ends at the true common end, in few steps', () => {
+Search('a leader finds the exact end of the prefix that it shares with a follower in a few steps', () => {
   let steps = 0;
   let longest = 0;
   for (let seed = 0; seed < 3000; seed++) {
@@ -296,12 +296,12 @@ Search('of a leader at a follower ends at the true common end, in few steps', ()
     const [leader, follower] = [logOf(a), logOf(b)];
     let previous = leader.last;
     let tries = 0;
-    // What Leader and Follower do: APPEND behind `previous`, REJECT with a hint, the next guess.
+    // Mimic Leader and Follower: APPEND after `previous`, REJECT with a hint, then guess again.
     while (!follower.holds(previous)) {
       const hint = follower.hintBelow(previous);
       const guess = leader.holds(hint) ? hint : leader.hintBelow(hint);
       assert.ok(guess.index < previous.index, `seed ${seed}: ${previous.index} -> ${guess.index}`);
-      // A guess may lie in the middle of a batch: what is sent begins with the batch that holds the next entry.
+      // A guess may fall inside a batch. The leader then sends from the start of the batch that holds the next entry.
       const [next] = leader.batchesAfter(guess.index, 1) as readonly Batch[];
       previous = leader.positionAt(next ? next.baseIndex - 1 : guess.index);
       tries++;
@@ -316,7 +316,7 @@ Search('of a leader at a follower ends at the true common end, in few steps', ()
   assert.ok(longest <= 8, `${longest} steps`);
 });
 
-Search('of a candidate at its donor ends at the true common end, wherever it began', () => {
+Search('a candidate finds a position within the prefix that it shares with its donor', () => {
   let steps = 0;
   for (let seed = 0; seed < 3000; seed++) {
     const [a, b] = twoLogs(new SeededDice(`donor ${seed}`));

@@ -7,17 +7,17 @@ import { at, e } from '../support/actorWorld.ts';
 import { aDisk, votersAre } from '../support/electorate.ts';
 import { aPing } from '../support/pipelineWorld.ts';
 
-const Peers = suite('seeing (PROTOCOL §5)');
+const Peers = suite('peer table (PROTOCOL §5)');
 const TS = 250;
 const aTable = (self: number, priority: number, voters: readonly number[], now?: number): PeerTable =>
   new PeerTable({ self, disk: aDisk, priority, configuration: votersAre(voters) }, now);
 
-/** Each peer answered a ping of this node that was sent at `sentAt`. */
+/** The peer answers a ping that this node sent at `sentAt`. */
 function seen(table: PeerTable, peer: number, sentAt: number, ping: Partial<Ping> = {}, now = sentAt): void {
   table.pinged(peer, aPing(ping), sentAt, now, TS);
 }
 
-Peers('a peer is up by a round trip to a ping that this node sent, not by its pings (A1)', () => {
+Peers('a peer is up when it echoes one of our pings, not when it merely sends its own', () => {
   const table = aTable(1, 0, [1, 2, 3]);
   table.pinged(2, aPing(), -1, 1000, TS);
   assert.not.ok(table.up(2, 1000, TS));
@@ -27,20 +27,20 @@ Peers('a peer is up by a round trip to a ping that this node sent, not by its pi
   assert.not.ok(table.up(2, 1001 + TS, TS));
 });
 
-Peers('an answer that comes late counts from when the ping was sent', () => {
+Peers('a late answer counts from the time when the ping was sent', () => {
   const table = aTable(1, 0, [1, 2, 3]);
   seen(table, 2, 1000, {}, 1300);
   assert.not.ok(table.up(2, 1300, TS));
 });
 
-Peers('an older round trip does not take back a newer one', () => {
+Peers('an older round trip does not override a newer one', () => {
   const table = aTable(1, 0, [1, 2, 3]);
   seen(table, 2, 1000);
   seen(table, 2, 800, {}, 1001);
   assert.ok(table.up(2, 1200, TS));
 });
 
-Peers('a majority, this node included, makes quorumConnected', () => {
+Peers('quorumConnected requires a majority, including this node', () => {
   const table = aTable(1, 0, [1, 2, 3, 4, 5]);
   assert.not.ok(table.quorumConnected(0, TS));
   seen(table, 2, 0);
@@ -52,7 +52,7 @@ Peers('a majority, this node included, makes quorumConnected', () => {
   assert.ok(aTable(1, 0, [1]).quorumConnected(0, TS));
 });
 
-Peers('a closed connection ends it at once (R19)', () => {
+Peers('a closed connection marks the peer as down immediately (R19)', () => {
   const table = aTable(1, 0, [1, 2, 3]);
   seen(table, 2, 0);
   table.closed(2);
@@ -60,7 +60,7 @@ Peers('a closed connection ends it at once (R19)', () => {
   assert.is(table.upSince(2), Number.POSITIVE_INFINITY);
 });
 
-Peers('upSince begins anew when a peer comes back, not with every ping', () => {
+Peers('upSince resets when a peer comes back, not on every ping', () => {
   const table = aTable(1, 0, [1, 2]);
   seen(table, 2, 100);
   seen(table, 2, 200);
@@ -69,7 +69,7 @@ Peers('upSince begins anew when a peer comes back, not with every ping', () => {
   assert.is(table.upSince(2), 900);
 });
 
-Peers('higher is priority first, then the id', () => {
+Peers('nodes are ranked by priority, then by id', () => {
   const table = aTable(2, 5, [1, 2, 3]);
   assert.ok(table.outranks(2, 3));
   table.greeted(3, 5, aDisk);
@@ -79,7 +79,7 @@ Peers('higher is priority first, then the id', () => {
   assert.not.ok(table.outranks(3, 1));
 });
 
-Peers('electable is who is up, quorumConnected, willing and near', () => {
+Peers('a peer is electable if it is up, has a quorum, is willing to lead and has caught up', () => {
   const table = aTable(1, 0, [1, 2, 3]);
   const can = (): boolean => table.electable(2, start, 0, TS);
   assert.not.ok(can());
@@ -97,7 +97,7 @@ Peers('electable is who is up, quorumConnected, willing and near', () => {
   assert.not.ok(table.electable(9, start, 0, TS));
 });
 
-Peers('room is missing where a majority is there, and no majority of those has any (R-D2)', () => {
+Peers('the cluster lacks space when a majority is present but the nodes with space are not a majority (R-D2)', () => {
   const table = aTable(1, 0, [1, 2, 3], 0);
   const lacks = (now: number, isFull = false): boolean => table.lacksRoom(isFull, now, TS);
   assert.not.ok(lacks(TS), 'who has not been heard of yet may have room');
@@ -111,7 +111,7 @@ Peers('room is missing where a majority is there, and no majority of those has a
   assert.equal([lacks(1000 + TS), lacks(1000 + TS, true)], [false, true], 'a moment without a connection is no end');
 });
 
-Peers('who lags more than the bound and more than a second is not electable', () => {
+Peers('a peer that lags by more than the entry limit and by more than a second is not electable', () => {
   const table = aTable(1, 0, [1, 2, 3]);
   const far = 1_000_000;
   seen(table, 2, 0, { position: at(e(1, 1), 10) });
@@ -122,14 +122,14 @@ Peers('who lags more than the bound and more than a second is not electable', ()
   assert.not.ok(table.electable(2, at(e(1, 1), far), 1500, TS));
   seen(table, 3, 1500, { position: at(e(1, 1), far) });
   assert.not.ok(table.ownLogIsNear(at(e(1, 1), 5), 1500));
-  // What others had for a while and lost again counts no more: they could never become near to it.
+  // Entries that a peer had and then truncated no longer count, or no node could ever catch up with them.
   seen(table, 3, 1500, { position: at(e(1, 1), 10) });
   assert.ok(table.ownLogIsNear(at(e(1, 1), 5), 2600));
   seen(table, 2, 1501, { position: at(e(1, 1), far - 50_000) });
   assert.ok(table.electable(2, at(e(1, 1), far), 1501, TS));
 });
 
-Peers('rank counts the electable ones above (R15)', () => {
+Peers('the rank is the number of electable peers that outrank this node (R15)', () => {
   const table = aTable(2, 0, [1, 2, 3, 4, 5]);
   assert.is(table.rank(start, 0, TS), 0);
   for (const peer of [1, 3, 5]) seen(table, peer, 0);
@@ -140,7 +140,7 @@ Peers('rank counts the electable ones above (R15)', () => {
   assert.equal(table.successors(start, 0, TS), [3, 1]);
 });
 
-Peers('a peer that does not vote is seen, and counts for nothing (A2)', () => {
+Peers('a non-voting peer is tracked but does not count toward a quorum', () => {
   const table = aTable(1, 0, [1, 2, 3]);
   table.greeted(9, 100, aDisk);
   table.greeted(3, 0, 'another disk');

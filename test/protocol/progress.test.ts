@@ -5,7 +5,7 @@ import { windowBytesMin } from '../../actors/protocol/window.ts';
 
 const Sending = suite('progress of a follower (R8, R9)');
 
-Sending('begins by probing: one frame, then none until its answer', () => {
+Sending('starts by probing: sends one frame and waits for its answer', () => {
   const progress = new Progress(11, 0);
   assert.ok(progress.probing);
   assert.is(progress.room, windowBytesMin);
@@ -19,7 +19,7 @@ Sending('begins by probing: one frame, then none until its answer', () => {
   assert.ok(progress.room > 0);
 });
 
-Sending('streams until the window is full, and goes on as answers come (A2)', () => {
+Sending('streams until the window is full, and continues as ACKs arrive', () => {
   const progress = new Progress(1, 0);
   progress.acknowledged(0, false, 0);
   let end = 0;
@@ -31,7 +31,7 @@ Sending('streams until the window is full, and goes on as answers come (A2)', ()
   assert.ok(progress.idle);
 });
 
-Sending('an answer is measured from the frame that it answers, whatever was sent with the same end since', () => {
+Sending('times an ACK from the first frame with that end index, not from later ones', () => {
   const progress = new Progress(1, 0);
   for (const [end, at] of [
     [1, 10],
@@ -42,7 +42,7 @@ Sending('an answer is measured from the frame that it answers, whatever was sent
   assert.is(progress.acknowledged(2, false, 100), 20);
 });
 
-Sending('one batch larger than the window goes alone (A2)', () => {
+Sending('sends a batch that is larger than the window on its own', () => {
   const progress = new Progress(1, 0);
   progress.acknowledged(0, false, 0);
   progress.sent(1, 10 * windowBytesMin, 0);
@@ -52,7 +52,7 @@ Sending('one batch larger than the window goes alone (A2)', () => {
 });
 
 Sending(
-  'the window widens while it is full and pings come back promptly, and narrows when they are held up (A3)',
+  'the window grows while it is full and pings are fast, and shrinks when pings are delayed',
   () => {
     const progress = new Progress(1, 0);
     progress.acknowledged(0, false, 0);
@@ -68,14 +68,14 @@ Sending(
       progress.noteRoundTrip(110);
     }
     assert.is(progress.room, 4 * 1024 * 1024);
-    progress.noteRoundTrip(200); // Neither.
+    progress.noteRoundTrip(200); // Neither fast nor delayed.
     assert.is(progress.room, 4 * 1024 * 1024);
     for (let i = 0; i < 8; i++) progress.noteRoundTrip(300);
     assert.is(progress.room, windowBytesMin);
   },
 );
 
-Sending('frames without bytes are bounded in number', () => {
+Sending('limits the number of empty frames in flight', () => {
   const progress = new Progress(1, 0);
   progress.acknowledged(0, false, 0);
   let sent = 0;
@@ -86,7 +86,7 @@ Sending('frames without bytes are bounded in number', () => {
   assert.is(sent, 1024);
 });
 
-Sending('a learner is given more, and counts for nothing (R-D3)', () => {
+Sending('an ACK from a learner advances next but not match (R-D3)', () => {
   const progress = new Progress(1, 0);
   progress.sent(5, 10, 0);
   progress.acknowledged(5, true, 1);
@@ -95,7 +95,7 @@ Sending('a learner is given more, and counts for nothing (R-D3)', () => {
   assert.is(progress.next, 6);
 });
 
-Sending('match and next never go back on an answer', () => {
+Sending('an ACK never moves match or next backwards', () => {
   const progress = new Progress(1, 0);
   progress.sent(9, 10, 0);
   progress.acknowledged(9, false, 1);
@@ -104,7 +104,7 @@ Sending('match and next never go back on an answer', () => {
   assert.is(progress.next, 10);
 });
 
-Sending('a REJECT begins anew where the logs may agree', () => {
+Sending('a REJECT restarts probing at the index where the logs may agree', () => {
   const progress = new Progress(101, 0);
   progress.sent(100, 0, 0);
   assert.ok(progress.rejected(40, 1));
@@ -113,7 +113,7 @@ Sending('a REJECT begins anew where the logs may agree', () => {
   assert.ok(progress.idle);
 });
 
-Sending('the REJECTs of frames that were sent before the first one are not obeyed', () => {
+Sending('ignores the REJECTs of frames that were sent before the first REJECT arrived', () => {
   const progress = new Progress(1, 0);
   progress.acknowledged(100, false, 0);
   for (let end = 101; end < 110; end++) progress.sent(end, 10, 0);
@@ -125,7 +125,7 @@ Sending('the REJECTs of frames that were sent before the first one are not obeye
   assert.is(progress.next, 21);
 });
 
-Sending('a restart forgets what was in flight, not what was acknowledged', () => {
+Sending('a restart forgets the frames in flight but keeps the match index', () => {
   const progress = new Progress(1, 0);
   progress.sent(5, 10, 0);
   progress.acknowledged(5, false, 0);
@@ -139,7 +139,7 @@ Sending('a restart forgets what was in flight, not what was acknowledged', () =>
   assert.is(progress.next, 1);
 });
 
-Sending('silence is counted from when the first unanswered frame was sent', () => {
+Sending('measures silence from when the first unanswered frame was sent', () => {
   const progress = new Progress(1, 0);
   progress.sent(1, 10, 500);
   assert.is(progress.movedAt, 500);

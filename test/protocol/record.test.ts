@@ -35,13 +35,13 @@ function aFrame(batch: Batch | null, at: Place = place, with_: Partial<FrameFiel
   return bytes;
 }
 
-/** The batch of a valid frame, or what is wrong. */
+/** Returns the batch of a valid frame, or the error. */
 function readFrame(bytes: Buffer, at: Place = place): Batch | null | string {
   const header = decodeFrameHeader(bytes, 0, at);
   return typeof header === 'string' ? header : decodeFrameBatch(bytes, 0, header);
 }
 
-Frames('a frame gives back what was put in, the batch byte for byte', () => {
+Frames('a frame round-trips, with its batch unchanged byte for byte', () => {
   const { batch } = new Author().next(7, 33);
   const bytes = aFrame(batch);
   const header = decodeFrameHeader(bytes, 0, place);
@@ -57,7 +57,7 @@ Frames('a marker has no batch', () => {
   assert.is(readFrame(aFrame(null)), null);
 });
 
-Frames('every frame takes a multiple of 8', () => {
+Frames('every frame is padded to a multiple of 8 bytes', () => {
   for (let bytes = 1; bytes < 30; bytes++) {
     const { batch } = new Author().next(1, bytes);
     assert.is(frameBytes(batch.bytes.length) % 8, 0);
@@ -65,7 +65,7 @@ Frames('every frame takes a multiple of 8', () => {
   }
 });
 
-Frames('one flipped bit, wherever it is but in the padding, makes a frame malformed', () => {
+Frames('any flipped bit outside the padding makes a frame malformed', () => {
   const { batch } = new Author().next(2, 5);
   const bytes = aFrame(batch);
   for (let bit = 0; bit < (frameHeaderBytes + batch.bytes.length) * 8; bit++) {
@@ -75,7 +75,7 @@ Frames('one flipped bit, wherever it is but in the padding, makes a frame malfor
   }
 });
 
-Frames('a frame cut short at any length is malformed', () => {
+Frames('a frame truncated to any length is malformed', () => {
   const { batch } = new Author().next(2, 5);
   const bytes = aFrame(batch);
   for (let length = 0; length < frameHeaderBytes + batch.bytes.length; length++) {
@@ -83,7 +83,7 @@ Frames('a frame cut short at any length is malformed', () => {
   }
 });
 
-Frames('a whole other batch under the header is malformed', () => {
+Frames('a valid batch under the header of another batch is malformed', () => {
   const author = new Author();
   const bytes = aFrame(author.next(1, 5, 97).batch);
   const other = new Author().next(1, 5, 98).batch;
@@ -91,19 +91,19 @@ Frames('a whole other batch under the header is malformed', () => {
   assert.is(readFrame(bytes), 'malformed');
 });
 
-Frames('a copy at another place is no frame', () => {
+Frames('a frame copied to another location is malformed', () => {
   const bytes = aFrame(new Author().next().batch);
   assert.is(readFrame(bytes, { segment: 3, offset: 4104 }), 'malformed');
   assert.is(readFrame(bytes, { segment: 4, offset: 4096 }), 'malformed');
 });
 
-Frames('what a newer program wrote is unsupported, not malformed', () => {
+Frames('a record from a newer release is unsupported, not malformed', () => {
   const { batch } = new Author().next();
   const newer = Buffer.from(batch.bytes);
   newer[8] = 2; // The batch's version.
   const bytes = aFrame(null, place);
   assert.is(readFrame(bytes), null);
-  // A frame header of another version with a right checksum: made by encoding and then finding the checksum anew.
+  // Make a frame header of another version with a correct checksum, by patching the version and recomputing the CRC.
   const { crc32 } = zlib;
   const again = Buffer.from(bytes);
   again[8] = 3;
@@ -115,7 +115,7 @@ Frames('what a newer program wrote is unsupported, not malformed', () => {
   assert.is(readFrame(withNewBatch), 'unsupported');
 });
 
-Frames('frames are found at every multiple of 8 among anything', () => {
+Frames('findFrames finds frames at any multiple of 8 among garbage', () => {
   const author = new Author();
   const offsets = [8, 800, 1000, 2048];
   const bytes = Buffer.alloc(4096, 0xd1);
@@ -128,7 +128,7 @@ Frames('frames are found at every multiple of 8 among anything', () => {
   assert.equal(found, offsets);
 });
 
-Frames('a segment header gives back what was put in, and no bit of it may flip', () => {
+Frames('a segment header round-trips, and any flipped bit makes it malformed', () => {
   const header = {
     number: 12,
     firstWrite: 77,
@@ -161,7 +161,7 @@ const identity: Identity = {
   damaged: true,
 };
 
-Slots('the biggest identity fits four times, and comes back whole', () => {
+Slots('the largest identity fits into a quarter of a slot and round-trips', () => {
   const bytes = encodeSlot({ sequence: 9, identity });
   assert.is(bytes.length, slotBytes);
   assert.ok(bytes.subarray(slotBytes / 4).equals(Buffer.alloc((slotBytes * 3) / 4)));
@@ -170,7 +170,7 @@ Slots('the biggest identity fits four times, and comes back whole', () => {
   assert.equal(decodeSlot(encodeSlot({ sequence: 1, identity: virgin })), { sequence: 1, identity: virgin });
 });
 
-Slots('one flipped bit in what is written makes a slot malformed', () => {
+Slots('any flipped bit in the used part makes a slot malformed', () => {
   const bytes = encodeSlot({ sequence: 9, identity });
   const used = 24 + bytes.readUInt32BE(12);
   for (let at = 0; at < used; at++) {
@@ -180,13 +180,13 @@ Slots('one flipped bit in what is written makes a slot malformed', () => {
   }
 });
 
-Slots('zeros are a slot that was never written', () => {
+Slots('a slot of all zeros is blank', () => {
   assert.is(decodeSlot(Buffer.alloc(slotBytes)), 'blank');
   assert.is(decodeSlot(Buffer.alloc(slotBytes, 1)), 'malformed');
   assert.is(decodeSlot(Buffer.alloc(7)), 'malformed');
 });
 
-Slots('whole JSON that is no identity is malformed', () => {
+Slots('valid JSON that is not a valid identity is malformed', () => {
   for (const wrong of [{ nodeId: 0 }, { promised: -1 }, { boot: 0.5 }, { clusterId: '' }, { membership: [70_000] }]) {
     const bytes = encodeSlot({ sequence: 1, identity: { ...identity, ...wrong } });
     assert.is(decodeSlot(bytes), 'malformed', JSON.stringify(wrong));

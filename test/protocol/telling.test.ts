@@ -17,16 +17,16 @@ import { partsOfRun } from '../../actors/protocol/write.ts';
 import { aBatch, aRun, aWrite, e, nothingBefore } from '../support/actorWorld.ts';
 import { SeededDice } from '../support/dice.ts';
 
-const Told = suite('keys that are told again (R33)');
+const Told = suite('key checkpoints (R33)');
 
 const memory = { volumes: 4, marks: 20, lastMs: 1000 };
 const epoch = e(1, 1);
 const nowhere: LogPlace = { index: 0, lamport: 0 };
 
-/** A log as its leader has it, of which the first part goes now and then. */
+/** A leader's log that is trimmed from time to time. */
 class TrimmedLog {
   batches: Batch[] = [];
-  /** Of a node that has seen it all. */
+  /** The key table of a node that has seen the whole log. */
   readonly keys = new KeyTable(memory, [1, 2]);
   readonly written = new Map<string, KeyedWrite>();
   start: Index = 1;
@@ -36,7 +36,7 @@ class TrimmedLog {
     const writes = keys.map((key, n) => aWrite({ n, ...(key !== undefined && { key }) }));
     this.#take(aBatch(this.#last ?? nothingBefore, epoch, writes));
   }
-  /** Its messages must be known as if they had come one by one. */
+  /** Appends a run. Its messages must be deduplicated as if they had been written one by one. */
   appendRun(session: string, first: number, count: number): void {
     const before = this.#last ?? nothingBefore;
     const run = aRun(
@@ -56,7 +56,7 @@ class TrimmedLog {
     if (batch === 'malformed') throw new Error('an entry that was just encoded is malformed');
     this.#take(batch);
   }
-  /** What stands before `start` goes, once its keys are told. */
+  /** Checkpoints the keys before `start`, and then trims those batches. */
   trim(start: Index, old = nowhere): void {
     const telling = new Telling(this.keys, old);
     const first = this.batches.find(({ baseIndex }) => baseIndex >= start) as Batch;
@@ -75,14 +75,14 @@ class TrimmedLog {
     for (const [key, write] of keyedWrites(batch)) this.written.set(key, write);
   }
 
-  /** Of a node that has only what is left. */
+  /** The key table of a node that has only the trimmed log. */
   get learnt(): KeyTable {
     const keys = new KeyTable(memory, [3, 4]);
     keys.beginAnew(this.start);
     for (const batch of this.batches) keys.commit(batch);
     return keys;
   }
-  /** By the way of a leader that is asked again. */
+  /** Looks up a key's write the way a leader does when a client retries. */
   recall(keys: KeyTable, key: string): KeyedWrite | undefined {
     const found = keys.find(key);
     const batch = this.batches.find(({ baseIndex }) => baseIndex === keys.placeOf(found));
@@ -91,7 +91,7 @@ class TrimmedLog {
   }
 }
 
-Told('whoever has only what is left knows the same keys, and the same of each', () => {
+Told('a node that has only the trimmed log knows the same keys, with the same details', () => {
   for (let seed = 0; seed < 25; seed++) {
     const dice = new SeededDice(`told ${seed}`);
     const log = new TrimmedLog();
@@ -123,7 +123,7 @@ Told('whoever has only what is left knows the same keys, and the same of each', 
   }
 });
 
-Told('old ones are forgotten with their messages, by every node', () => {
+Told('every node forgets old keys when their messages are trimmed', () => {
   const log = new TrimmedLog();
   for (const key of ['a', 'b', 'c', 'd']) log.append([key]);
   const age = new KeyAge(memory);
@@ -140,7 +140,7 @@ Told('old ones are forgotten with their messages, by every node', () => {
   }
 });
 
-Told('a write of a session takes some forty bytes', () => {
+Told('a write of a session takes less than forty bytes', () => {
   const log = new TrimmedLog();
   log.append(Array.from({ length: 100 }, (_, i) => `import-of-monday:${i + 100}`));
   log.append([undefined]);
@@ -150,7 +150,7 @@ Told('a write of a session takes some forty bytes', () => {
   assert.ok((entry?.bytes.length ?? 0) < 100 * 40, `${entry?.bytes.length}`);
 });
 
-Told('an entry that was cut short, or goes on, is malformed', () => {
+Told('a truncated or extended entry is malformed', () => {
   const log = new TrimmedLog();
   log.append(['a', 'b']);
   log.append(['c']);

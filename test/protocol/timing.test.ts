@@ -4,14 +4,14 @@ import { defaultTiming, type Measured, RecentMax, RoundTrips, timingFrom } from 
 import { SeededDice } from '../support/dice.ts';
 import { nothingMeasured } from '../support/pipelineWorld.ts';
 
-const Waits = suite('waits (PROTOCOL §5)');
+const Waits = suite('election timeouts (PROTOCOL §5)');
 
-Waits('are the defaults while nothing was measured', () => {
+Waits('are the defaults until something has been measured', () => {
   const { heartbeatMs, suspectMs, staggerMs, handoverMs, stableMs } = timingFrom(defaultTiming, nothingMeasured);
   assert.equal({ heartbeatMs, suspectMs, staggerMs, handoverMs, stableMs }, defaultTiming);
 });
 
-Waits('are finite and in order for any configuration and any measurement, zeros too', () => {
+Waits('are finite and respect their lower bounds for any configuration and measurements, including zeros', () => {
   const dice = new SeededDice('timing');
   const some = (max: number): number => (dice.chance(0.3) ? 0 : dice.next() * max);
   for (let i = 0; i < 5000; i++) {
@@ -40,14 +40,14 @@ Waits('are finite and in order for any configuration and any measurement, zeros 
   }
 });
 
-Waits('grow with the distance: heartbeats at half the round trip, TS in proportion, at most two seconds', () => {
+Waits('grow with distance: the heartbeat is half the round trip, and TS grows in proportion up to two seconds', () => {
   const far: Measured = { ...nothingMeasured, srttMs: 240, rttvarMs: 15, rttP99Ms: 300, nearestRttP99Ms: 300 };
   const timing = timingFrom(defaultTiming, far);
   assert.is(timing.heartbeatMs, 150);
   assert.ok(timing.suspectMs >= 5 * timing.heartbeatMs);
   assert.is(timing.staggerMs, 600);
   assert.is(timing.handoverMs, 900);
-  // A near peer expects its pings as often as ever, a far one is not suspected sooner for that.
+  // A near peer still gets pings at the usual rate, and that does not make us suspect a far peer any sooner.
   const mixed = timingFrom(defaultTiming, { ...far, nearestRttP99Ms: 1 });
   assert.is(mixed.heartbeatMs, 50);
   assert.is(mixed.suspectMs, timing.suspectMs);
@@ -62,21 +62,21 @@ Waits('grow with the distance: heartbeats at half the round trip, TS in proporti
   assert.is(absurd.suspectMs, 2000);
 });
 
-Waits('of a round allow for what it consists of', () => {
+Waits('allow for the round trips and fsyncs of each election phase', () => {
   const timing = timingFrom(defaultTiming, { ...nothingMeasured, rttP99Ms: 10, fsyncP99Ms: 7 });
   assert.is(timing.probingMs, 40);
   assert.is(timing.candidateMs, 91);
   assert.is(timing.adoptingMs, 168);
 });
 
-Waits('let a campaign take two promises, and nobody stand meanwhile, within bounds', () => {
+Waits('allow a campaign two promise writes before another node runs, up to a limit', () => {
   const slow = timingFrom(defaultTiming, { ...nothingMeasured, rttP99Ms: 1, promiseMs: 100 });
   assert.equal([slow.staggerMs, slow.candidateMs, slow.handoverMs], [202, 343, 303]);
   const full = timingFrom(defaultTiming, { ...nothingMeasured, promiseMs: 60_000 });
   assert.equal([full.staggerMs, full.candidateMs], [1000, 1540]);
 });
 
-Waits('know a round trip as TCP does (RFC 6298)', () => {
+Waits('use round-trip times that are smoothed as in TCP (RFC 6298)', () => {
   const trips = new RoundTrips();
   assert.not.ok(trips.measured);
   assert.is(trips.srttMs, 0);
@@ -89,7 +89,7 @@ Waits('know a round trip as TCP does (RFC 6298)', () => {
   assert.ok(trips.p99Ms < 21);
 });
 
-Waits('forget a slow fsync once so many faster ones have come', () => {
+Waits('forget a slow fsync after enough faster ones', () => {
   const recent = new RecentMax(3);
   assert.is(recent.max, 0);
   for (const [value, max] of [

@@ -2,9 +2,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { firstWindowBytes, Window, windowBytesMax, windowBytesMin } from '../../actors/protocol/window.ts';
 
-const Windows = suite('the window of what is under way to a peer (A1)');
+const Windows = suite('the flow control window');
 
-/** So many round trips, all with a full window. */
+/** Records `times` round trips, each with a full window. */
 function used(window: Window, rttMs: number, times: number): Window {
   for (let i = 0; i < times; i++) {
     window.noteFull();
@@ -13,20 +13,20 @@ function used(window: Window, rttMs: number, times: number): Window {
   return window;
 }
 
-Windows('widens while it is full and round trips are prompt, also where they are long; to a bound', () => {
+Windows('grows up to a limit while it is full and round trips show no queueing, even on a long link', () => {
   for (const rttMs of [1, 252]) {
     assert.is(used(new Window(), rttMs, 1).bytes, 2 * firstWindowBytes);
     assert.is(used(new Window(), rttMs, 100).bytes, windowBytesMax);
   }
 });
 
-Windows('stays as it is while it is not full', () => {
+Windows('does not grow while it is not full', () => {
   const window = new Window();
   for (let i = 0; i < 10; i++) window.noteRoundTrip(100);
   assert.is(window.bytes, firstWindowBytes);
 });
 
-Windows('narrows when round trips take much longer than the quickest did; to a bound', () => {
+Windows('shrinks down to a limit when round trips take much longer than the fastest one', () => {
   const window = used(new Window(), 100, 10);
   window.noteRoundTrip(250);
   assert.is(window.bytes, windowBytesMax, 'a little longer is no queue');

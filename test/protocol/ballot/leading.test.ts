@@ -1,4 +1,4 @@
-/** Keeping, handing over and losing the lead. */
+/** Keeping, transferring and losing the leadership. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Ballot } from '../../../actors/protocol/ballot.ts';
@@ -10,7 +10,7 @@ import { aPing } from '../../support/pipelineWorld.ts';
 
 const { suspectMs: TS, stableMs } = defaultTiming;
 
-const Leaders = suite('keeping and losing the lead (R16-R18)');
+const Leaders = suite('keeping and losing the leadership (R16-R18)');
 
 function aLeader(voters = [1, 2, 3]): Ballot {
   const ballot = aBallot({ voters });
@@ -20,7 +20,7 @@ function aLeader(voters = [1, 2, 3]): Ballot {
   return ballot;
 }
 
-Leaders('a leader steps down when no majority has answered for 2·TS (R16)', () => {
+Leaders('check quorum: a leader steps down when no majority has answered for 2·TS (R16)', () => {
   const ballot = aLeader();
   assert.not.ok(ballot.lostQuorum(1000 + 2 * TS));
   assert.ok(ballot.lostQuorum(1001 + 2 * TS));
@@ -28,7 +28,7 @@ Leaders('a leader steps down when no majority has answered for 2·TS (R16)', () 
   assert.not.ok(ballot.lostQuorum(1001 + 2 * TS));
 });
 
-Leaders('not in its first TS, and not just after it was asleep itself (R20)', () => {
+Leaders('a leader does not step down during its first TS, or right after it was paused (R20)', () => {
   const fresh = aBallot();
   fresh.openEpoch();
   fresh.beginLeading(1000);
@@ -40,7 +40,7 @@ Leaders('not in its first TS, and not just after it was asleep itself (R20)', ()
   assert.ok(asleep.lostQuorum(5000 + asleep.timing.heartbeatMs));
 });
 
-Leaders('renews its epoch only when it leads for TS, is connected, and nobody leads the higher one (R18)', () => {
+Leaders('a leader renews its epoch only if it has led for TS, has a quorum, and the higher epoch has no leader (R18)', () => {
   const ballot = aLeader();
   const higher = nextEpoch(3, ballot.promised);
   const later = 1000 + TS;
@@ -52,13 +52,13 @@ Leaders('renews its epoch only when it leads for TS, is connected, and nobody le
   assert.not.ok(ballot.mustRenew(higher, 0, later + TS + 1), 'nobody has answered');
 });
 
-Leaders('a ping names a leader from the own promise on, and never this node', () => {
+Leaders('a ping identifies a leader only if it is another node and its epoch is at least the promised one', () => {
   const ballot = aBallot({ promised: e(2, 1) });
   const names = (leading: number): boolean => ballot.namesLeader(aPing({ leading }));
   assert.equal([0, e(1, 3), e(2, 1), e(2, 3), e(2, 2)].map(names), [false, false, true, true, false]);
 });
 
-Leaders('a higher one that came back now, or is not near, is not handed the lead (R17)', () => {
+Leaders('leadership is not transferred to a higher node that has just returned or has not caught up (R17)', () => {
   const ballot = aLeader();
   for (let now = 1000; now < 1000 + 10 * stableMs; now += 50) see(ballot, now);
   assert.is(ballot.successor(1000 + 10 * stableMs), null, 'never near');
@@ -68,7 +68,7 @@ Leaders('a higher one that came back now, or is not near, is not handed the lead
   assert.is(late.successor(30_000), null, 'up since just now');
 });
 
-Leaders('one that was up and near for TSTABLE is (R17)', () => {
+Leaders('leadership is transferred to a higher node that has been up and caught up for TSTABLE (R17)', () => {
   const ballot = aLeader();
   ballot.noteNear(3, true, 1100);
   ballot.noteNear(1, true, 1100);
@@ -82,7 +82,7 @@ Leaders('one that was up and near for TSTABLE is (R17)', () => {
   assert.is(ballot.successor(1100 + stableMs), null, 'not to the lower one, which is near');
 });
 
-Leaders('waits twice as long after each failed hand-over, up to 16 times (R17)', () => {
+Leaders('the wait doubles after each failed leadership transfer, up to a factor of 16 (R17)', () => {
   const ballot = aLeader();
   ballot.noteNear(3, true, 1000);
   for (let failures = 0, begin = 1000; failures < 7; failures++) {
@@ -93,12 +93,12 @@ Leaders('waits twice as long after each failed hand-over, up to 16 times (R17)',
     see(ballot, due);
     assert.is(ballot.successor(due), 3, `${failures} failures`);
     ballot.noteFailedHandover(3);
-    ballot.table.closed(3); // It comes back, and its time begins anew.
+    ballot.table.closed(3); // The peer reconnects, which restarts its waiting period.
     begin = due + 1;
   }
 });
 
-Leaders('who leaves takes the best that is near, higher or not (R17b)', () => {
+Leaders('a leaving leader picks the best caught-up peer, whether or not it is higher (R17b)', () => {
   const ballot = aLeader();
   ballot.leaving = true;
   assert.is(ballot.successor(1000), null);
@@ -108,7 +108,7 @@ Leaders('who leaves takes the best that is near, higher or not (R17b)', () => {
   assert.is(ballot.successor(1000), 3);
 });
 
-Leaders('who leaves hands nothing to nodes that promised a later epoch: it must renew first (R17b, R18)', () => {
+Leaders('a leaving leader must renew its epoch before a transfer if a peer promised a later one (R17b, R18)', () => {
   const ballot = aLeader();
   ballot.leaving = true;
   for (const peer of [1, 3]) ballot.noteNear(peer, true, 1000);

@@ -1,4 +1,4 @@
-/** When a node probes, and what it takes for a sign of life. */
+/** When a node starts a pre-vote (probe), and what counts as a sign of life. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { defaultTiming } from '../../../actors/protocol/timing.ts';
@@ -10,9 +10,9 @@ import { aPing } from '../../support/pipelineWorld.ts';
 const { suspectMs: TS, staggerMs: D } = defaultTiming;
 const one = e(1, 1);
 
-const Starts = suite('when a node probes (R15, R20, R21, R23)');
+const Starts = suite('when a node starts a pre-vote (R15, R20, R21, R23)');
 
-Starts('a booting node waits TS, and then its rank (R15, R21)', () => {
+Starts('a booting node waits TS plus one D per rank (R15, R21)', () => {
   const ballot = aBallot({ self: 1 });
   see(ballot, 0);
   assert.is(ballot.probeAt(0), TS + 2 * D);
@@ -21,7 +21,7 @@ Starts('a booting node waits TS, and then its rank (R15, R21)', () => {
   assert.is(aBallot({ self: 3 }).probeAt(0), TS);
 });
 
-Starts('only who is quorumConnected, bound, whole and staying probes', () => {
+Starts('a node probes only if it has a quorum, is bound, is undamaged and is not leaving', () => {
   const ballot = aBallot({ self: 3 });
   assert.not.ok(ballot.mayProbe(TS), 'nobody answers');
   see(ballot, TS);
@@ -40,7 +40,7 @@ Starts('only who is quorumConnected, bound, whole and staying probes', () => {
 });
 
 Starts(
-  'who has not measured how long a majority takes to answer does not probe: it would not wait for the answers',
+  'a node does not probe before it has measured round trips to a majority, or it would time out too early',
   () => {
     const ballot = aBallot({ self: 3 });
     for (const peer of [1, 2]) ballot.pinged(peer, aPing(), TS, TS);
@@ -51,7 +51,7 @@ Starts(
     assert.not.ok(ballot.mayProbe(TS), 'its waits do not follow yet');
     ballot.retime();
     assert.ok(ballot.mayProbe(TS) && ballot.timing.probingMs > 252);
-    // What was measured over a connection that this side has closed is forgotten; that the peer is up is not.
+    // When this side closes a connection, it forgets the round trips, but the peer still counts as up.
     ballot.forgetRtt(2);
     ballot.retime();
     assert.not.ok(ballot.mayProbe(TS));
@@ -59,7 +59,7 @@ Starts(
 );
 
 Starts(
-  'the first leader of all waits for a higher one, also for one that is up and does not know its majority yet',
+  'the first candidate of a new cluster waits for a higher node, even one that is up but has no quorum yet',
   () => {
     const ballot = aBallot({ self: 2, bound: false });
     ballot.bind(rosterOf([1, 2, 3]), 0);
@@ -71,7 +71,7 @@ Starts(
   },
 );
 
-Starts('a round that led nowhere is tried again after a random half to three D', () => {
+Starts('a failed round is retried after a random delay between D/2 and 3·D', () => {
   const ballot = aBallot({ self: 3 });
   ballot.retryAfterFailure(1000, 0);
   assert.is(ballot.probeAt(1000), 1000 + D / 2);
@@ -79,7 +79,7 @@ Starts('a round that led nowhere is tried again after a random half to three D',
   assert.is(ballot.probeAt(1000), 1000 + 3 * D);
 });
 
-Starts('a campaign after one in vain may take twice as long, until there is a leader (R15)', () => {
+Starts('the campaign timeout doubles after each failure until there is a leader (R15)', () => {
   const ballot = aBallot({ self: 3 });
   const { candidateMs } = ballot.timing;
   assert.is(ballot.campaignMs, candidateMs);
@@ -93,7 +93,7 @@ Starts('a campaign after one in vain may take twice as long, until there is a le
   assert.is(ballot.campaignMs, candidateMs);
 });
 
-Starts('who is told of a leader backs off, doubling to TS (R14)', () => {
+Starts('a node that is told about a leader backs off exponentially, up to TS (R14)', () => {
   const ballot = aBallot({ self: 3 });
   const waits = Array.from({ length: 8 }, () => {
     ballot.retryAfterRefusal(1000, 0.5);
@@ -106,7 +106,7 @@ Starts('who is told of a leader backs off, doubling to TS (R14)', () => {
   assert.is(ballot.probeAt(3000), 3010);
 });
 
-Starts('after a bully’s answer its own probe comes at once, but not before the boot grace ends (R14)', () => {
+Starts('after answering "bully" a node probes immediately, but not before its boot grace period ends (R14)', () => {
   const ballot = aBallot({ self: 3 });
   ballot.takeOver(10);
   assert.is(ballot.probeAt(10), TS);
@@ -115,7 +115,7 @@ Starts('after a bully’s answer its own probe comes at once, but not before the
   assert.is(ballot.probeAt(TS + 5), TS + 5);
 });
 
-Starts('who was asleep suspects nobody before it has read its sockets (R20)', () => {
+Starts('a node that was paused suspects no peer until it has read its sockets (R20)', () => {
   const ballot = aBallot();
   ballot.hearLeader(one, 1000);
   ballot.noteTimer(1050, 3000);
@@ -125,7 +125,7 @@ Starts('who was asleep suspects nobody before it has read its sockets (R20)', ()
   assert.is(ballot.measured.loopLagP99Ms, 0, 'a pause is no lag');
 });
 
-Starts('a timer that is a little late is only measured', () => {
+Starts('a slightly late timer counts as lag, not as a pause', () => {
   const ballot = aBallot();
   ballot.hearLeader(one, 1000);
   ballot.noteTimer(1240, 1260);
@@ -133,7 +133,7 @@ Starts('a timer that is a little late is only measured', () => {
   assert.is(ballot.measured.loopLagP99Ms, 20);
 });
 
-Starts('a grey node waits n·D more, and for longer each time (R23)', () => {
+Starts('a grey node waits an extra n·D, and stays grey for longer each time (R23)', () => {
   const ballot = aBallot({ self: 3 });
   ballot.turnGrey(1000);
   assert.is(ballot.unelectable(1000), 'grey');
@@ -141,14 +141,14 @@ Starts('a grey node waits n·D more, and for longer each time (R23)', () => {
   assert.not.equal(ballot.unelectable(1000 + 10 * TS), 'grey');
   ballot.turnGrey(10_000);
   assert.is(ballot.unelectable(10_000 + 20 * TS - 1), 'grey');
-  const late = 10_000 + 20 * TS + 640 * TS + 1; // It has been well for long: counted anew.
+  const late = 10_000 + 20 * TS + 640 * TS + 1; // Healthy for long enough to reset the doubling.
   ballot.turnGrey(late);
   assert.is(ballot.unelectable(late + 10 * TS - 1), 'grey');
   assert.not.equal(ballot.unelectable(late + 10 * TS), 'grey');
 });
 
 Starts(
-  'a node whose disk is full lets others go first, and does not stand while a promise waits for room (R18)',
+  'a node with a full disk lets others go first, and does not run while a promise waits for space (R18)',
   () => {
     const ballot = aBallot({ self: 3, voters: [3] });
     ballot.diskFull = true;
@@ -161,7 +161,7 @@ Starts(
   },
 );
 
-Starts('the grace begins anew for a node that is bound, once (R25)', () => {
+Starts('binding to a cluster restarts the boot grace period, but only once (R25)', () => {
   const ballot = aBallot({ self: 3, bound: false });
   ballot.bind(rosterOf([1, 2, 3]), 5000);
   assert.is(ballot.probeAt(5000), 5000 + TS);
@@ -173,7 +173,7 @@ Starts.run();
 
 const Signs = suite('data as a sign of life (R12, R16)');
 
-Signs('a leader is heard and a peer is up while their data comes in, though their pings wait behind it', () => {
+Signs('a leader counts as heard and a peer as up while their data arrives, even if their pings are queued', () => {
   const ballot = aBallot({ self: 1 });
   see(ballot, 1000);
   ballot.hearLeader(e(1, 3), 1000);
@@ -184,7 +184,7 @@ Signs('a leader is heard and a peer is up while their data comes in, though thei
   assert.not.ok(ballot.table.up(2, 9000, TS), 'its data says nothing of others');
 });
 
-Signs('the data of a leader that said it resigned, or was silent too long, is no reason to wait for it', () => {
+Signs('data does not keep a leader alive once it has resigned or been silent for too long', () => {
   const ballot = aBallot({ self: 1 });
   see(ballot, 1000);
   ballot.hearLeader(e(1, 3), 1000);
@@ -196,7 +196,7 @@ Signs('the data of a leader that said it resigned, or was silent too long, is no
   assert.not.ok(ballot.leaderAlive(2001 + TS));
 });
 
-Signs('a peer that never answered is not up by its data', () => {
+Signs('data alone does not mark a peer as up if it has never answered a ping', () => {
   const ballot = aBallot({ self: 1 });
   ballot.receiving(3, 1000);
   assert.not.ok(ballot.table.up(3, 1000, TS));

@@ -1,4 +1,4 @@
-/** What a ballot promises, and its verdicts on PREPARE and PROBE. */
+/** A ballot's promises, and how it answers PREPARE (vote) and PROBE (pre-vote). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Ballot, BallotInput, Standing } from '../../../actors/protocol/ballot.ts';
@@ -13,7 +13,7 @@ const { suspectMs: TS, staggerMs: D } = defaultTiming;
 
 const Promises = suite('promises (R1-R4)');
 
-Promises('only rise', () => {
+Promises('the promised epoch only increases', () => {
   const ballot = aBallot({ promised: e(2, 1) });
   for (const epoch of [0, e(1, 3), e(2, 1)])
     assert.throws(
@@ -25,7 +25,7 @@ Promises('only rise', () => {
   assert.is(ballot.seen, e(2, 2));
 });
 
-Promises('an own epoch is above the promise and everything seen (R2)', () => {
+Promises('a new epoch is higher than the promise and than every epoch seen (R2)', () => {
   const ballot = aBallot({ promised: e(2, 1) });
   ballot.see(e(7, 3));
   assert.is(ballot.openEpoch(), e(8, 2));
@@ -33,14 +33,14 @@ Promises('an own epoch is above the promise and everything seen (R2)', () => {
   assert.is(ballot.openEpoch(), e(9, 2));
 });
 
-Promises('pings bring the epochs of others, and change no promise', () => {
+Promises('a ping raises the highest seen epoch but does not change the promise', () => {
   const ballot = aBallot();
   see(ballot, 0, [1], { promised: e(4, 3), seenEpoch: e(5, 1), leading: e(6, 3) });
   assert.is(ballot.seen, e(5, 1));
   assert.is(ballot.promised, 0);
 });
 
-Promises('of a majority win, the own durable one among them (R4)', () => {
+Promises('a candidate wins with the promises of a majority that includes its own durable promise (R4)', () => {
   const ballot = aBallot({ voters: [1, 2, 3, 4, 5] });
   ballot.openEpoch();
   for (const peer of [1, 3, 4]) ballot.notePromise(peer, start, null);
@@ -53,7 +53,7 @@ Promises('of a majority win, the own durable one among them (R4)', () => {
   assert.not.ok(ballot.won);
 });
 
-Promises('of an earlier campaign do not count in the next', () => {
+Promises('promises from an earlier campaign do not count in the next one', () => {
   const ballot = aBallot();
   ballot.openEpoch();
   ballot.notePromise(1, start, null);
@@ -62,7 +62,7 @@ Promises('of an earlier campaign do not count in the next', () => {
   assert.not.ok(ballot.won);
 });
 
-Promises('the most complete log is the greatest position, the own one in a tie (R4)', () => {
+Promises('the most complete log has the greatest position, and the candidate wins a tie (R4)', () => {
   const ballot = aBallot();
   ballot.openEpoch();
   ballot.notePromise(1, at(e(1, 1), 900), null);
@@ -73,7 +73,7 @@ Promises('the most complete log is the greatest position, the own one in a tie (
   assert.equal(ballot.best(), { id: 3, position: at(e(2, 1), 6) });
 });
 
-Promises('of a better log whose voters are out of reach are left out (R29)', () => {
+Promises('a promise with a better log is ignored if the voters in that log are unreachable (R29)', () => {
   const ballot = aBallot();
   ballot.openEpoch();
   ballot.notePromise(1, at(e(1, 1), 2), votersAre([1, 4, 5]));
@@ -84,7 +84,7 @@ Promises('of a better log whose voters are out of reach are left out (R29)', () 
   assert.equal(ballot.best(), { id: 2, position: at(e(1, 1), 1) });
 });
 
-Promises('of a better log that does not name this node make it rest, so that a voter may win (R29)', () => {
+Promises('a candidate backs off longer if a better log does not list it as a voter (R29)', () => {
   const retriesAt = (voters: readonly number[], index: number): number => {
     const ballot = aBallot({ position: at(e(1, 1), 2) });
     ballot.openEpoch();
@@ -99,7 +99,7 @@ Promises('of a better log that does not name this node make it rest, so that a v
 
 Promises.run();
 
-const Prepares = suite('verdicts on PREPARE (R3, R12, R17)');
+const Prepares = suite('answering PREPARE (R3, R12, R17)');
 
 interface Case {
   readonly name: string;
@@ -120,7 +120,7 @@ const cases: readonly Case[] = [
   { name: 'the same epoch from its owner', promised: e(2, 3), epoch: e(2, 3), verdict: 'again' },
   { name: 'a lower epoch', promised: e(3, 1), epoch: e(2, 3), verdict: 'nack' },
   { name: 'an epoch that is not the sender’s', promised: one, from: 3, epoch: e(2, 1), verdict: 'nack' },
-  { name: 'a live leader is there (R12)', promised: one, leader: one, epoch: e(2, 3), verdict: 'nack' },
+  { name: 'there is a live leader (R12)', promised: one, leader: one, epoch: e(2, 3), verdict: 'nack' },
   {
     name: 'the leader has been silent for TS',
     promised: one,
@@ -145,9 +145,9 @@ const cases: readonly Case[] = [
     epoch: e(2, 1),
     verdict: 'promise',
   },
-  { name: 'it leads itself', promised: e(1, 2), standing: leads, epoch: e(2, 3), verdict: 'nack' },
+  { name: 'this node is the leader', promised: e(1, 2), standing: leads, epoch: e(2, 3), verdict: 'nack' },
   {
-    name: 'a token of its leader (R17)',
+    name: 'a transfer token from its leader (R17)',
     promised: one,
     leader: one,
     epoch: e(2, 3),
@@ -155,7 +155,7 @@ const cases: readonly Case[] = [
     verdict: 'promise',
   },
   {
-    name: 'a token of another leadership',
+    name: 'a token from another leader term',
     promised: one,
     leader: one,
     epoch: e(3, 3),
@@ -163,7 +163,7 @@ const cases: readonly Case[] = [
     verdict: 'nack',
   },
   {
-    name: 'a token of an earlier leadership, the present leader is another',
+    name: 'a token from an earlier leader term',
     promised: e(2, 1),
     leader: e(2, 1),
     epoch: e(3, 3),
@@ -187,7 +187,7 @@ const cases: readonly Case[] = [
     verdict: 'nack',
   },
   {
-    name: 'its own token, come late',
+    name: 'its own token, arriving late',
     promised: e(1, 2),
     standing: leads,
     epoch: e(2, 3),
@@ -196,7 +196,7 @@ const cases: readonly Case[] = [
   },
   { name: 'a damaged node (R-D3)', promised: one, epoch: e(2, 3), damaged: true, verdict: 'nack' },
   { name: 'a damaged node, the same epoch', promised: e(2, 3), epoch: e(2, 3), damaged: true, verdict: 'nack' },
-  { name: 'a node of no cluster (R25)', promised: one, epoch: e(2, 3), bound: false, verdict: 'nack' },
+  { name: 'a node without a cluster (R25)', promised: one, epoch: e(2, 3), bound: false, verdict: 'nack' },
 ];
 for (const {
   name,
@@ -236,22 +236,22 @@ Prepares('a NACK names what was seen, and the leader only while it is heard', ()
 
 Prepares.run();
 
-const Probes = suite('verdicts on PROBE (R12-R14)');
+const Probes = suite('answering PROBE, the pre-vote (R12-R14)');
 
-/** The boot grace is over, and no leader is known since `TS`. */
+/** A ballot whose boot grace period is over and that has had no leader since `TS`. */
 function aLonelyBallot(input: Partial<BallotInput> = {}): Ballot {
   const ballot = aBallot(input);
   see(ballot, TS);
   return ballot;
 }
 
-Probes('without a leader everybody is granted, whatever log or epoch it has (R13)', () => {
+Probes('without a leader, every pre-vote is granted regardless of log or epoch (R13)', () => {
   const ballot = aLonelyBallot({ promised: e(9, 3), position: at(e(9, 3), 1000) });
   assert.is(ballot.judgeProbe(3, follows, TS), 'ok');
   assert.is(ballot.promised, e(9, 3));
 });
 
-Probes('a leader that is heard, or led by itself, is kept (R12)', () => {
+Probes('a node refuses while it hears a leader or is the leader (R12)', () => {
   const ballot = aLonelyBallot({ promised: one });
   ballot.hearLeader(one, 1000);
   assert.is(ballot.judgeProbe(3, follows, 1000 + TS), 'leader');
@@ -260,19 +260,19 @@ Probes('a leader that is heard, or led by itself, is kept (R12)', () => {
   assert.is(ballot.judgeProbe(3, leads, 5000), 'leader');
 });
 
-Probes('the leader that asks itself has none any more', () => {
+Probes('a pre-vote from the leader itself is granted, because it has stepped down', () => {
   const ballot = aLonelyBallot({ promised: e(1, 3) });
   ballot.hearLeader(e(1, 3), 1000);
   assert.is(ballot.judgeProbe(3, follows, 1000), 'ok');
 });
 
-Probes('a lower one is told that a higher one is there, at most four times (R14)', () => {
+Probes('a higher node answers "bully" to a lower one at most four times (R14)', () => {
   const ballot = aLonelyBallot();
   const verdicts = Array.from({ length: 6 }, () => ballot.judgeProbe(1, follows, TS));
   assert.equal(verdicts, ['bully', 'bully', 'bully', 'bully', 'ok', 'ok']);
 });
 
-Probes('and only for (n+2)·D after the leader was lost (R14)', () => {
+Probes('a higher node answers "bully" only for (n+2)·D after the leader was lost (R14)', () => {
   const until = TS + 5 * D;
   const ballot = aLonelyBallot();
   see(ballot, until - 1);
@@ -281,7 +281,7 @@ Probes('and only for (n+2)·D after the leader was lost (R14)', () => {
   assert.is(ballot.judgeProbe(1, follows, until), 'ok');
 });
 
-Probes('a higher one that could not win does not stand in the way (R14)', () => {
+Probes('a higher node that could not win grants the pre-vote (R14)', () => {
   const disconnected = aBallot();
   assert.is(disconnected.judgeProbe(1, follows, TS), 'ok');
   const grey = aLonelyBallot();
