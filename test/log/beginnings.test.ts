@@ -1,4 +1,4 @@
-/** Logs that do not begin with their first entry (R34, R35): how files go, and how a log begins anew. */
+/** Logs that start after their first entry (R34, R35): deleting old segments, and replacing the whole log. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogItem, ReadOutcome, SegmentedLog, WriteOutcome } from '../../actors/log/segments.ts';
@@ -17,14 +17,14 @@ import {
 } from '../support/logWorld.ts';
 import { quarantine, segment } from '../support/recoveryStory.ts';
 
-const Beginnings = suite('beginnings of a log');
+const Beginnings = suite('trimming and replacing a log');
 
 interface Story extends DiskWorld {
   readonly author: Author;
   readonly log: SegmentedLog;
 }
 
-/** Some segments, with a cut now and then; everything but the last batch is committed. */
+/** A log of several segments with occasional truncations. Everything but the last batch is committed. */
 function aLog(seed = 1, groups = 60): Story {
   const world = aDiskWorld(seed);
   const author = new Author();
@@ -48,7 +48,7 @@ const lowest = ({ platter }: DiskWorld): string | undefined =>
 const batchesBehind = ({ author }: Story, index: Index): string[] =>
   namesOf(author.batches.filter(({ baseIndex }) => baseIndex > index));
 
-Beginnings('whole files go from the front; what is asked for stays, and is there after a start', () => {
+Beginnings('whole segments are deleted from the front, and the retained entries survive a restart', () => {
   const story = aLog();
   const { clock, author } = story;
   let { log } = story;
@@ -75,7 +75,7 @@ Beginnings('whole files go from the front; what is asked for stays, and is there
   assert.is(logical.nextId, author.batches.at(-1)?.nextId);
 });
 
-Beginnings('a power cut at any moment of a drop leaves the old beginning, or the new one, or one between them', () => {
+Beginnings('a power cut at any point of a drop leaves the old start, the new start, or one in between', () => {
   const found = new Set<number>();
   for (let step = 0; step < 40; step++) {
     const story = aLog(step);
@@ -98,7 +98,7 @@ Beginnings('a power cut at any moment of a drop leaves the old beginning, or the
   assert.ok(found.size > 2, `${found.size} beginnings`);
 });
 
-/** A log that begins behind what another one has, and a batch that would follow. */
+/** A batch that starts a log far beyond the end of `aLog`, and an author for the batches after it. */
 function far(): { readonly first: LogItem; readonly author: Author } {
   const author = new Author();
   author.group(400);
@@ -107,7 +107,7 @@ function far(): { readonly first: LogItem; readonly author: Author } {
   return { first: { previous, batch, begins: true }, author };
 }
 
-Beginnings('a batch takes the place of the whole log, whose files go', () => {
+Beginnings('a batch can replace the whole log, and the old segments are deleted', () => {
   const story = aLog();
   const { clock, log } = story;
   const { first, author } = far();
@@ -131,7 +131,7 @@ Beginnings('a batch takes the place of the whole log, whose files go', () => {
   assert.is.not(lowest(story), segment(1));
 });
 
-Beginnings('a power cut at any moment of that leaves the old log or the new one', () => {
+Beginnings('a power cut at any point of a replacement leaves either the old log or the new one', () => {
   const ends = new Set<number>();
   for (let step = 0; step < 30; step++) {
     const story = aLog(step);
@@ -149,13 +149,13 @@ Beginnings('a power cut at any moment of that leaves the old log or the new one'
   assert.is(ends.size, 2);
 });
 
-Beginnings('a log never begins anew before what it has committed (R7)', () => {
+Beginnings('a log is never replaced from a point that it has already committed (R7)', () => {
   const { clock, log, author } = aLog();
   const { previous, batch } = author.items.at(-4) as LogItem;
   assert.throws(() => writeGroup(clock, log, [{ previous, batch, begins: true }], 0), /R7/);
 });
 
-Beginnings('of a log that begins later only what stands behind the damage is put aside (R-D3)', () => {
+Beginnings('in a trimmed log, only the part after the damage is quarantined (R-D3)', () => {
   const story = aLog();
   drop(story, story.log, 60);
   story.clock.advance(100);
@@ -170,7 +170,7 @@ Beginnings('of a log that begins later only what stands behind the damage is put
   assert.equal([again.log.beginning, again.recovered.last], [beginning, recovered.last]);
 });
 
-Beginnings('a file that is missing although nobody dropped it is damage, in front and in the middle (R-D3)', () => {
+Beginnings('a segment that is missing without having been dropped is damage, whether first or in the middle (R-D3)', () => {
   for (const dropped of [0, 60])
     for (const lost of [0, 1]) {
       const story = aLog();

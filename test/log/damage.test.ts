@@ -6,7 +6,7 @@ import { aLogOf, expectDamage, framesOf, open, quarantine, segment, writeOn } fr
 
 const Damage = suite('recovery: damage');
 
-Damage('rot in a frame of an older write of the last segment', () => {
+Damage('a corrupt frame in an earlier write of the last segment is damage', () => {
   for (const part of [0, 4, 8, 40, 64, 90]) {
     const story = aLogOf(5);
     const frame = framesOf(story, 1)[7];
@@ -15,14 +15,14 @@ Damage('rot in a frame of an older write of the last segment', () => {
   }
 });
 
-Damage('the last frame of a write, once a later write stands behind it', () => {
+Damage('a corrupt last frame of a write is damage once a later write follows it', () => {
   const story = aLogOf(5);
   const frame = framesOf(story, 1).at(-4);
   story.platter.flip(segment(1), (frame?.offset ?? 0) + 90);
   expectDamage(story, { ...story.author.end, index: 11 });
 });
 
-Damage('a marker behind the last write proves that it was fsynced', () => {
+Damage('a marker after the last write proves that the write was fsynced', () => {
   const story = aLogOf(5);
   const { log } = open(story);
   call<WriteOutcome>(story.clock, (done) => log.mark(15, done));
@@ -31,7 +31,7 @@ Damage('a marker behind the last write proves that it was fsynced', () => {
   expectDamage(story, { ...story.author.end, index: 14 });
 });
 
-Damage('a rotten marker among the writes', () => {
+Damage('a corrupt marker between writes is damage', () => {
   const story = aLogOf(5);
   const { log } = open(story);
   call<WriteOutcome>(story.clock, (done) => log.mark(15, done));
@@ -41,7 +41,7 @@ Damage('a rotten marker among the writes', () => {
   expectDamage(story, { ...story.author.end, index: 15 });
 });
 
-Damage('one byte in a sealed segment in the middle', () => {
+Damage('one corrupt byte in the middle of a sealed segment is damage', () => {
   const story = aLogOf(100);
   const frames = framesOf(story, 2);
   const frame = frames[Math.floor(frames.length / 2)];
@@ -49,7 +49,7 @@ Damage('one byte in a sealed segment in the middle', () => {
   expectDamage(story, { ...story.author.end, index: frame?.previous.index ?? 0 });
 });
 
-Damage('the last frame of a sealed segment, rotten or all zeros', () => {
+Damage('a corrupt or zeroed last frame of a sealed segment is damage', () => {
   for (const zeros of [false, true]) {
     const story = aLogOf(100);
     const frame = framesOf(story, 1).at(-1);
@@ -59,7 +59,7 @@ Damage('the last frame of a sealed segment, rotten or all zeros', () => {
   }
 });
 
-Damage('the header of the first, a middle and the last segment', () => {
+Damage('a corrupt header in the first, a middle or the last segment is damage', () => {
   for (const number of [1, 2, 3]) {
     const story = aLogOf(100);
     const first = framesOf(story, number)[0];
@@ -69,7 +69,7 @@ Damage('the header of the first, a middle and the last segment', () => {
   }
 });
 
-Damage('a segment that is all zeros, or missing, or the first missing', () => {
+Damage('a zeroed or missing segment is damage, including a missing first segment', () => {
   for (const what of ['zeros', 'missing', 'first']) {
     const story = aLogOf(100);
     const index = what === 'first' ? 0 : (framesOf(story, 2)[0]?.previous.index ?? 0);
@@ -79,18 +79,18 @@ Damage('a segment that is all zeros, or missing, or the first missing', () => {
   }
 });
 
-Damage('two segments that changed places', () => {
+Damage('two swapped segments are damage', () => {
   const story = aLogOf(100);
   const index = framesOf(story, 2)[0]?.previous.index ?? 0;
   const [second, third] = [story.platter.content(segment(2)), story.platter.content(segment(3))];
   story.platter.overwrite(segment(2), 0, third);
   story.platter.overwrite(segment(3), 0, second);
-  // Frames at a foreign place are no frames (record.ts A2): segment 4 is what proves that there were some.
+  // Frames are invalid at another location, because their CRC covers it. Segment 4 is the proof that data was written.
   assert.ok(framesOf(story, 4).length > 0);
   expectDamage(story, { ...story.author.end, index });
 });
 
-Damage('frames of another log at their very places', () => {
+Damage('frames from another log at the same offsets are damage', () => {
   const story = aLogOf(5);
   const other = aLogOf(5, 100, 98).platter.content(segment(1));
   const frame = framesOf(story, 1)[6];
@@ -99,14 +99,14 @@ Damage('frames of another log at their very places', () => {
   expectDamage(story, { ...story.author.end, index: 6 });
 });
 
-Damage('a segment of another log in its very place', () => {
+Damage('a segment from another log with the same number is damage', () => {
   const story = aLogOf(100);
   const index = framesOf(story, 2)[0]?.previous.index ?? 0;
   story.platter.overwrite(segment(2), 0, aLogOf(100, 100, 98).platter.content(segment(2)));
   expectDamage(story, { ...story.author.end, index });
 });
 
-Damage('a segment of another log with one write only, in its very place', () => {
+Damage('a segment from another log with the same number is damage, even if it holds only one write', () => {
   let groups = 12;
   while (aLogOf(groups, 200).platter.names.length < 2 || framesOf(aLogOf(groups, 200), 2).length === 0) groups++;
   const story = aLogOf(groups, 200);
@@ -116,7 +116,7 @@ Damage('a segment of another log with one write only, in its very place', () => 
   expectDamage(story, { ...story.author.end, index });
 });
 
-Damage('rot in padding, or in the empty rest of a sealed segment, harms nothing', () => {
+Damage('corruption in the padding or in the unused rest of a sealed segment is harmless', () => {
   const story = aLogOf(100);
   const last = framesOf(story, 1).at(-1);
   story.platter.flip(segment(1), (last?.offset ?? 0) + (last?.bytes ?? 0) + 8);
@@ -126,7 +126,7 @@ Damage('rot in padding, or in the empty rest of a sealed segment, harms nothing'
 });
 
 Damage(
-  'any flipped bit anywhere gives the whole log, a torn last write, or damage: never a wrong log in silence',
+  'any flipped bit yields the whole log, a torn last write or damage, but never a silently wrong log',
   () => {
     for (let seed = 0; seed < 120; seed++) {
       const story = aLogOf(30);
@@ -143,7 +143,7 @@ Damage(
   },
 );
 
-Damage('a crash at any moment of the quarantine leaves a log that can be opened or quarantined again', () => {
+Damage('a crash at any point of the quarantine leaves a log that can be opened or quarantined again', () => {
   for (let seed = 0; seed < 60; seed++) {
     const story = aLogOf(60);
     const { platter, clock } = story;

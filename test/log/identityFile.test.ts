@@ -19,7 +19,7 @@ const virgin: Identity = {
   damaged: false,
 };
 
-/** More than one sector, so that it may tear. */
+/** Makes the identity span more than one sector, so that a write can tear. */
 const roster = new Map([1, 2, 3, 4, 5, 6, 7].map((id) => [id, `${id}`.repeat(64)]));
 const ofSeven = { roster, membership: [...roster.keys()] };
 
@@ -46,7 +46,7 @@ function slotPromise({ platter }: DiskWorld, slot: number): number {
   return typeof found === 'object' ? found.identity.promised : -1;
 }
 
-Identities('nothing at all is an empty disk, and what is saved there is found', () => {
+Identities('a disk without files is empty, and an identity saved there is found again', () => {
   const world = aDiskWorld();
   const { file, outcome } = read(world);
   assert.is(outcome.kind, 'empty disk');
@@ -55,7 +55,7 @@ Identities('nothing at all is an empty disk, and what is saved there is found', 
   assert.equal(read(world).outcome, { kind: 'found', identity: bound });
 });
 
-Identities('says in its version that the log has a newer format, and is as before until then', () => {
+Identities('the version byte changes only when the log gets a newer format', () => {
   const world = aDiskWorld();
   const versions = (): readonly (number | undefined)[] => {
     const bytes = world.platter.content('identity');
@@ -73,7 +73,7 @@ Identities('says in its version that the log has a newer format, and is as befor
   }
 });
 
-Identities('a promise survives the rot of either slot', () => {
+Identities('a promise survives the corruption of either slot', () => {
   for (const slot of [0, 1]) {
     const world = aPromise();
     world.platter.flip('identity', slot * slotBytes + 50);
@@ -85,7 +85,7 @@ Identities('a promise survives the rot of either slot', () => {
   }
 });
 
-Identities('both slots unreadable: the identity is lost, and nothing may be saved over it', () => {
+Identities('if both slots are unreadable, the identity is lost and must not be overwritten', () => {
   const world = aPromise();
   world.platter.flip('identity', 50);
   world.platter.flip('identity', slotBytes + 50);
@@ -94,14 +94,14 @@ Identities('both slots unreadable: the identity is lost, and nothing may be save
   assert.throws(() => save(world, file, virgin), /A2/);
 });
 
-Identities('segments without an identity: it is lost', () => {
+Identities('if there are segments but no identity file, the identity is lost', () => {
   const world = aPromise();
   openLog(world.clock, world.platter.disk);
   world.platter.wipe('identity');
   assert.is(read(world).outcome.kind, 'lost');
 });
 
-Identities('a slot of a newer program is refused, not taken for rot', () => {
+Identities('a slot from a newer release is refused, not treated as corrupt', () => {
   const world = aPromise();
   const content = world.platter.content('identity').subarray(0, slotBytes);
   content[8] = 9;
@@ -119,7 +119,7 @@ Identities('a save calls back only when both slots hold it', () => {
   world.clock.advance(100);
 });
 
-Identities('saves asked for meanwhile become one, and everybody hears when it is durable', () => {
+Identities('saves requested during a save are coalesced, and every caller is notified once they are durable', () => {
   const world = aPromise();
   const { file } = read(world);
   const heard: number[] = [];
@@ -154,7 +154,7 @@ Identities('a promise is saved on a full disk', () => {
   assert.is(save(world, file, { ...virgin, promised: 99 }).kind, 'saved');
 });
 
-Identities('a crash at any moment of the first save leaves an empty disk or the identity, never a lost one', () => {
+Identities('a crash at any point of the first save leaves an empty disk or the identity, never a lost one', () => {
   const found = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
     const world = aDiskWorld(seed, { createMs: [0.1, 0.5] });
@@ -172,7 +172,7 @@ Identities('a crash at any moment of the first save leaves an empty disk or the 
   assert.is(found.size, 3);
 });
 
-Identities('with one slot rotten, a crash in the middle of the first save leaves the other one whole', () => {
+Identities('if one slot is corrupt, a crash during the next save still leaves a readable slot', () => {
   for (let seed = 0; seed < 400; seed++) {
     const world = aPromise(seed);
     world.platter.flip('identity', (seed % 2) * slotBytes + 50);
@@ -186,7 +186,7 @@ Identities('with one slot rotten, a crash in the middle of the first save leaves
 });
 
 Identities(
-  'a power cut soon after a kill leaves one slot whole: what the kill left in the cache is synced first',
+  'a power cut soon after a kill leaves one slot intact, because the page cache is synced first',
   () => {
     for (let seed = 0; seed < 400; seed++) {
       const world = aPromise(seed);
@@ -205,7 +205,7 @@ Identities(
   },
 );
 
-Identities('over 500 crashes, with a slot rotting each time, no promise that was made goes back', () => {
+Identities('a promise never goes backwards over 500 crashes, each followed by a corrupt slot', () => {
   for (let seed = 0; seed < 25; seed++) {
     const world = aDiskWorld(seed);
     let made = 0;
@@ -223,7 +223,7 @@ Identities('over 500 crashes, with a slot rotting each time, no promise that was
       promise();
       world.clock.advance(world.dice.between(0, 3));
       world.platter.crash(world.dice.chance(0.5) ? 'power' : 'kill');
-      // Rot only of a slot that was at rest: while one is being written the other is all there is.
+      // Corrupt a slot only between saves. While one slot is being written, the other is the only copy.
       const opened = read(world);
       const found = promiseOf(opened.outcome) as number;
       assert.ok(found >= made, `seed ${seed}: promised ${made}, found ${found}`);

@@ -1,4 +1,4 @@
-/** The table of idempotency keys after a start is the one before it: a function of the committed log (PROTOCOL §8). */
+/** The idempotency key table is the same after a restart, because it is a function of the committed log (PROTOCOL §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { recoverNode, type StartOutcome } from '../../actors/log/startup.ts';
@@ -10,9 +10,9 @@ import { keyedWrites } from '../../actors/protocol/telling.ts';
 import { aBatch, aWrite, e, noFailpoints, nothingBefore } from '../support/actorWorld.ts';
 import { Author, aDiskWorld, call, type DiskWorld, smallSegments, writeGroup } from '../support/logWorld.ts';
 
-const Keys = suite('idempotency keys after a start');
+const Keys = suite('idempotency keys after a restart');
 
-/** Batches of three writes, of which the first ones of some have keys. */
+/** Batches of three writes each, some of which have keys. */
 function aLog({ dice }: DiskWorld, batches: number): Batch[] {
   const made: Batch[] = [];
   for (let i = 0; i < batches; i++) {
@@ -24,7 +24,7 @@ function aLog({ dice }: DiskWorld, batches: number): Batch[] {
   return made;
 }
 
-/** Starts a node on what this disk has kept. */
+/** Starts a node from the contents of this disk. */
 function start(
   { clock, platter, dice }: DiskWorld,
   keyMemory: KeyMemory,
@@ -38,7 +38,7 @@ function start(
   return outcome;
 }
 
-/** Each batch a write of its own, which says that all but the last `lag` before it are committed. */
+/** Writes each batch separately, with a commit index that trails it by `lag` batches. */
 function store(world: DiskWorld, batches: readonly Batch[], lag: number): void {
   const { segments } = start(world, { volumes: 1, marks: 1, lastMs: 1 }).desk;
   batches.forEach((batch, i) => {
@@ -52,7 +52,7 @@ for (const memory of [
   { volumes: 4, marks: 5, lastMs: 1 },
   { volumes: 1, marks: 30, lastMs: 1 },
 ])
-  Keys(`are those of before: ${memory.volumes} volumes of ${memory.marks} marks`, () => {
+  Keys(`the table is the same as before: ${memory.volumes} volumes of ${memory.marks} digests`, () => {
     for (const lag of [1, 2, 40]) {
       const world = aDiskWorld(lag);
       const batches = aLog(world, 120);
@@ -70,7 +70,7 @@ for (const memory of [
     }
   });
 
-Keys('a start that reads a long log says how far it is', () => {
+Keys('startup logs its progress while it reads a long log', () => {
   const world = aDiskWorld();
   const { segments } = start(world, { volumes: 1, marks: 1, lastMs: 1 }).desk;
   const author = new Author();

@@ -1,4 +1,4 @@
-/** Starting on a log whose last write a power cut has torn (R-D3). */
+/** Recovering a log whose last write was torn by a power cut (R-D3). */
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -11,28 +11,28 @@ import { aLogOf, expectTorn, framesOf, imageOf, open, segment } from '../support
 
 const Torn = suite('recovery: torn tails');
 
-Torn('of a group of which a later frame is lost, the frames before it stay', () => {
+Torn('if a later frame of a group is lost, the frames before it are kept', () => {
   const story = aLogOf(5);
   const last = framesOf(story, 1).at(-2);
   story.platter.overwrite(segment(1), last?.offset ?? 0, Buffer.alloc(last?.bytes ?? 0));
   expectTorn(story, { ...story.author.end, index: 13 });
 });
 
-Torn('a valid frame of the same write proves nothing', () => {
+Torn('a valid frame from the same write is not proof of damage', () => {
   const story = aLogOf(5);
   const first = framesOf(story, 1).at(-3);
   story.platter.flip(segment(1), (first?.offset ?? 0) + 70);
   expectTorn(story, { ...story.author.end, index: 12 });
 });
 
-Torn('garbage behind the end is not taken for anything, and becomes zeros', () => {
+Torn('garbage after the end is ignored and zeroed', () => {
   const story = aLogOf(5);
   const end = story.author.end;
   story.platter.overwrite(segment(1), 12_000, Buffer.alloc(700, 0xd1));
   expectTorn(story, end);
 });
 
-Torn('garbage in a segment that was only prepared becomes zeros', () => {
+Torn('garbage in a preallocated segment is zeroed', () => {
   const story = aLogOf(15);
   story.clock.advance(100);
   assert.is(framesOf(story, 2).length, 0);
@@ -43,12 +43,12 @@ Torn('garbage in a segment that was only prepared becomes zeros', () => {
   assert.equal(recovered.last, story.author.end);
 });
 
-Torn('the first write of a segment torn: the segments before it stay, and it is blank again', () => {
+Torn('if the first write of a segment is torn, that segment is blanked and the earlier ones are kept', () => {
   const story = aLogOf(40);
   const { author } = story;
   const frames = framesOf(story, 2);
   const firstWrite = frames.filter(({ writeStart }) => writeStart === 0);
-  // Forget every write but the first in segment 2, and lose the header and the first frame of that.
+  // Erase every write in segment 2 but the first, and then that write's segment header and first frame.
   const content = story.platter.content(segment(2));
   const end = (firstWrite.at(-1)?.offset ?? 0) + (firstWrite.at(-1)?.bytes ?? 0);
   story.platter.overwrite(segment(2), end, Buffer.alloc(content.length - end));
@@ -58,7 +58,7 @@ Torn('the first write of a segment torn: the segments before it stay, and it is 
   expectTorn(story, { epoch: author.end.epoch, index: lastKept });
 });
 
-Torn('a write that was cut in its middle, and the next one torn too: still only torn', () => {
+Torn('two torn writes in a row are still not damage', () => {
   const story = aLogOf(5);
   const frames = framesOf(story, 1);
   story.platter.overwrite(segment(1), frames.at(-2)?.offset ?? 0, Buffer.alloc(frames.at(-2)?.bytes ?? 0));
@@ -71,7 +71,7 @@ Torn('a write that was cut in its middle, and the next one torn too: still only 
   expectTorn(story, recovered.last);
 });
 
-Torn('a client that stores a log in the log forges no proof', () => {
+Torn('a client that stores a log inside the log cannot forge proof of damage', () => {
   const story = aLogOf(5);
   const { log, recovered } = open(story);
   const inner = story.platter.content(segment(1)).subarray(0, 5000);
@@ -84,7 +84,7 @@ Torn('a client that stores a log in the log forges no proof', () => {
   expectTorn(story, recovered.last);
 });
 
-Torn('what a killed process left in the cache is on the platter once the log is open', () => {
+Torn('data that a killed process left in the page cache is durable once the log is open', () => {
   for (let seed = 0; seed < 40; seed++) {
     const world = aDiskWorld(seed);
     const author = new Author();
@@ -98,7 +98,7 @@ Torn('what a killed process left in the cache is on the platter once the log is 
   }
 });
 
-Torn('zeros that a killed recovery left in the cache are on the platter once the log is open', () => {
+Torn('zeros that a killed recovery left in the page cache are durable once the log is open', () => {
   let killed = 0;
   for (let seed = 0; seed < 700; seed++) {
     const world = aDiskWorld(seed, { createMs: [0.1, 0.2] });
@@ -106,7 +106,7 @@ Torn('zeros that a killed recovery left in the cache are on the platter once the
     const author = new Author();
     const { log } = open(world);
     writeGroup(clock, log, author.group(12, 984));
-    // Into the next segment: that may lose its header, and no frame behind it.
+    // This write spills into the next segment, which may lose its header but keep the frames after it.
     log.write(author.group(9, 600), 0, () => {});
     clock.advance(dice.between(0.3, 0.9));
     platter.crash('power');
@@ -125,7 +125,7 @@ Torn('zeros that a killed recovery left in the cache are on the platter once the
   assert.ok(killed > 20, `${killed} were killed`);
 });
 
-Torn('what a failed fsync left in the cache is on the platter once the log is open', () => {
+Torn('data that a failed fsync left in the page cache is durable once the log is open', () => {
   for (let seed = 0; seed < 40; seed++) {
     const world = aDiskWorld(seed);
     const author = new Author();
@@ -141,7 +141,7 @@ Torn('what a failed fsync left in the cache is on the platter once the log is op
   }
 });
 
-Torn('a frame of a newer program is neither torn nor damaged: nothing is touched and the start fails', () => {
+Torn('a frame from a newer release is neither torn nor damaged: startup fails and changes nothing', () => {
   const story = aLogOf(3);
   const frame = framesOf(story, 1).at(-1);
   const at = frame?.offset ?? 0;
@@ -160,7 +160,7 @@ Torn.run();
 
 const PowerCuts = suite('recovery: power cuts');
 
-/** What the log may be after a crash: what was durable, and any number of the items in flight on top of it. */
+/** The logs that are allowed after a crash: the durable items plus any prefix of the items in flight. */
 function possibleLogs(durable: readonly LogItem[], inFlight: readonly LogItem[]): LogItem[][] {
   const logs = [[...durable]];
   for (const item of inFlight) {
@@ -171,7 +171,7 @@ function possibleLogs(durable: readonly LogItem[], inFlight: readonly LogItem[])
   return logs;
 }
 
-/** From the end, where they differ if they do. */
+/** Compares from the end, where any difference would be. */
 function sameLog(items: readonly LogItem[], batches: readonly Batch[]): boolean {
   if (items.length !== batches.length) return false;
   for (let i = items.length - 1; i >= 0; i--) {
@@ -181,7 +181,7 @@ function sameLog(items: readonly LogItem[], batches: readonly Batch[]): boolean 
 }
 
 PowerCuts(
-  'over 1,000 power cuts in the middle of group commits nothing acknowledged is lost and nothing is damage',
+  '1,000 power cuts during group commits lose nothing acknowledged and are never mistaken for damage',
   () => {
     let torn = 0;
     for (let seed = 0; seed < 50; seed++) {
@@ -216,7 +216,7 @@ PowerCuts(
         clock.advance(dice.between(0, 6));
         platter.crash(dice.chance(0.8) ? 'power' : 'kill');
         if (dice.chance(0.3)) {
-          // Another one while the first is being repaired.
+          // Cut the power again during the recovery.
           new SegmentedLog(platter.restart(), smallSegments).recover({}, () => {});
           clock.advance(dice.between(0, 3));
           platter.crash('power');

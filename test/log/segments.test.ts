@@ -8,7 +8,7 @@ import { Author, aDiskWorld, call, namesOf, openLog, readAll, smallSegments, wri
 
 const Segments = suite('segmented log');
 
-/** How many there are, and were at most. */
+/** Tracks a count and its peak. */
 class Gauge {
   #now = 0;
   highest = 0;
@@ -18,7 +18,7 @@ class Gauge {
   }
 }
 
-/** Counts the files that are open, and the reads under way. */
+/** Counts the open files and the reads in flight. */
 function measured(disk: Disk, files: Gauge, reads: Gauge): Disk {
   const counted = (file: DiskFile): DiskFile => {
     files.add(1);
@@ -44,7 +44,7 @@ function measured(disk: Disk, files: Gauge, reads: Gauge): Disk {
   return { ...disk, open };
 }
 
-Segments('an empty folder opens as an empty log with its first segment made', () => {
+Segments('an empty data directory opens as an empty log, and its first segment is created', () => {
   const { clock, platter } = aDiskWorld();
   const { recovered, log } = openLog(clock, platter.disk);
   assert.is(recovered.verdict.kind, 'clean');
@@ -55,7 +55,7 @@ Segments('an empty folder opens as an empty log with its first segment made', ()
   assert.equal(readAll(clock, log), []);
 });
 
-Segments('what was written is there after a start, in any number of segments', () => {
+Segments('everything written survives a restart, across many segments', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -80,7 +80,7 @@ Segments('what was written is there after a start, in any number of segments', (
   assert.equal(recovered.log.runs, [{ epoch: author.end.epoch, firstIndex: 1 }]);
 });
 
-Segments('recovery hands over all uncommitted batches, and of the older ones what the cache may hold', () => {
+Segments('recovery returns all uncommitted batches, and as many older ones as the cache allows', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -96,7 +96,7 @@ Segments('recovery hands over all uncommitted batches, and of the older ones wha
   assert.ok(first > 50 && first < 61, `the tail begins at ${first}`);
 });
 
-Segments('a marker carries the newest commit over a restart', () => {
+Segments('a marker preserves the commit index across a restart', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -108,7 +108,7 @@ Segments('a marker carries the newest commit over a restart', () => {
   assert.equal(namesOf(readAll(clock, again)), namesOf(author.batches));
 });
 
-Segments('a group is one write', () => {
+Segments('a group commit is a single disk write', () => {
   const { clock, platter } = aDiskWorld(1, { writeMs: [1, 1] });
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -118,7 +118,7 @@ Segments('a group is one write', () => {
   assert.is(clock.now() - before, 1);
 });
 
-Segments('what was replaced is neither reported at the end nor read, also across segments', () => {
+Segments('replaced batches are neither recovered nor read, even across segments', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   let { log } = openLog(clock, platter.disk);
@@ -149,7 +149,7 @@ Segments('what was replaced is neither reported at the end nor read, also across
   }
 });
 
-Segments('a reader that goes on after a cut does not see what was cut', () => {
+Segments('a reader that continues after a truncation does not see the truncated batches', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -161,7 +161,7 @@ Segments('a reader that goes on after a cut does not see what was cut', () => {
   assert.equal(namesOf(readAll(clock, log, 6, 1)), namesOf(author.batches.slice(6)));
 });
 
-Segments('a whole frame with another batch than the next one is damage', () => {
+Segments('a valid frame that holds the wrong batch is damage', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -178,7 +178,7 @@ Segments('a whole frame with another batch than the next one is damage', () => {
   assert.ok(outcome.kind === 'damaged' && outcome.why === 'found entry 6 behind 4', JSON.stringify(outcome));
 });
 
-Segments('a read in the middle of a batch begins with the batch that holds the next entry', () => {
+Segments('a read from the middle of a batch starts with the batch that holds the next entry', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -187,7 +187,7 @@ Segments('a read in the middle of a batch begins with the batch that holds the n
   assert.is(readAll(clock, log, 60)[0]?.baseIndex, 61);
 });
 
-Segments('a message is found by its id, a short walk behind the index that is given', () => {
+Segments('the sparse index locates a message id within a short scan', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const options = { segmentBytes: 256 * 1024, cacheBytes: 4096 };
@@ -201,7 +201,7 @@ Segments('a message is found by its id, a short walk behind the index that is gi
   }
 });
 
-Segments('a batch bigger than the block that is read comes whole', () => {
+Segments('a batch that is larger than the read block is returned whole', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk, { segmentBytes: 8 * 1024 * 1024, cacheBytes: 0 });
@@ -212,7 +212,7 @@ Segments('a batch bigger than the block that is read comes whole', () => {
   assert.equal(namesOf(readAll(clock, again, 1)), namesOf(author.batches.slice(1)));
 });
 
-Segments('a group that does not fit into the segment goes on in the next one', () => {
+Segments('a group that does not fit into the segment continues in the next one', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -223,18 +223,18 @@ Segments('a group that does not fit into the segment goes on in the next one', (
   assert.equal(namesOf(openLog(clock, platter.restart()).reported), namesOf(author.batches));
 });
 
-Segments('a log that was made of smaller segments takes groups of the new size', () => {
+Segments('a log created with smaller segments accepts groups of the new, larger size', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
   while (log.bytes < 10_000) writeGroup(clock, log, author.group(1, 500));
-  clock.advance(100); // The next one is there, and as small.
+  clock.advance(100); // The next segment now exists, still with the small size.
   const { log: wider } = openLog(clock, platter.restart(), { segmentBytes: 128 * 1024, cacheBytes: 0 });
   assert.is(writeGroup(clock, wider, author.group(20, 4000)).kind, 'written');
   assert.equal(namesOf(openLog(clock, platter.restart()).reported), namesOf(author.batches));
 });
 
-Segments('the next segment is made while there is room, and no write waits for it', () => {
+Segments('the next segment is preallocated, so no write waits for it', () => {
   const { clock, platter } = aDiskWorld(1, { createMs: [20, 20], writeMs: [1, 1] });
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -249,7 +249,7 @@ Segments('the next segment is made while there is room, and no write waits for i
 });
 
 Segments(
-  'a full disk refuses the write that needs a new segment, changes nothing, and takes it when there is room',
+  'a full disk refuses a write that needs a new segment, changes nothing, and accepts it once there is room',
   () => {
     const { clock, platter } = aDiskWorld(1, { totalBytes: 20 * 1024 });
     const author = new Author();
@@ -267,7 +267,7 @@ Segments(
 );
 
 Segments(
-  'that there is no room for the next segment is known while half of this one is left, and again when there is',
+  'a full disk is reported while half a segment is still free, and so is the return of free space',
   () => {
     const { clock, platter } = aDiskWorld(1, { totalBytes: 20 * 1024 });
     const author = new Author();
@@ -285,7 +285,7 @@ Segments(
   },
 );
 
-Segments('a full disk keeps room for what makes room: the markers without which no file may go (A3)', () => {
+Segments('a full disk reserves room for the markers that are needed to delete segments', () => {
   const { clock, platter } = aDiskWorld(1, { totalBytes: 40 * 1024 });
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -301,7 +301,7 @@ Segments('a full disk keeps room for what makes room: the markers without which 
   assert.is(openLog(clock, platter.restart()).recovered.verdict.kind, 'clean');
 });
 
-Segments('a failing fsync is final', () => {
+Segments('a failed fsync is permanent', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -311,7 +311,7 @@ Segments('a failing fsync is final', () => {
   assert.throws(() => writeGroup(clock, log, author.group(1)), /A1/);
 });
 
-Segments('rot that is found by reading is reported, never left out', () => {
+Segments('corruption found by a read is reported, never skipped', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -323,7 +323,7 @@ Segments('rot that is found by reading is reported, never left out', () => {
   assert.equal(namesOf(readAll(clock, log)), namesOf(author.batches));
 });
 
-Segments('however many read at once, a few files are open and a few reads under way', () => {
+Segments('open files and reads in flight stay bounded however many readers there are', () => {
   const { clock, platter } = aDiskWorld(1, { readMs: [1, 5] });
   const author = new Author();
   const { log: writing } = openLog(clock, platter.disk);
@@ -344,7 +344,7 @@ Segments('however many read at once, a few files are open and a few reads under 
   assert.ok(reads.highest <= 4, `${reads.highest} reads`);
 });
 
-Segments('an order to replace committed entries stops the node', () => {
+Segments('a write that would replace committed entries stops the node', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const { log } = openLog(clock, platter.disk);
@@ -356,7 +356,7 @@ Segments('an order to replace committed entries stops the node', () => {
   assert.ok(platter.content('segment-0000000001').equals(before), 'and not before it was written');
 });
 
-Segments('two writes at once, or one before recovery, are a bug of the caller', () => {
+Segments('two concurrent writes, or a write before recovery, violate an invariant', () => {
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const early = new SegmentedLog(platter.disk, smallSegments);

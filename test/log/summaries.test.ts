@@ -1,4 +1,4 @@
-/** Summaries of full segments: a start with them finds what a start without them finds, and reads little. */
+/** Segment summaries: startup recovers the same state with them as without them, but reads much less. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Keeper } from '../../actors/log/keeper.ts';
@@ -20,7 +20,7 @@ import {
 } from '../support/logWorld.ts';
 import { segment } from '../support/recoveryStory.ts';
 
-const Summaries = suite('summaries of segments');
+const Summaries = suite('segment summaries');
 
 const memory = { volumes: 3, marks: 40, lastMs: 1 };
 const noLog: LogLines = { write: () => {} };
@@ -30,11 +30,11 @@ interface Started {
   readonly log: SegmentedLog;
   readonly recovered: Recovered;
   readonly keys: KeyTable;
-  /** Batches that were read. */
+  /** The number of batches that were read. */
   readonly read: number;
 }
 
-/** What startup.ts does, without an identity. */
+/** Does what startup.ts does, but without an identity. */
 function start({ clock }: DiskWorld, disk: Disk, stamp: number | null = 7): Started {
   const log = new SegmentedLog(disk, { ...smallSegments, ...(stamp !== null && { stamp }) });
   let keys = new KeyTable(memory);
@@ -73,7 +73,7 @@ function start({ clock }: DiskWorld, disk: Disk, stamp: number | null = 7): Star
   return { log, recovered, keys, read };
 }
 
-/** Lets the keeper work until it has nothing to do. */
+/** Runs the scrubber until it has nothing left to do. */
 function keep({ clock }: DiskWorld, { log, keys }: Started, lines = noLog): void {
   const keeper = new Keeper(log, keys, clock, lines);
   clock.advance(20_000);
@@ -84,7 +84,7 @@ interface Story extends DiskWorld {
   readonly author: Author;
 }
 
-/** Keys, cuts, leaders and configurations; committed up to some batches before the end. */
+/** A log with keys, truncations, leader changes and configurations. The last few batches are uncommitted. */
 function aStory(seed: number, groups = 150): Story {
   const world = aDiskWorld(seed);
   const { clock, dice, platter } = world;
@@ -105,7 +105,7 @@ function aStory(seed: number, groups = 150): Story {
   return { ...world, author };
 }
 
-/** The same log, whoever tells of it. */
+/** Asserts that two startups recovered the same state. */
 function same(story: Story, one: Started, other: Started): void {
   const [a, b] = [one.recovered, other.recovered];
   assert.equal(
@@ -120,7 +120,7 @@ function same(story: Story, one: Started, other: Started): void {
     assert.is(one.keys.find(key), other.keys.find(key), key);
 }
 
-Summaries('a start with them finds what one without them finds, and reads only the end of the log', () => {
+Summaries('startup recovers the same state with summaries as without, but reads only the end of the log', () => {
   const batches = { all: 0, read: 0 };
   for (let seed = 0; seed < 6; seed++) {
     const story = aStory(seed);
@@ -138,7 +138,7 @@ Summaries('a start with them finds what one without them finds, and reads only t
       assert.is(readAll(clock, quick.log, previous.index, 1)[0]?.baseIndex, batch.baseIndex);
       assert.ok(quick.log.locateId(batch.firstId) <= previous.index);
     }
-    // It goes on as any other.
+    // The recovered log can be written to as usual.
     author.resume(quick.recovered.last);
     for (let i = 0; i < 30; i++) writeGroup(clock, quick.log, author.group(3, 300), author.end.index - 9);
     keep(story, quick);
@@ -147,7 +147,7 @@ Summaries('a start with them finds what one without them finds, and reads only t
   assert.ok(batches.read < batches.all / 2, `${batches.read} of ${batches.all} batches`);
 });
 
-Summaries('one with a turned bit, of other keys, or of another log is as if it were not there', () => {
+Summaries('a summary with a flipped bit, another key stamp or from another log is ignored', () => {
   const story = aStory(3);
   const { platter, dice } = story;
   keep(story, start(story, platter.restart()));
@@ -158,19 +158,19 @@ Summaries('one with a turned bit, of other keys, or of another log is as if it w
     platter.flip(name, dice.int(platter.content(name).length), dice.int(8));
     same(story, start(story, platter.restart()), without);
   }
-  // Those of another node, whose log has the same entries in other places.
+  // Use the summaries of another node, whose log is laid out differently.
   const other = aStory(4);
   keep(other, start(other, other.platter.restart()));
   for (const name of summariesOf(other)) story.platter.put(name, other.platter.content(name));
   same(story, start(story, platter.restart()), without);
 });
 
-Summaries('an older release may go on with the folder, and the newer one come back', () => {
+Summaries('the data directory survives a downgrade to an older release and an upgrade back', () => {
   for (let seed = 0; seed < 10; seed++) {
     const story = aStory(seed, 60);
     const { clock, platter, author, dice } = story;
     keep(story, start(story, platter.restart()));
-    // What is torn or damaged is cut off there, and other entries take its place and its files.
+    // The older release truncates a torn or damaged part, and then writes other entries to the same files.
     if (dice.chance(0.5)) platter.flip(segment(1 + dice.int(4)), 100 + dice.int(9000));
     const old = start(story, platter.restart(), null);
     if (old.recovered.verdict.kind === 'damaged') call<WriteOutcome>(clock, (done) => old.log.quarantine(done));
@@ -182,7 +182,7 @@ Summaries('an older release may go on with the folder, and the newer one come ba
   }
 });
 
-Summaries('damage in a segment that no start reads is found by the check behind it, and by the next start', () => {
+Summaries('damage in a segment that startup skips is found by the scrubber, and then by the next startup', () => {
   for (const place of [20, 70, 3000]) {
     const story = aStory(5);
     const { platter } = story;
@@ -197,7 +197,7 @@ Summaries('damage in a segment that no start reads is found by the check behind 
   }
 });
 
-Summaries('a log whose first files are gone starts as quickly, and knows it', () => {
+Summaries('a trimmed log loses the summaries of its deleted segments and recovers its start', () => {
   const story = aStory(2);
   const { clock, platter, author } = story;
   const { log, ...rest } = start(story, platter.restart());
@@ -217,7 +217,7 @@ Summaries('a log whose first files are gone starts as quickly, and knows it', ()
   }
 });
 
-Summaries('keys that are told again count as in the log that told them', () => {
+Summaries('key checkpoints give the same key table with summaries as without', () => {
   for (let seed = 0; seed < 8; seed++) {
     const story = aStory(seed);
     const { clock, platter, author } = story;
@@ -250,7 +250,7 @@ Summaries('keys that are told again count as in the log that told them', () => {
   }
 });
 
-Summaries('who stops while a segment is looked at leaves no file open', () => {
+Summaries('stopping the scrubber in the middle of a segment leaves no file open', () => {
   const story = aStory(6, 60);
   const { clock, platter } = story;
   let open = 0;
@@ -280,7 +280,7 @@ Summaries('who stops while a segment is looked at leaves no file open', () => {
   assert.is(open, before);
 });
 
-Summaries('a power cut while they are written harms nothing', () => {
+Summaries('a power cut while summaries are being written is harmless', () => {
   for (let seed = 0; seed < 15; seed++) {
     const story = aStory(6, 60);
     const { clock, platter } = story;
