@@ -1,4 +1,4 @@
-/** The log on a real folder: what only a real process and a real file system can show. */
+/** Tests of the log in a real folder, for behaviour that needs a real process and a real file system. */
 import { spawn, spawnSync } from 'node:child_process';
 import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
@@ -17,12 +17,12 @@ import { until } from '../support/httpWorld.ts';
 import { allowed } from '../support/needs.ts';
 import { reasonAgainstTracing } from '../torture/root/tracing.ts';
 
-const Real = suite('log on a real folder');
+const Real = suite('log in a real folder');
 const Traced = allowed(reasonAgainstTracing()) ? Real : Real.skip;
 
 const built = (path: string): string => JSON.stringify(new URL(`../../${path}`, import.meta.url).href);
 const options = { segmentBytes: 256 * 1024, cacheBytes: 4096 };
-/** Opens the log, appends groups as fast as it can, and says after each up to where it is durable. */
+/** Opens the log, appends groups as fast as possible, and prints the last durable index after each one. */
 const program = `
   const { SegmentedLog } = await import(${built('actors/log/segments.js')});
   const { fileDisk } = await import(${built('storage/fileDisk.js')});
@@ -41,10 +41,10 @@ const program = `
   });
 `;
 
-/** So that the rounds together fill some segments, on however slow a disk. */
+/** Ensures that the rounds together fill several segments, however slow the disk is. */
 const groupsMin = 5;
 
-/** Runs the program until it is killed, so long after its first few groups; gives the last index that it called durable. */
+/** Runs the program and kills it `afterMs` after its first few groups. Returns the last index that it reported as durable. */
 function runAndKill(folder: string, afterMs: number): Promise<number> {
   return new Promise((resolve, reject) => {
     let said = '';
@@ -76,7 +76,7 @@ function recover(folder: string): Promise<{ readonly outcome: RecoverOutcome; re
   });
 }
 
-Real('kill -9 at any moment loses nothing that was called durable', async () => {
+Real('kill -9 at any point loses nothing that was reported as durable', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     for (let round = 0; round < 8; round++) {
@@ -93,7 +93,7 @@ Real('kill -9 at any moment loses nothing that was called durable', async () => 
   }
 });
 
-Real('a half-made segment of a killed process is not seen, and is made anew', async () => {
+Real('a half-created segment from a killed process is ignored and created again', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     writeFileSync(join(folder, '.new-segment-0000000001'), 'half');
@@ -110,7 +110,7 @@ const ask = <T>(call: (done: DiskCallback<T>) => void): Promise<T> =>
     call((outcome) => (outcome.ok ? resolve(outcome.value) : reject(new Error(outcome.error.message)))),
   );
 
-Real('a segment that goes becomes the next one, all zeros, whoever made it, but never under a reader', async () => {
+Real('a deleted segment is zeroed and recycled, even across processes, but never while it is being read', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   const bytes = 2 * 1024 * 1024;
   const inodeOf = (name: string): number => statSync(join(folder, name)).ino;
@@ -140,7 +140,7 @@ Real('a segment that goes becomes the next one, all zeros, whoever made it, but 
   }
 });
 
-Real('of many segments that go some stay, and the others are given back', async () => {
+Real('when many segments are deleted, a few are kept as spares and the rest are freed', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     const disk = fileDisk(folder);
@@ -157,7 +157,7 @@ Real('of many segments that go some stay, and the others are given back', async 
   }
 });
 
-Traced('names only what the folder holds for good: a killed process may not have synced it', () => {
+Traced('list syncs the folder before it returns names, because a killed process may not have done so', () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     const program = `
@@ -173,7 +173,7 @@ Traced('names only what the folder holds for good: a killed process may not have
   }
 });
 
-/** The calls by which two parts are written, with the flags of the file: as this system's node does it, or as on another one. */
+/** The open flags and the system calls that a two-part write uses when the disk is configured for `platform`. */
 function callsOfWrite(platform: NodeJS.Platform): string {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
@@ -196,7 +196,7 @@ function callsOfWrite(platform: NodeJS.Platform): string {
   }
 }
 
-Traced('a write is on the disk when it calls back: by a flag on Linux, on macOS and Windows by a call after it', () => {
+Traced('a write is durable when it calls back: through O_DSYNC on Linux, and fdatasync on macOS and Windows', () => {
   assert.is(callsOfWrite('linux'), 'O_RDWR|O_DSYNC|O_CLOEXEC pwritev');
   assert.is(callsOfWrite('darwin'), 'O_RDWR|O_CLOEXEC pwritev fdatasync');
   assert.is(callsOfWrite('win32'), 'O_RDWR|O_CLOEXEC pwritev fdatasync');
@@ -209,15 +209,15 @@ Real('space is counted in fragments where Node reports their size, as it must be
   assert.equal(spaceOf({ ...counts, bsize: 4096 }), space);
 });
 
-Real('a file system is known that may forget what was synced', () => {
+Real('file systems that may lose synced data are recognized', () => {
   const nine = 0x01021997;
   assert.match(fileSystemOf('linux', nine).forgets ?? '', 'Windows folder under WSL');
   assert.not(fileSystemOf('linux', nine).hasSyncFlag);
   assert.is(fileSystemOf('linux', 0xef53).forgets, null); // ext4.
-  assert.is(fileSystemOf('darwin', nine).forgets, null); // Numbers of another system.
+  assert.is(fileSystemOf('darwin', nine).forgets, null); // The type numbers apply only to Linux.
 });
 
-Traced('a folder that is there already gets a durable name: a killed process may have made it', () => {
+Traced('the name of an existing folder is synced, because a killed process may have created it', () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     const program = `
@@ -232,7 +232,7 @@ Traced('a folder that is there already gets a durable name: a killed process may
   }
 });
 
-Real('a folder is made with all that is above it, and once', () => {
+Real('makeFolder creates missing parents and can be called twice', () => {
   const root = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     const folder = join(root, 'a', 'b', 'c');
@@ -244,9 +244,9 @@ Real('a folder is made with all that is above it, and once', () => {
   }
 });
 
-Real('a device that fails ends the start, which says with what file, and what can be done', async () => {
+Real('a failing device aborts startup with an error that names the file and says what to do', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
-  const failing = '/proc/self/mem'; // Reading its beginning is EIO.
+  const failing = '/proc/self/mem'; // Reading at offset 0 fails with EIO.
   try {
     if (!existsSync(failing)) return;
     symlinkSync(failing, join(folder, 'identity'));
@@ -272,7 +272,7 @@ Real('a device that fails ends the start, which says with what file, and what ca
   }
 });
 
-Real('a folder that cannot be made says why, and what to set', () => {
+Real('common file system errors come with advice', () => {
   for (const code of ['EIO', 'EROFS', 'EACCES', 'EPERM', 'ENOTDIR', 'EEXIST', 'EMFILE']) {
     const said = explainDiskError(Object.assign(new Error(`${code}: some words`), { code }));
     assert.match(said, new RegExp(`^${code}: some words: .{20}`));
@@ -280,7 +280,7 @@ Real('a folder that cannot be made says why, and what to set', () => {
   assert.is(explainDiskError(new Error('unheard of')), 'unheard of');
 });
 
-Real('what another user owns is told with its owner, and the command that mends it', () => {
+Real('a permission error names the owner and the command that fixes it', () => {
   const folder = mkdtempSync(join(tmpdir(), 'log-'));
   try {
     const denied = (path: string) => Object.assign(new Error('EACCES'), { code: 'EACCES', path });

@@ -1,4 +1,4 @@
-/** Both ways to lock a folder keep the same promises: by a socket, and where there are none by a file. */
+/** The socket lock and its fallback, the file lock, give the same guarantees. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { allowed } from '../support/needs.ts';
 import { reasonAgainstTracing } from '../torture/root/tracing.ts';
 
 const lockModule = new URL('../../storage/folderLock.js', pathToFileURL(import.meta.filename)).href;
-/** A process that locks the folder, says how that went, and stays. */
+/** A program that locks the folder, prints the result, and keeps running. */
 const program = (way: Way): string => `
   const { ${way.name}: lock } = await import(${JSON.stringify(lockModule)});
   try { await lock(process.argv[1]); process.stdout.write('held\\n'); setInterval(() => {}, 1000); }
@@ -32,7 +32,7 @@ function aLocker(lock: Way, folder: string): Locker {
   });
   const result = new Promise<string>((resolved) => {
     child.stdout?.once('data', (text: Buffer) => resolved(text.toString().trim()));
-    child.once('close', (code) => resolved(`exit ${code}`)); // At 'exit' its words may still be on their way.
+    child.once('close', (code) => resolved(`exit ${code}`)); // At 'exit', output may still be pending.
   });
   return { child, result };
 }
@@ -66,7 +66,7 @@ for (const way of [lockBySocket, lockByFile]) {
   const Lock = suite(`folder lock: ${way.name}`);
   const refusal = (folder: string): Promise<Error | null> => refusalOf(way, folder);
 
-  Lock('a second process is refused, and told the folder and who holds it', () =>
+  Lock('a second process is refused with an error that names the folder and its holder', () =>
     inFolder(async (folder) => {
       const holder = aLocker(way, folder);
       assert.is(await holder.result, 'held');
@@ -92,7 +92,7 @@ for (const way of [lockBySocket, lockByFile]) {
     }),
   );
 
-  Lock('a stopped process still holds', () =>
+  Lock('a suspended process keeps the lock', () =>
     inFolder(async (folder) => {
       const holder = aLocker(way, folder);
       assert.is(await holder.result, 'held');
@@ -103,7 +103,7 @@ for (const way of [lockBySocket, lockByFile]) {
     }),
   );
 
-  Lock('of two that start at the same time exactly one wins', () =>
+  Lock('exactly one of several processes that start at the same time wins', () =>
     inFolder(async (folder) => {
       for (let i = 0; i < 3; i++) {
         const lockers = [aLocker(way, folder), aLocker(way, folder), aLocker(way, folder)];
@@ -115,7 +115,7 @@ for (const way of [lockBySocket, lockByFile]) {
     }),
   );
 
-  Lock('of many that compete within one process exactly one wins, whatever the dead left behind', () =>
+  Lock('exactly one of many contenders in one process wins, despite stale locks', () =>
     inFolder(async (folder) => {
       for (let round = 0; round < (way === lockBySocket ? 30 : 5); round++) {
         const tries = await Promise.allSettled(Array.from({ length: 8 }, () => way(folder)));
@@ -126,7 +126,7 @@ for (const way of [lockBySocket, lockByFile]) {
     }),
   );
 
-  Lock('a released folder may be locked again, also by the same process', () =>
+  Lock('a released folder can be locked again, even by the same process', () =>
     inFolder(async (folder) => {
       const lock = await way(folder);
       assert.instance(await refusal(folder), FolderLocked);
@@ -135,7 +135,7 @@ for (const way of [lockBySocket, lockByFile]) {
     }),
   );
 
-  Lock('a folder with a path longer than a socket address may be locked', () =>
+  Lock('a folder whose path is too long for a socket address can be locked', () =>
     inFolder(
       async (folder) => {
         const lock = await way(folder);
@@ -150,10 +150,10 @@ for (const way of [lockBySocket, lockByFile]) {
   Lock.run();
 }
 
-const Refused = suite('folder lock: what the system refuses');
+const Refused = suite('folder lock: failing system calls');
 const Traced = allowed(reasonAgainstTracing()) ? Refused : Refused.skip;
 
-/** A process that locks the folder twice, where a system call fails; gives what the second time was told. */
+/** Runs a process that locks the folder twice while a system call fails. Returns the second attempt's error message. */
 function secondTry(folder: string, call: string, code: string): string {
   const twice = `
     const { lockFolder } = await import(${JSON.stringify(lockModule)});
@@ -167,15 +167,15 @@ function secondTry(folder: string, call: string, code: string): string {
   return stdout + stderr;
 }
 
-// As in a Windows folder under WSL (https://github.com/microsoft/WSL/issues/5961), and in many shared ones.
-Traced('where there are no sockets, a file is locked', () =>
+// This happens in Windows folders under WSL (https://github.com/microsoft/WSL/issues/5961), and in many shared folders.
+Traced('falls back to a file lock where sockets are not supported', () =>
   inFolder(async (folder) => {
     assert.match(secondTry(folder, 'bind', 'EOPNOTSUPP'), /is in use by another process \(pid \d+ on /);
     assert.ok(existsSync(join(folder, '.lock')));
   }),
 );
 
-Traced("another user's lock is told as that, with its owner", () =>
+Traced('a lock that belongs to another user is reported as such, with its owner', () =>
   inFolder(async (folder) => {
     const said = secondTry(folder, 'connect', 'EACCES');
     assert.match(said, `another user's process has locked ${folder}, and may still run`);
