@@ -1,4 +1,4 @@
-/** What every Disk promises (ports.ts), asked of the real one, of the one in memory, and of the one that crashes. */
+/** The contract of the Disk port (ports.ts), tested against the real disk, the in-memory disk and the simulated one. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,12 +12,12 @@ import { aDiskWorld } from '../support/logWorld.ts';
 
 interface Subject {
   readonly disk: Disk;
-  /** Moves virtual time, where there is any. */
+  /** Advances virtual time, if the disk uses it. */
   readonly settle: () => void;
   readonly end: () => void;
 }
 
-/** As this system writes, or as another one does. */
+/** A real folder, written to the way it would be on `platform`. */
 const onFolder = (platform: NodeJS.Platform) => (): Subject => {
   const folder = mkdtempSync(join(tmpdir(), 'disk-'));
   const disk = fileDisk(folder, fileSystemOf(platform, 0));
@@ -50,7 +50,7 @@ for (const [name, make] of Object.entries(subjects)) {
     });
   };
 
-  onDisk('a created file is zeros of its full length, and listed', async (disk, ask) => {
+  onDisk('a new file is zero-filled to its full length and is listed', async (disk, ask) => {
     assert.equal(got(await ask((done: DiskCallback<readonly string[]>) => disk.list(done))), []);
     const file = got(await ask((done: DiskCallback<DiskFile>) => disk.create('segment-1', 3_000_000, done)));
     assert.is(file.name, 'segment-1');
@@ -60,7 +60,7 @@ for (const [name, make] of Object.entries(subjects)) {
     assert.equal(got(await ask((done: DiskCallback<readonly string[]>) => disk.list(done))), ['segment-1']);
   });
 
-  onDisk('parts are written one after the other, and what stands around them stays', async (disk, ask) => {
+  onDisk('parts are written consecutively, and the bytes around them are unchanged', async (disk, ask) => {
     const file = got(await ask((done: DiskCallback<DiskFile>) => disk.create('a', 64, done)));
     got(await ask((done: DiskCallback) => file.write(0, [Buffer.alloc(64, 1)], done)));
     const parts = [Buffer.from([2, 3]), Buffer.alloc(0), Buffer.from([4])];
@@ -71,7 +71,7 @@ for (const [name, make] of Object.entries(subjects)) {
     assert.equal([...bytes], [1, 1, 2, 3, 4, 1]);
   });
 
-  onDisk('thousands of parts go in one write', async (disk, ask) => {
+  onDisk('one write can have thousands of parts', async (disk, ask) => {
     const file = got(await ask((done: DiskCallback<DiskFile>) => disk.create('a', 10_000, done)));
     const parts = Array.from({ length: 5000 }, (_, i) => Buffer.from([i % 251, i % 13]));
     got(await ask((done: DiskCallback) => file.write(0, parts, done)));
@@ -79,27 +79,27 @@ for (const [name, make] of Object.entries(subjects)) {
     assert.ok(bytes.equals(Buffer.concat(parts)));
   });
 
-  onDisk('a write without parts makes earlier ones durable, and changes nothing', async (disk, ask) => {
+  onDisk('a write without parts succeeds and changes nothing', async (disk, ask) => {
     const file = got(await ask((done: DiskCallback<DiskFile>) => disk.create('a', 8, done)));
     got(await ask((done: DiskCallback) => file.write(8, [], done)));
     assert.is(file.bytes, 8);
   });
 
-  onDisk('a read gives less than asked only at the end of the file', async (disk, ask) => {
+  onDisk('a read returns fewer bytes than requested only at the end of the file', async (disk, ask) => {
     const file = got(await ask((done: DiskCallback<DiskFile>) => disk.create('a', 100, done)));
     assert.is(got(await ask((done: DiskCallback<Buffer>) => file.read(90, 50, done))).length, 10);
     assert.is(got(await ask((done: DiskCallback<Buffer>) => file.read(100, 50, done))).length, 0);
     assert.is(got(await ask((done: DiskCallback<Buffer>) => file.read(50, 0, done))).length, 0);
   });
 
-  onDisk('what was read does not change with later writes', async (disk, ask) => {
+  onDisk('a buffer that was read is not changed by later writes', async (disk, ask) => {
     const file = got(await ask((done: DiskCallback<DiskFile>) => disk.create('a', 8, done)));
     const bytes = got(await ask((done: DiskCallback<Buffer>) => file.read(0, 8, done)));
     got(await ask((done: DiskCallback) => file.write(0, [Buffer.alloc(8, 7)], done)));
     assert.equal([...bytes], [0, 0, 0, 0, 0, 0, 0, 0]);
   });
 
-  onDisk('a file that is not there is missing, one that is cannot be made again', async (disk, ask) => {
+  onDisk('using an absent file reports missing, and creating an existing one reports exists', async (disk, ask) => {
     assert.is(kindOf(await ask((done: DiskCallback<DiskFile>) => disk.open('a', done))), 'missing');
     assert.is(kindOf(await ask((done: DiskCallback) => disk.remove('a', done))), 'missing');
     assert.is(kindOf(await ask((done: DiskCallback) => disk.rename('a', 'b', done))), 'missing');
@@ -107,7 +107,7 @@ for (const [name, make] of Object.entries(subjects)) {
     assert.is(kindOf(await ask((done: DiskCallback<DiskFile>) => disk.create('a', 8, done))), 'exists');
   });
 
-  onDisk('a rename replaces the file of the new name, and the open file stays usable', async (disk, ask) => {
+  onDisk('a rename replaces the target, and the open file stays usable', async (disk, ask) => {
     const a = got(await ask((done: DiskCallback<DiskFile>) => disk.create('segment-a', 8, done)));
     got(await ask((done: DiskCallback<DiskFile>) => disk.create('segment-b', 4, done)));
     got(await ask((done: DiskCallback) => disk.rename('segment-a', 'segment-b', done)));
@@ -123,7 +123,7 @@ for (const [name, make] of Object.entries(subjects)) {
     assert.equal(got(await ask((done: DiskCallback<readonly string[]>) => disk.list(done))), []);
   });
 
-  onDisk('a file that is closed while it is read still answers', async (disk, ask) => {
+  onDisk('a read completes even if the file is closed meanwhile', async (disk, ask) => {
     const file = got(await ask((done: DiskCallback<DiskFile>) => disk.create('a', 5000, done)));
     const read = ask((done: DiskCallback<Buffer>) => {
       file.read(0, 5000, done);
@@ -132,7 +132,7 @@ for (const [name, make] of Object.entries(subjects)) {
     assert.is(got(await read).length, 5000);
   });
 
-  onDisk('a file that is closed while it is written still answers', async (disk, ask) => {
+  onDisk('a write completes even if the file is closed meanwhile', async (disk, ask) => {
     const file = got(await ask((done: DiskCallback<DiskFile>) => disk.create('a', 5000, done)));
     const write = ask((done: DiskCallback) => {
       file.write(0, Array<Buffer>(5000).fill(Buffer.from([7])), done);
@@ -141,7 +141,7 @@ for (const [name, make] of Object.entries(subjects)) {
     got(await write);
   });
 
-  onDisk('says how much room there is', async (disk, ask) => {
+  onDisk('reports the free and total space', async (disk, ask) => {
     type Space = { readonly freeBytes: number; readonly totalBytes: number };
     const { freeBytes, totalBytes } = got(await ask((done: DiskCallback<Space>) => disk.space(done)));
     assert.ok(freeBytes > 0 && freeBytes <= totalBytes);
@@ -152,7 +152,7 @@ for (const [name, make] of Object.entries(subjects)) {
 
 type Ask = <T>(begin: (done: DiskCallback<T>) => void) => Promise<DiskOutcome<T>>;
 
-/** P2: the answer comes once, and not before the call has returned. */
+/** Also asserts that the callback is called exactly once, and not before the call has returned. */
 async function answerOf<T>(begin: (done: DiskCallback<T>) => void, settle: () => void): Promise<DiskOutcome<T>> {
   let answers = 0;
   let returned = false;
@@ -175,7 +175,7 @@ function got<T>(outcome: DiskOutcome<T>): T {
 
 const kindOf = <T>(outcome: DiskOutcome<T>): string => (outcome.ok ? 'ok' : outcome.error.kind);
 
-const Particular = suite('disk contract: what is particular');
+const Particular = suite('disk contract: specific implementations');
 
 Particular('with the log in memory, segments live there and everything else on the real disk', async () => {
   const real = memoryDisk();
@@ -189,7 +189,7 @@ Particular('with the log in memory, segments live there and everything else on t
   assert.is(got(await ask((done: DiskCallback<readonly string[]>) => disk.list(done))).length, 3);
 });
 
-Particular('a folder without room says full, and gives back what it took', async () => {
+Particular('a disk without room reports full and releases the space that it took', async () => {
   const { platter, clock } = aDiskWorld(1, { totalBytes: 100 });
   const ask: Ask = (begin) => answerOf(begin, () => clock.advance(1000));
   assert.is(kindOf(await ask((done: DiskCallback<DiskFile>) => platter.disk.create('a', 101, done))), 'full');
@@ -221,7 +221,7 @@ Particular('a power cut keeps any subset of the sectors that were not fsynced, a
   assert.ok([...seen].every((sectors) => /^1[12][02][02]$/.test(sectors)));
 });
 
-Particular('what a killed process wrote and did not fsync is there, until the power goes', () => {
+Particular('data that a killed process wrote without fsync is readable until a power cut', () => {
   const lost = new Set<number | undefined>();
   for (let seed = 0; seed < 20; seed++) {
     const { platter, clock } = aDiskWorld(seed);
@@ -236,7 +236,7 @@ Particular('what a killed process wrote and did not fsync is there, until the po
   assert.is(lost.size, 2);
 });
 
-Particular('what a killed process made is named, until the power goes; once listed it stays', () => {
+Particular('a file that a killed process created can vanish in a power cut, unless it has been listed since', () => {
   for (const isListed of [true, false]) {
     const kept = new Set<boolean>();
     for (let seed = 0; seed < 20; seed++) {
@@ -253,7 +253,7 @@ Particular('what a killed process made is named, until the power goes; once list
   }
 });
 
-Particular('a write syncs what it writes; one without parts all that a killed process left in the file', () => {
+Particular('a write syncs only its own data, and an empty write syncs everything that a killed process left in the file', () => {
   for (const parts of [[Buffer.alloc(512, 2)], []]) {
     const left = new Set<number | undefined>();
     for (let seed = 0; seed < 20; seed++) {
@@ -270,7 +270,7 @@ Particular('a write syncs what it writes; one without parts all that a killed pr
   }
 });
 
-Particular('a failed fsync forgets: a later one does not save what it lost', () => {
+Particular('data dropped by a failed fsync is not saved by a later fsync', () => {
   const found = new Set<number | undefined>();
   for (let seed = 0; seed < 20; seed++) {
     const { platter, clock } = aDiskWorld(seed);

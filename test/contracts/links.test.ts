@@ -15,12 +15,12 @@ const greetingDeadlineMs = 2_000;
 
 interface World {
   links(id: NodeId): Promise<Links>;
-  /** From now on the host of this id takes what is sent to it and says nothing. */
+  /** From now on, this node's host accepts data but never answers. */
   silence(id: NodeId): Promise<void>;
   kill(id: NodeId): void;
-  /** Lets things happen until the condition holds; fails when it does not in bounded time. */
+  /** Runs until the condition holds. Fails if that does not happen in bounded time. */
   until(condition: () => boolean, what: string): Promise<void>;
-  /** Lets everything happen that is under way. */
+  /** Runs until everything in flight has completed. */
   settle(): Promise<void>;
   end(): Promise<void>;
 }
@@ -47,7 +47,7 @@ function realWorld(): World {
   const running = new Map<NodeId, WebSocketLinks>();
   const silent: Server[] = [];
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-  for (const id of [1, 2, 3]) addresses.set(id, { host: '127.0.0.1', port: 1 }); // Nobody listens on port 1.
+  for (const id of [1, 2, 3]) addresses.set(id, { host: '127.0.0.1', port: 1 }); // Nothing listens on port 1.
   return {
     links: async (self) => {
       const options = { self, peers: addresses, host: '127.0.0.1', port: 0, secret: 'a secret', greetingDeadlineMs };
@@ -65,7 +65,7 @@ function realWorld(): World {
     },
     kill: (id) => void running.get(id)?.stop(),
     until: async (condition, what) => {
-      const deadline = performance.now() + 30_000; // A hang, not a measure.
+      const deadline = performance.now() + 30_000; // Detects a hang; not a speed check.
       while (!condition()) {
         if (performance.now() > deadline) throw new Error(`never: ${what}`);
         await turn();
@@ -81,7 +81,7 @@ function realWorld(): World {
   };
 }
 
-/** Handlers that note what they hear; after `closed` they must hear nothing. */
+/** Handlers that record their calls. There must be none after `closed`. */
 class Ear implements ConnectionHandlers {
   readonly frames: Buffer[] = [];
   readonly closes: CloseReason[] = [];
@@ -140,12 +140,12 @@ function contract(name: string, aWorld: () => World): void {
     });
   };
 
-  it('tells both sides who the other is, and who dialled', async (world) => {
+  it('tells each side who its peer is and which side dialled', async (world) => {
     const { here, there } = await aPair(world);
     assert.equal([here.peer, here.dialled, there.peer, there.dialled], [1, true, 2, false]);
   });
 
-  it('tells who is called which process calls, the same one each time', async (world) => {
+  it('tells the listener which process is dialling, with the same value each time', async (world) => {
     const { here, there, dial } = await aPair(world);
     const again = await dial();
     assert.is(here.caller, null);
@@ -154,7 +154,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.match(there.caller?.host ?? '', /^machine 2$|^127\.0\.0\.1$/);
   });
 
-  it('tells who calls at which address it has reached the other side', async (world) => {
+  it('tells the dialler at which address it reached the peer', async (world) => {
     const { here, there } = await aPair(world);
     assert.match(here.address ?? '', /^machine 1:1$|^127\.0\.0\.1:\d+$/);
     assert.is(there.address, undefined);
@@ -180,7 +180,7 @@ function contract(name: string, aWorld: () => World): void {
     );
   });
 
-  it('keeps the order of many small frames, of one turn and of several', async (world) => {
+  it('keeps many small frames in order, within and across event loop turns', async (world) => {
     const { here, far } = await aPair(world);
     const sent: string[] = [];
     for (let turn = 0; turn < 20; turn++) {
@@ -191,7 +191,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.equal(far.texts, sent);
   });
 
-  it('carries what is sent while the connection is being announced', async (world) => {
+  it('delivers frames sent from within the callback that announces the connection', async (world) => {
     const one = await world.links(1);
     const two = await world.links(2);
     const far = new Ear();
@@ -225,7 +225,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.equal(near.closes, []);
   });
 
-  it('reports a close once on each side, with the reason and whose it was', async (world) => {
+  it('reports a close once on each side, with the reason and which side closed', async (world) => {
     const { near, here, far } = await aPair(world);
     here.close('CONFIG_MISMATCH: other members');
     here.close('again');
@@ -258,7 +258,7 @@ function contract(name: string, aWorld: () => World): void {
 
   it('drops what is sent after a close', async (world) => {
     const { here, far } = await aPair(world);
-    // The network may take the first at once; what follows in the same turn is held.
+    // The network may accept the first frame at once. Later frames in the same turn are buffered.
     for (let n = 0; n < 2; n++) here.send(Buffer.alloc(1_500_000));
     assert.ok(here.bufferedBytes > 0);
     here.close('done');
@@ -280,7 +280,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.equal([near.frames.length, near.late], [0, []]);
   });
 
-  it('counts in bufferedBytes what the network has not taken yet', async (world) => {
+  it('counts in bufferedBytes what the network has not accepted yet', async (world) => {
     const { here, far } = await aPair(world);
     assert.is(here.bufferedBytes, 0);
     for (let n = 0; n < 32; n++) here.send(Buffer.alloc(1_000_000));
@@ -289,7 +289,7 @@ function contract(name: string, aWorld: () => World): void {
     await world.until(() => here.bufferedBytes === 0, 'an empty buffer');
   });
 
-  it('counts in receivedBytes what has come in', async (world) => {
+  it('counts incoming data in receivedBytes', async (world) => {
     const { here, far } = await aPair(world);
     const there = far.connection as Connection;
     const before = there.receivedBytes;
@@ -299,7 +299,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.ok(here.receivedBytes < 100_000);
   });
 
-  it('closes the connection on an own frame that is too long', async (world) => {
+  it('closes the connection when an outgoing frame is too large', async (world) => {
     const { near, here, far } = await aPair(world);
     here.send(Buffer.alloc(maxFrameBytes + 1));
     await world.until(() => near.closes.length > 0 && far.closes.length > 0, 'closed');
@@ -308,7 +308,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.equal(far.frames, []);
   });
 
-  it('lets several connections of one pair live side by side', async (world) => {
+  it('allows several simultaneous connections between two nodes', async (world) => {
     const { here, far, dial, near } = await aPair(world);
     const second = await dial();
     here.send(Buffer.from('first'));
@@ -322,7 +322,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.equal(second.near.closes, []);
   });
 
-  it('reports a dial as refused when nobody listens there', async (world) => {
+  it('reports a dial as refused when the peer is not running', async (world) => {
     const two = await world.links(2);
     const near = new Ear();
     two.dial(1, near);
@@ -334,7 +334,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.match(near.closes[0]?.reason ?? '', /refused/i);
   });
 
-  it('takes no connection before the node listens', async (world) => {
+  it('accepts no connection before the node listens', async (world) => {
     await world.links(1);
     const two = await world.links(2);
     const near = new Ear();
@@ -343,7 +343,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.equal([near.connection, near.closes[0]?.byThisSide], [undefined, false]);
   });
 
-  it('takes calls of the lower id as well: it may be unknown there', async (world) => {
+  it('accepts a connection from a lower id too, because that node may be unknown to the listener', async (world) => {
     const one = await world.links(1);
     const two = await world.links(2);
     const near = new Ear();
@@ -353,7 +353,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.is(near.connection?.peer, 2);
   });
 
-  it('gives up a dial of a silent host at the deadline; that is no word of the other side', async (world) => {
+  it('times out when dialling a silent host, and reports the close as its own', async (world) => {
     const two = await world.links(2);
     await world.silence(1);
     const near = new Ear();
@@ -364,7 +364,7 @@ function contract(name: string, aWorld: () => World): void {
     assert.is(near.connection, undefined);
   });
 
-  it('tells a peer when the other node ends', async (world) => {
+  it('notifies a peer when the other node exits', async (world) => {
     const { near } = await aPair(world);
     world.kill(1);
     await world.until(() => near.closes.length > 0, 'closed');
