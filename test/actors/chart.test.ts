@@ -1,4 +1,4 @@
-/** Statecharts as data: the drawing of a machine is made from this, so nothing may be missing. */
+/** Statecharts exported as data. The diagrams are drawn from this export, so it must be complete. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyStateMachine, createActor, setup } from 'xstate';
@@ -29,7 +29,7 @@ interface StateNode {
 const rootOf = (machine: AnyStateMachine): StateNode => (machine as unknown as { root: StateNode }).root;
 const nodesOf = (node: StateNode): StateNode[] => [node, ...Object.values(node.states).flatMap(nodesOf)];
 
-/** Small, and has one of everything. */
+/** A small machine that uses every feature once. */
 const sample = setup({
   types: { events: {} as { type: 'go' } | { type: 'stay' } },
   guards: { may: () => true },
@@ -56,7 +56,7 @@ const sample = setup({
 const Chart = suite('chart');
 
 for (const [name, machine] of Object.entries(machines)) {
-  Chart(`${name}: has every state and every transition, the ones without an event too`, () => {
+  Chart(`${name}: includes every state and transition, even eventless ones`, () => {
     const chart = chartOf(machine);
     const nodes = nodesOf(rootOf(machine));
     assert.is(chart.id, name);
@@ -76,7 +76,7 @@ for (const [name, machine] of Object.entries(machines)) {
     assert.is(new Set(chart.edges.map(({ id }) => id)).size, chart.edges.length, 'ids of edges');
   });
 
-  Chart(`${name}: is drawn with words that people read`, () => {
+  Chart(`${name}: has human-readable labels`, () => {
     const { edges, states } = chartOf(machine);
     const words = [
       ...edges.flatMap(({ event, guard, actions }) => [event, guard ?? '', ...actions]),
@@ -89,7 +89,7 @@ for (const [name, machine] of Object.entries(machines)) {
   });
 }
 
-Chart('tells guards, actions, delays and what a state is', () => {
+Chart('includes guards, actions, delays and state types', () => {
   const { states, edges } = chartOf(sample);
   assert.equal(
     states.map(({ id, parent, label, type, initial }) => [id, parent, label, type, initial]),
@@ -116,7 +116,7 @@ Chart('tells guards, actions, delays and what a state is', () => {
   );
 });
 
-Chart('has a hash that stays with what is drawn, and changes with it', () => {
+Chart('has a hash that changes only when the diagram changes', () => {
   assert.is(chartOf(sample).hash, chartOf(sample).hash);
   assert.match(chartOf(sample).hash, /^[0-9a-f]{16}$/);
   const other = setup({}).createMachine({ id: 'sample', initial: 'b', states: { a: {}, b: {} } });
@@ -125,13 +125,13 @@ Chart('has a hash that stays with what is drawn, and changes with it', () => {
   assert.is(new Set(hashes).size, 3);
 });
 
-Chart('of a node come with those of all its actors, each once', () => {
+Chart('lists the charts of all actors of a node, each once', () => {
   const charts = chartsOf(machines.node as AnyStateMachine);
   assert.equal(charts.map(({ id }) => id).sort(), Object.keys(machines).sort());
   assert.is(chartsOf(machines.node as AnyStateMachine), charts, 'they are made once');
 });
 
-Chart('names the active states of a running actor as the drawing does', () => {
+Chart('reports the active states of a running actor by their ids in the chart', () => {
   const clock = new VirtualClock();
   const actor = createActor(sample, { clock });
   actor.start();

@@ -28,7 +28,7 @@ const sendIt = (clock: LamportClock, frame: Frame): void => clock.receive({ type
 const receiveIt = (clock: LamportClock, frame: Frame, lamport: number): void =>
   clock.receive({ type: 'frame.received', peer: 2, connection: 1, frame, lamport, roundTripSentAt: -1, rttMs: -1 });
 
-Clock('work that is sent carries a time of its own (A2)', () => {
+Clock('each protocol frame that is sent gets its own timestamp', () => {
   const { clock, ear } = aClock(10);
   sendIt(clock, probe);
   sendIt(clock, probe);
@@ -41,7 +41,7 @@ Clock('work that is sent carries a time of its own (A2)', () => {
   );
 });
 
-Clock('pings, greetings and looking are no event of the log: they carry the time and do not move it (A2)', () => {
+Clock('pings, handshakes and monitoring frames carry the time but do not tick the clock', () => {
   for (const frame of [ping, hello, greeted, proposal, watch, view]) {
     const { clock } = aClock(10);
     sendIt(clock, frame);
@@ -53,7 +53,7 @@ Clock('pings, greetings and looking are no event of the log: they carry the time
   }
 });
 
-Clock('what is received is after what was sent, and after all that happened here (A2)', () => {
+Clock('a received frame moves the clock past both the sender and the local time', () => {
   const { clock } = aClock(10);
   receiveIt(clock, probe, 40);
   assert.is(clock.time, 41);
@@ -61,7 +61,7 @@ Clock('what is received is after what was sent, and after all that happened here
   assert.is(clock.time, 42);
 });
 
-Clock('a batch gets one time an entry, behind the clock and behind the log', () => {
+Clock('a batch gets one timestamp per entry, later than both the clock and the log', () => {
   const { clock, ear } = aClock(10);
   clock.receive({ type: 'batch.stamp', epoch: 5, count: 3, floor: 7 });
   assert.is(clock.time, 13);
@@ -73,7 +73,7 @@ Clock('a batch gets one time an entry, behind the clock and behind the log', () 
   ]);
 });
 
-Clock('no peer moves it beyond 2^52 (§9, guard)', () => {
+Clock('a peer cannot move the clock beyond 2^52 (§9)', () => {
   const { clock } = aClock(1);
   receiveIt(clock, ping, Number.MAX_SAFE_INTEGER);
   assert.is(clock.time, maxPeerLamport);
@@ -82,7 +82,7 @@ Clock('no peer moves it beyond 2^52 (§9, guard)', () => {
   assert.is(maxPeerLamport, 2 ** 52);
 });
 
-Clock('the number never goes back, and no two events of this node have the same (A1)', () => {
+Clock('the clock never goes backwards, and no two local events share a timestamp', () => {
   const dice = new SeededDice('lamport');
   const { clock, ear } = aClock(5);
   let before = clock.time;
@@ -99,7 +99,7 @@ Clock('the number never goes back, and no two events of this node have the same 
   for (let i = 1; i < firsts.length; i++) assert.ok((firsts[i] as number) > (firsts[i - 1] as number));
 });
 
-Clock('hands each frame to the actor that deals with it', () => {
+Clock('routes each frame to the actor that handles it', () => {
   const expected = {
     formation: ['hello', 'proposal'],
     election: ['ping', 'probe', 'probeOk', 'probeNo', 'prepare', 'promise', 'nack', 'handover'],

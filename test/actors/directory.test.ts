@@ -1,4 +1,4 @@
-/** Who tells whom where the voters are. */
+/** How nodes share the voters' addresses with each other. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Addresses, addressAt, Directory } from '../../actors/directory.ts';
@@ -8,7 +8,7 @@ import { aScope, type Ear } from '../support/actorWorld.ts';
 
 const roster: Roster = new Map([1, 2, 3].map((id) => [id, `disk ${id}`]));
 const formed = formedWith(roster);
-/** 4 has taken the place of 1. */
+/** Node 4 has replaced node 1. */
 const changed = new Configuration({
   format: 2,
   revision: 9,
@@ -29,7 +29,7 @@ interface DirectoryWorld {
   readonly leaves: (peer: number) => void;
   readonly hears: (revision: number, ...places: readonly (readonly [number, string])[]) => void;
 }
-/** Of node 2. */
+/** The directory of node 2. */
 function aDirectory(configuration = formed): DirectoryWorld {
   const { scope, ear } = aScope();
   const addresses: Addresses = new Map();
@@ -59,7 +59,7 @@ const toldTo = ({ ear }: DirectoryWorld, peer: number): readonly string[] =>
 
 const Telling = suite('directory');
 
-Telling('tells a newcomer where the voters are that it knows, and again when another one comes (A2)', () => {
+Telling('sends a new node the voter addresses that it knows, and again when another voter connects', () => {
   const world = aDirectory();
   world.greets(3);
   world.greets(7);
@@ -74,7 +74,7 @@ Telling('tells a newcomer where the voters are that it knows, and again when ano
   assert.is(toldTo(world, 7).length, 3, 'it may have forgotten');
 });
 
-Telling('tells those that formed the cluster nothing while nobody else votes (A1)', () => {
+Telling('sends nothing to the founders as long as they are the only voters', () => {
   const world = aDirectory();
   for (const id of [1, 3]) world.greets(id);
   assert.equal(world.ear.framesOf('voters'), []);
@@ -84,7 +84,7 @@ Telling('tells those that formed the cluster nothing while nobody else votes (A1
   assert.equal(toldTo(world, 3), ['3@host3:1 4@four:1']);
 });
 
-Telling('has links made to those that it hears of, and tells nobody of it (A2)', () => {
+Telling('has the node connect to peers that it hears about, but does not pass their addresses on', () => {
   const world = aDirectory();
   world.greets(7);
   world.ear.forget();
@@ -94,7 +94,7 @@ Telling('has links made to those that it hears of, and tells nobody of it (A2)',
   assert.is(addressAt(world.addresses, 3, 0), 'three:1');
 });
 
-Telling('believes nobody whose log says less than its own', () => {
+Telling('ignores addresses from a peer with an older configuration', () => {
   const world = aDirectory(changed);
   world.hears(8, [1, 'one:1']);
   assert.equal(world.ear.story, []);
@@ -104,7 +104,7 @@ Telling('believes nobody whose log says less than its own', () => {
 });
 
 Telling(
-  'keeps an address that it knows where another node or the log knows none, and tries several in turn (A3)',
+  'keeps a known address when a peer or the log has none, and tries several addresses in turn',
   () => {
     const world = aDirectory(changed);
     world.greets(4, '');
@@ -122,7 +122,7 @@ Telling(
   },
 );
 
-Telling('says the same again once its log says more: it may not have been believed before', () => {
+Telling('resends the addresses when the revision increases, because the peer may have ignored them before', () => {
   const world = aDirectory(changed);
   world.greets(7);
   const later = new Configuration({ ...changed, revision: 12 });

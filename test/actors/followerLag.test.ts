@@ -1,11 +1,11 @@
-/** How far followers are behind, as a leader knows it. */
+/** How a leader measures the lag of its followers. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { FollowerLag } from '../../actors/pipeline/followerLag.ts';
 
-const Lagging = suite('lag of followers');
+const Lagging = suite('follower lag');
 
-Lagging('is not known before a follower was heard, and nothing once it has all', () => {
+Lagging('is unknown before the first ACK, and zero once the follower has caught up', () => {
   const lag = new FollowerLag();
   lag.appended(5, 1000);
   assert.is(lag.of(2, 5, 2000), null);
@@ -13,7 +13,7 @@ Lagging('is not known before a follower was heard, and nothing once it has all',
   assert.equal(lag.of(2, 5, 2000), { entries: 0, ms: 0 });
 });
 
-Lagging('counts from the first entry that the follower lacks, also while it is away', () => {
+Lagging('is measured from the first entry that the follower lacks, and keeps growing while it is away', () => {
   const lag = new FollowerLag();
   for (let second = 0; second < 10; second++) lag.appended(10 * (second + 1), 1000 * second);
   lag.acknowledged(2, 30);
@@ -25,7 +25,7 @@ Lagging('counts from the first entry that the follower lacks, also while it is a
   assert.equal(lag.of(2, 100, 9500), { entries: 5, ms: 500 });
 });
 
-Lagging('keeps few marks of many appends: it is too small by a tenth of a second at most (A2)', () => {
+Lagging('samples the appends, and so underestimates by at most a tenth of a second', () => {
   const lag = new FollowerLag();
   for (let ms = 0; ms < 2000; ms++) lag.appended(ms + 1, ms);
   lag.acknowledged(2, 950);

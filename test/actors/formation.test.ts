@@ -1,4 +1,4 @@
-/** Who the voters of a cluster are: R25. */
+/** Cluster formation: deciding which nodes are the voters (R25). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LinkEvent } from '../../actors/events.ts';
@@ -42,21 +42,21 @@ const bound = (nodeId: number): Identity => ({ ...virgin(nodeId), clusterId: 'ou
 
 const old = (more: Partial<Hello>): Hello => aHello(2, { about: null, ...more });
 
-const Judging = suite('judging a HELLO (R25)');
+const Judging = suite('validating a HELLO (R25)');
 
 for (const [name, mine, hello, verdict] of [
   ['a member', bound(1), aHello(2, { clusterId: 'ours' }), 'accept'],
   ['a member that has not heard of the cluster', bound(1), aHello(2), 'wait'],
-  ['anybody, while this node belongs to none', virgin(1), aHello(2), 'wait'],
-  ['a member of a cluster, while this node belongs to none', virgin(1), aHello(2, { clusterId: 'ours' }), 'wait'],
+  ['any node, while this one has no cluster', virgin(1), aHello(2), 'wait'],
+  ['a member of a cluster, while this node has none', virgin(1), aHello(2, { clusterId: 'ours' }), 'wait'],
   ['another cluster', bound(1), aHello(2, { clusterId: 'theirs' }), 'mismatch'],
-  ['other voters, by its PEERS alone', bound(1), aHello(2, { clusterId: 'ours', membership: [1, 2] }), 'accept'],
-  ['other voters, while both are virgin', virgin(1), aHello(2, { membership: [1, 2, 4] }), 'mismatch'],
+  ['a member whose PEERS differ', bound(1), aHello(2, { clusterId: 'ours', membership: [1, 2] }), 'accept'],
+  ['different voters, while both nodes are fresh', virgin(1), aHello(2, { membership: [1, 2, 4] }), 'mismatch'],
   ['another disk', bound(1), aHello(2, { clusterId: 'ours', incarnation: 'new' }), 'accept'],
-  ['an emptied disk', bound(1), aHello(2, { incarnation: 'new' }), 'wait'],
-  ['a stranger', bound(1), aHello(9, { clusterId: 'ours' }), 'accept'],
-  ['other voters, of an old release', bound(1), old({ clusterId: 'ours', membership: [1, 2] }), 'mismatch'],
-  ['another disk, of an old release', bound(1), old({ clusterId: 'ours', incarnation: 'new' }), 'incarnation'],
+  ['a wiped disk', bound(1), aHello(2, { incarnation: 'new' }), 'wait'],
+  ['an unknown node', bound(1), aHello(9, { clusterId: 'ours' }), 'accept'],
+  ['an old release with other voters', bound(1), old({ clusterId: 'ours', membership: [1, 2] }), 'mismatch'],
+  ['an old release on another disk', bound(1), old({ clusterId: 'ours', incarnation: 'new' }), 'incarnation'],
   ['another version', bound(1), aHello(2, { clusterId: 'ours', version: 2 }), 'version'],
 ] as const)
   Judging(`${name}: ${verdict}`, () => {
@@ -64,7 +64,7 @@ for (const [name, mine, hello, verdict] of [
     assert.is(judgement.kind === 'refuse' ? judgement.because : judgement.kind, verdict);
   });
 
-Judging('an old release in a cluster that has agreed on a format which it does not know (R40): version', () => {
+Judging('an old release that does not know the agreed format of the cluster (R40): version', () => {
   const judgement = judge(bound(1), old({ clusterId: 'ours' }), 2);
   assert.ok(judgement.kind === 'refuse' && judgement.because === 'version' && /run a newer one/.test(judgement.reason));
   assert.is(judge(bound(1), aHello(2, { clusterId: 'ours' }), 3).kind, 'accept');
@@ -107,7 +107,7 @@ function aFormation(identity: Identity, more: Partial<FormationInput> = {}): For
 }
 const persists = (world: FormationWorld) => world.ear.named('writer', 'roster.persist');
 
-Forming('the lowest id draws the cluster when it has heard all, and persists before it proposes (A1)', () => {
+Forming('the lowest id forms the cluster once it has heard all voters, and persists the roster before proposing it', () => {
   const world = aFormation(virgin(1));
   world.hello(2);
   assert.equal(persists(world), []);
@@ -125,13 +125,13 @@ Forming('the lowest id draws the cluster when it has heard all, and persists bef
   assert.is(world.ear.named('election', 'node.bound').length, 1);
 });
 
-Forming('nobody else draws', () => {
+Forming('no other node forms the cluster', () => {
   const world = aFormation(virgin(2));
   for (const from of [1, 3]) world.hello(from);
   assert.equal(persists(world), []);
 });
 
-Forming('with connections that are open now: one that has gone does not count', () => {
+Forming('only connected peers count toward forming the cluster', () => {
   const world = aFormation(virgin(1));
   world.hello(2);
   world.send({ type: 'peer.disconnected', peer: 2, byThisSide: false } as never);
@@ -139,7 +139,7 @@ Forming('with connections that are open now: one that has gone does not count', 
   assert.equal(persists(world), []);
 });
 
-Forming('with virgin voters of equal membership and version only', () => {
+Forming('a cluster is formed only from fresh voters with the same membership and version', () => {
   for (const wrong of [{ clusterId: 'ours' }, { membership: [1, 2, 3, 4] }, { version: 9 }]) {
     const world = aFormation(virgin(1));
     world.hello(2);
@@ -149,12 +149,12 @@ Forming('with virgin voters of equal membership and version only', () => {
   }
 });
 
-Forming('one voter is a cluster of its own', () => {
+Forming('a single voter forms a cluster on its own', () => {
   const world = aFormation({ ...virgin(1), membership: [1] });
   assert.equal([...(persists(world)[0]?.roster ?? [])], [[1, 'disk 1']]);
 });
 
-Forming('a virgin node takes the first proposal', () => {
+Forming('a fresh node accepts the first proposal', () => {
   const world = aFormation(virgin(3));
   world.propose(roster);
   assert.equal(
@@ -169,7 +169,7 @@ Forming('a virgin node takes the first proposal', () => {
 });
 
 Forming(
-  'one that the cluster does not know, or with another disk, joins it and says that it does not vote (R31)',
+  'a node that is not in the roster, or has a different disk, joins and reports that it does not vote (R31)',
   () => {
     for (const [nodeId, incarnation, trouble] of [
       [3, 'wiped', 'IDENTITY_LOST'],
@@ -185,13 +185,13 @@ Forming(
   },
 );
 
-Forming('a node that is one too many for an odd number draws nothing, and waits for a cluster to join', () => {
+Forming('a node with an even number of members forms no cluster, and waits to join one', () => {
   const world = aFormation({ ...virgin(1), membership: [1, 2] });
   world.hello(2, { membership: [1, 2] });
   assert.equal(persists(world), []);
 });
 
-Forming('a holder of the roster repeats it to every virgin node', () => {
+Forming('a node that has the roster sends it to every fresh node', () => {
   const world = aFormation(bound(1));
   world.hello(2);
   world.hello(3, { incarnation: 'wiped' });
@@ -211,14 +211,14 @@ Forming('a holder of the roster repeats it to every virgin node', () => {
   assert.is(world.ear.framesOf('proposal').length, 2);
 });
 
-Forming('accepts a member, on the connection that greeted', () => {
+Forming('a member is accepted on the connection that carried its HELLO', () => {
   const world = aFormation(bound(1));
   world.hello(2, { clusterId: 'ours' });
   const told = world.ear.told.filter(({ to }) => to === 'link:2').map(({ event }) => event as unknown as LinkEvent);
   assert.equal(told, [{ type: 'hello.accepted', key: 12, hello: aHello(2, { clusterId: 'ours' }) }]);
 });
 
-Forming('trouble with a peer’s configuration is shown until it greets rightly', () => {
+Forming('a configuration mismatch is reported until the peer sends a matching HELLO', () => {
   const world = aFormation(bound(1));
   world.hello(2, { clusterId: 'theirs' });
   assert.is(identityTrouble(world.snapshot().context), 'CONFIG_MISMATCH');
@@ -226,7 +226,7 @@ Forming('trouble with a peer’s configuration is shown until it greets rightly'
   assert.is(identityTrouble(world.snapshot().context), null);
 });
 
-Forming('a newcomer that greeted before the cluster was formed, and died, is no trouble afterwards', () => {
+Forming('a mismatched node that died before the cluster was formed is no longer reported afterwards', () => {
   const world = aFormation(virgin(3));
   world.hello(4, { membership: [1, 2, 3, 4] });
   assert.is(identityTrouble(world.snapshot().context), 'CONFIG_MISMATCH');
@@ -235,7 +235,7 @@ Forming('a newcomer that greeted before the cluster was formed, and died, is no 
   assert.is(identityTrouble(world.snapshot().context), null);
 });
 
-Forming('a log in memory begins anew only when all have lost it (--memory)', () => {
+Forming('an in-memory log restarts from scratch only if all nodes have lost it (--memory)', () => {
   const clears = (world: FormationWorld): number => world.ear.named('writer', 'damage.clear').length;
   const forgetful = { ...bound(1), damaged: true };
   const lost = { clusterId: 'ours', memoryLost: true };
@@ -258,7 +258,7 @@ Forming('a log in memory begins anew only when all have lost it (--memory)', () 
   assert.is(clears(refused), 0);
 });
 
-Forming('who lost its log in memory says so until it may vote and knows a leader (A3)', () => {
+Forming('a node that lost its in-memory log says so until it may vote and knows a leader', () => {
   const world = aFormation({ ...bound(1), damaged: true }, { memoryLost: true });
   const says = (): boolean | undefined => {
     world.send({ type: 'hello.wanted', peer: 2, connection: 5 } as never);
@@ -283,7 +283,7 @@ Forming('who lost its log in memory says so until it may vote and knows a leader
   assert.is(healed.ear.framesOf('hello').at(-1)?.memoryLost, false, 'it learned from a leader');
 });
 
-Forming('a wiped disk is told of it over a real connection, and the others go on', () => {
+Forming('a node with a wiped disk learns from its peers that its identity is lost, and they continue', () => {
   const cluster = new SimulatedCluster({ seed: 5 });
   cluster.start();
   assert.is(cluster.settleLeader(3), 3);

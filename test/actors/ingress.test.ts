@@ -1,4 +1,4 @@
-/** The desk for client writes: R10, R24. When one is sent again: ingress/sends.test.ts. */
+/** The ingress actor, which queues client writes (R10, R24). For resends, see ingress/sends.test.ts. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, Trouble } from '../../actors/facade.ts';
@@ -8,9 +8,9 @@ import { lamportGuard } from '../../actors/token.ts';
 import { e } from '../support/actorWorld.ts';
 import { aDesk, e1, WriteDesk } from '../support/writeDesk.ts';
 
-const Sending = suite('ingress: to whom a write goes, and when (R24)');
+const Sending = suite('ingress: where and when a write is sent (R24)');
 
-Sending('nowhere before the leader has greeted on this connection', () => {
+Sending('nothing is sent until the leader has completed the handshake on this connection', () => {
   const desk = new WriteDesk();
   desk.lead(3, e1);
   desk.ask();
@@ -22,7 +22,7 @@ Sending('nowhere before the leader has greeted on this connection', () => {
   assert.equal(desk.sends, [1]);
 });
 
-Sending('to a near leader together, once those before are done or late (A3)', () => {
+Sending('writes to a nearby leader are batched until the previous ones are done or late', () => {
   const desk = aDesk();
   const sizes = (): number[] => desk.ear.framesOf('forward', 3).map(({ writes }) => writes.length);
   desk.receive({ type: 'leader.measured', rttMs: 0.1 });
@@ -35,7 +35,7 @@ Sending('to a near leader together, once those before are done or late (A3)', ()
   assert.equal(sizes(), [1, 2, 1]);
 });
 
-Sending('stamped with the leader’s epoch, with a tag of its own', () => {
+Sending('a write carries the epoch of the leader and its own tag', () => {
   const desk = aDesk();
   desk.ask({ text: 'hello' });
   const [frame] = desk.ear.framesOf('forward', 3);
@@ -46,14 +46,14 @@ Sending('stamped with the leader’s epoch, with a tag of its own', () => {
   assert.equal(write.tag, frame?.writes[0]?.write.tag);
 });
 
-Sending('to the own pipeline when this node leads', () => {
+Sending('writes go to the local pipeline when this node leads', () => {
   const desk = new WriteDesk();
   desk.lead(1, e(1, 1));
   desk.ask();
   assert.is(desk.ear.named('pipeline', 'write.submitted')[0]?.epoch, e(1, 1));
 });
 
-Sending('what came together goes together', () => {
+Sending('writes that arrive together are sent together', () => {
   const desk = aDesk();
   for (let i = 0; i < 5; i++)
     desk.receive({
@@ -68,7 +68,7 @@ Sending('what came together goes together', () => {
   );
 });
 
-Sending('no more than a window to a peer, and on as answers come', () => {
+Sending('at most one window is in flight, and more is sent as answers arrive', () => {
   const desk = aDesk();
   for (let i = 0; i < 10; i++) desk.ask({ text: 'x'.repeat(200_000), timeoutMs: 60_000 });
   assert.is(desk.sends.length, 2, '512 KiB');
@@ -78,7 +78,7 @@ Sending('no more than a window to a peer, and on as answers come', () => {
   assert.is(desk.sends.length, 4);
 });
 
-Sending('more at once to a leader whose pings come back promptly although its window is full', () => {
+Sending('the window grows when it is full and pings to the leader stay fast', () => {
   const desk = aDesk();
   for (let i = 0; i < 20; i++) desk.ask({ text: 'x'.repeat(200_000), timeoutMs: 60_000 });
   desk.receive({ type: 'leader.measured', rttMs: 154 });
@@ -91,7 +91,7 @@ Sending('more at once to a leader whose pings come back promptly although its wi
   assert.is(desk.sends.length - 2, 4, 'held up: no more until less is under way');
 });
 
-Sending('one larger than the window goes alone', () => {
+Sending('a write that is larger than the window is sent on its own', () => {
   const desk = aDesk();
   desk.ask({ text: 'x'.repeat(3 * 1024 * 1024), timeoutMs: 60_000 });
   desk.ask();
@@ -101,7 +101,7 @@ Sending('one larger than the window goes alone', () => {
   assert.equal(desk.sends, [1, 2]);
 });
 
-Sending('`seen` and the first try’s commit stay what they were over resends', () => {
+Sending('a resend keeps `seen` and the commit index of the first try', () => {
   const desk = aDesk();
   desk.commit(e1, [{ n: 100, origin: 2 }]);
   desk.ask();
@@ -121,9 +121,9 @@ Sending('`seen` and the first try’s commit stay what they were over resends', 
 
 Sending.run();
 
-const Waiting = suite('ingress: what waits, for how long, and how much');
+const Waiting = suite('ingress: deadlines and admission control');
 
-Waiting('at its deadline a write that was never sent is not done', () => {
+Waiting('a write that was never sent is not done at its deadline', () => {
   const desk = new WriteDesk();
   const asked = desk.ask({ timeoutMs: 300 });
   desk.advance(299);
@@ -136,7 +136,7 @@ Waiting('at its deadline a write that was never sent is not done', () => {
   assert.equal(desk.sends, []);
 });
 
-Waiting('at its deadline one with an unresolved send is unknown', () => {
+Waiting('a write with an unresolved send is unknown at its deadline', () => {
   const desk = aDesk();
   const asked = desk.ask({ timeoutMs: 300 });
   desk.advance(300);
@@ -146,7 +146,7 @@ Waiting('at its deadline one with an unresolved send is unknown', () => {
   assert.is(asked.answers.length, 1);
 });
 
-Waiting('one whose only send was certainly not done is not done', () => {
+Waiting('a write whose only send was refused with certainty is not done', () => {
   const desk = aDesk();
   const asked = desk.ask({ timeoutMs: 10 });
   desk.no(1, true);
@@ -154,7 +154,7 @@ Waiting('one whose only send was certainly not done is not done', () => {
   assert.is(asked.outcome, 'LEADER_UNREACHABLE not_done');
 });
 
-Waiting('each has a deadline of its own', () => {
+Waiting('each write has its own deadline', () => {
   const desk = new WriteDesk();
   const [late, soon] = [desk.ask({ timeoutMs: 500 }), desk.ask({ timeoutMs: 100 })];
   desk.advance(120);
@@ -163,7 +163,7 @@ Waiting('each has a deadline of its own', () => {
   assert.is(late.outcome, 'NO_LEADER not_done');
 });
 
-Waiting('a token holds a write back until the commit has reached it, barriers included', () => {
+Waiting('a Lamport token holds a write back until the commit has reached it, counting barriers', () => {
   const desk = aDesk();
   desk.ask({ lamportTime: 3 });
   assert.equal(desk.sends, []);
@@ -182,21 +182,21 @@ Waiting('a token holds a write back until the commit has reached it, barriers in
   );
 });
 
-Waiting('a token that is never reached: not done', () => {
+Waiting('a write whose Lamport token is never reached is not done', () => {
   const desk = aDesk();
   const asked = desk.ask({ lamportTime: 3, timeoutMs: 100 });
   desk.advance(100);
   assert.is(asked.outcome, 'LOG_NOT_CAUGHT_UP not_done');
 });
 
-Waiting('a token beyond the guard is refused (§8)', () => {
+Waiting('a Lamport token that is too far ahead is refused (§8)', () => {
   const desk = aDesk();
   assert.is(desk.ask({ lamportTime: lamportGuard + 1 }).outcome, 'LAMPORT_TIME_ABSURD not_done');
   assert.is(desk.ask({ lamportTime: lamportGuard }).outcome, 'waits');
   assert.is(desk.ask({ lamportTime: Number.MAX_SAFE_INTEGER }).outcome, 'LAMPORT_TIME_ABSURD not_done');
 });
 
-Waiting('a shedding gate refuses all, a throttled one what is bulky, a full disk everything', () => {
+Waiting('shedding and a full disk refuse all writes, and throttling refuses large ones', () => {
   const desk = new WriteDesk();
   const big = { text: 'x'.repeat(70_000) };
   for (const [gate, small, bulky] of [
@@ -214,7 +214,7 @@ Waiting('a shedding gate refuses all, a throttled one what is bulky, a full disk
   }
 });
 
-Waiting('tells the gateway when much waits, when too much does, and when it is over', () => {
+Waiting('backpressure: tells the gateway when the queue crosses its high and low watermarks', () => {
   const desk = new WriteDesk();
   const flows = (): string[] => desk.ear.to('gateway').map(({ type }) => type);
   const text = 'x'.repeat(2 * 1024 * 1024);
@@ -225,7 +225,7 @@ Waiting('tells the gateway when much waits, when too much does, and when it is o
   assert.equal(flows(), ['flow.high', 'flow.low']);
 });
 
-Waiting('is bounded in bytes whatever the gate says, until the low mark is reached again', () => {
+Waiting('the queue is bounded in bytes regardless of the gate, and refuses until it drains to the low watermark', () => {
   const desk = new WriteDesk();
   const text = 'x'.repeat(60_000);
   let taken = 0;
@@ -241,7 +241,7 @@ Waiting('is bounded in bytes whatever the gate says, until the low mark is reach
   assert.is(desk.ask({ text }).outcome, 'waits');
 });
 
-Waiting('is bounded in number', () => {
+Waiting('the queue is bounded in the number of writes', () => {
   const desk = new WriteDesk();
   const request = { contents: [Buffer.alloc(0)], timeoutMs: 60_000 };
   let refused: Appended | Trouble | null = null;
@@ -250,14 +250,14 @@ Waiting('is bounded in number', () => {
   assert.is((refused as unknown as Trouble)?.code, 'OVERLOADED');
 });
 
-Waiting('refusals of the leader are passed on with their certainty', () => {
+Waiting('a refusal by the leader is passed on with its certainty', () => {
   const desk = aDesk();
   const asked = desk.ask();
   desk.no(1, true, 'overloaded');
   assert.is(asked.outcome, 'OVERLOADED not_done');
 });
 
-Waiting('a node that stops answers what it holds, and takes nothing more', () => {
+Waiting('a stopping node answers its queued writes and accepts no more', () => {
   const desk = new WriteDesk();
   const held = desk.ask();
   desk.receive({ type: 'node.stopping' });

@@ -1,4 +1,4 @@
-/** What inspection shows of actors, and that it is bounded whatever they hold. */
+/** What inspection shows of the actors, and that its output is bounded whatever they hold. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assign, createActor, setup } from 'xstate';
@@ -23,7 +23,7 @@ const machine = setup({
 
 const Inspection = suite('inspection');
 
-Inspection('begins with all actors, parents first, and shows events and states as they come', () => {
+Inspection('starts with all actors, parents first, and then streams events and snapshots', () => {
   const root = createActor(machine).start();
   const records: InspectedRecord[] = [];
   const end = inspectActors(root, (make) => records.push(make()));
@@ -51,14 +51,14 @@ Inspection('begins with all actors, parents first, and shows events and states a
   root.send({ type: 'go', words: '' });
   assert.equal(records, [], 'nothing is attached any more');
 });
-Inspection('makes no record that nobody wants', () => {
+Inspection('builds a record only if the listener asks for it', () => {
   const root = createActor(machine).start();
   let offered = 0;
   inspectActors(root, () => offered++);
   root.send({ type: 'go', words: '' });
   assert.ok(offered > 2);
 });
-Inspection('shows anything as JSON of a few kilobytes', () => {
+Inspection('renders any value as JSON of bounded size', () => {
   const circle: Record<string, unknown> = { name: 'circle' };
   circle.self = circle;
   const wide = Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`member${i}`, 'x'.repeat(1000)]));

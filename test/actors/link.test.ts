@@ -1,4 +1,4 @@
-/** The life of a connection, and its frames: PROTOCOL §3, R19, R24, R25. */
+/** The lifecycle of a peer connection and its frames (PROTOCOL §3, R19, R24, R25). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { WireEvent } from '../../actors/events.ts';
@@ -68,7 +68,7 @@ function aLink(input: Partial<LinkInput> = {}): LinkWorld {
   };
   return { ...world, dials, state };
 }
-/** All the way up, on connection 1. */
+/** A link that is fully up, on connection 1. */
 function anOpenLink(): LinkWorld {
   const world = aLink();
   world.dials[0]?.handlers.opened(aConnection(1));
@@ -96,7 +96,7 @@ Links('the higher id dials, the lower waits to be dialled', () => {
   assert.is(lower.state(), 'greeting');
 });
 
-Links('the lower id calls, too, where nobody calls it: nobody there may know of it, or know it any more', () => {
+Links('the lower id dials too if it is not dialled, because the peer may not know of it', () => {
   const lower = aLink({ self: 1, peer: 2, addressOf: () => 'there:1' });
   lower.clock.runUntil(5000);
   assert.is(lower.dials.length, 1);
@@ -113,11 +113,11 @@ Links('the lower id calls, too, where nobody calls it: nobody there may know of 
   assert.is(lower.dials.length, 3, 'it was started again, say');
 });
 
-Links('the lower id calls at once where it was told of the other one', () => {
+Links('the lower id dials immediately if it learned of the peer from another node', () => {
   assert.is(aLink({ self: 1, peer: 2, callsFirst: true }).dials.length, 1);
 });
 
-Links('where both call, the call of the higher id counts', () => {
+Links('if both sides dial, the connection from the higher id wins', () => {
   const declined: string[] = [];
   const call = { ...aConnection(1), close: (reason: string) => void declined.push(reason) };
   for (const world of [aLink(), anOpenLink()]) {
@@ -132,7 +132,7 @@ Links('where both call, the call of the higher id counts', () => {
   assert.is(waiting.state(), 'greeting');
 });
 
-Links('greet on every connection, and are up when both sides have (R24)', () => {
+Links('every connection starts with a handshake, and the link is up when both sides have completed it (R24)', () => {
   const world = aLink();
   world.dials[0]?.handlers.opened(aConnection(1));
   assert.equal(world.ear.story, ['wire:1:wire.attach', 'formation:hello.wanted']);
@@ -151,7 +151,7 @@ Links('greet on every connection, and are up when both sides have (R24)', () => 
   assert.equal(world.ear.story.slice(4), ['ingress:peer.greeted']);
 });
 
-Links('heed nothing of a connection that is not the present one (A1)', () => {
+Links('events from a connection other than the current one are ignored', () => {
   const world = aLink();
   world.dials[0]?.handlers.opened(aConnection(1));
   world.send({ type: 'hello.accepted', key: 7, hello } as never);
@@ -161,7 +161,7 @@ Links('heed nothing of a connection that is not the present one (A1)', () => {
   assert.equal(world.ear.story.slice(2), []);
 });
 
-Links('a connection that ends is told to everybody, with who ended it (R19)', () => {
+Links('a closed connection is announced to all actors, with the side that closed it (R19)', () => {
   for (const byThisSide of [true, false]) {
     const world = anOpenLink();
     world.dials[0]?.handlers.closed({ byThisSide, reason: 'reset' });
@@ -174,13 +174,13 @@ Links('a connection that ends is told to everybody, with who ended it (R19)', ()
   }
 });
 
-Links('a refused dial says as much as a closed connection (R19)', () => {
+Links('a refused dial counts as a closed connection (R19)', () => {
   const world = aLink();
   world.dials[0]?.handlers.closed({ byThisSide: false, reason: 'refused' });
   assert.equal(world.ear.story, gone);
 });
 
-Links('dial again after a while that doubles up to a second', () => {
+Links('redialling backs off exponentially, up to one second', () => {
   const world = aLink();
   const waits: number[] = [];
   for (let i = 0; i < 9; i++) {
@@ -193,7 +193,7 @@ Links('dial again after a while that doubles up to a second', () => {
   assert.equal(waits, [40, 80, 160, 320, 640, 1000, 1000, 1000, 1000]);
 });
 
-Links('a newer connection takes the place of the older one, which is heard of first (A2)', () => {
+Links('a newer connection replaces the older one, whose end is announced first', () => {
   const world = called('old');
   assert.is(world.state(), 'greeting');
   assert.equal(world.ear.story, ['wire:2:wire.detach', ...gone, 'wire:2:wire.attach', 'formation:hello.wanted']);
@@ -205,7 +205,7 @@ Links('a newer connection takes the place of the older one, which is heard of fi
   assert.is(world.state(), 'greeting', 'the end of the older one is no news');
 });
 
-/** Up, with a peer that dialled from the process `old`; then `next` calls as the same peer, on connection 8. */
+/** A link that is up with a peer in process `old`. Process `next` then dials in as the same peer, on connection 8. */
 function called(next: string): LinkWorld & { readonly told: string[] } {
   const told: string[] = [];
   const world = aLink({ self: 1, peer: 2 });
@@ -221,14 +221,14 @@ function called(next: string): LinkWorld & { readonly told: string[] } {
   world.send({ type: 'dial.accepted', key: 8, connection } as never);
   return { ...world, told };
 }
-Links('a process that dials again is taken at once, also over a connection that seems to live', () => {
+Links('a process that redials is accepted immediately, even if its old connection seems alive', () => {
   const world = called('old');
   assert.is(world.state(), 'greeting');
   assert.equal(world.told, []);
 });
 
 Links(
-  'another process as the same peer has to wait, and is refused once the present one has shown that it lives',
+  'a second process with the same identity waits, and is refused once the first proves to be alive',
   () => {
     const world = called('new');
     assert.equal([world.state(), world.ear.story], ['up', ['wire:2:rival.came']]);
@@ -239,7 +239,7 @@ Links(
     assert.match(world.told[0] ?? '', JSON.stringify({ ...double, toSecond: true, kind: 'doubled' }));
     assert.equal(world.told.slice(1), ['another process runs as this node']);
     assert.is(world.state(), 'up');
-    // It is known now, whether the present one lives or not.
+    // It is now a known duplicate, whether or not the first process is still alive.
     world.send({ type: 'connection.closed', key: 7, reason: { byThisSide: false, reason: 'reset' } } as never);
     world.ear.forget();
     world.send({ type: 'dial.accepted', key: 9, connection: aConnection(2, 'new') } as never);
@@ -247,7 +247,7 @@ Links(
   },
 );
 
-Links('another process is known as a copy also when it has hung up before the present one answered', () => {
+Links('a second process is reported as a duplicate even if it disconnects before the first one answers', () => {
   const world = called('new');
   world.send({ type: 'connection.closed', key: 8, reason: { byThisSide: false, reason: 'told elsewhere' } } as never);
   world.ear.forget();
@@ -255,7 +255,7 @@ Links('another process is known as a copy also when it has hung up before the pr
   assert.equal([world.state(), world.ear.story], ['up', ['doubles:double.found']]);
 });
 
-Links('another process is taken as soon as the present one is gone, however that shows', () => {
+Links('a second process is accepted as soon as the first disconnects or falls silent', () => {
   const ends = [
     { type: 'connection.closed', key: 7, reason: { byThisSide: false, reason: 'reset' } },
     { type: 'peer.fell-silent' },
@@ -273,7 +273,7 @@ Links('another process is taken as soon as the present one is gone, however that
   assert.is(world.state(), 'waiting', 'who has hung up is not taken');
 });
 
-Links('a greeting that takes too long is given up', () => {
+Links('a handshake that takes too long is abandoned', () => {
   const world = aLink();
   world.dials[0]?.handlers.opened(aConnection(1));
   world.clock.advance(greetingMs - 1);
@@ -282,7 +282,7 @@ Links('a greeting that takes too long is given up', () => {
   assert.is(world.state(), 'waiting');
 });
 
-Links('a peer that is refused, misbehaves, falls silent or must begin anew is dropped and heard of', () => {
+Links('a peer that is refused, misbehaves, falls silent or must reconnect is dropped, and that is announced', () => {
   const events = [
     { type: 'hello.refused', key: 1, reason: 'another cluster' },
     { type: 'peer.misbehaved', reason: 'a malformed frame' },
@@ -305,7 +305,7 @@ Links('a peer that is refused, misbehaves, falls silent or must begin anew is dr
   }
 });
 
-Links('announce nobody twice: what was told of an end is not told again', () => {
+Links('a disconnection is announced only once', () => {
   const world = anOpenLink();
   world.send({ type: 'peer.fell-silent' } as never);
   world.ear.forget();
@@ -325,12 +325,12 @@ interface WireWorld {
   readonly connection: { bufferedBytes: number; receivedBytes: number };
   readonly story: () => string[];
   readonly received: () => readonly Frame[];
-  /** Of the newest frame that was passed on. */
+  /** The `roundTripSentAt` of the last frame that was passed on. */
   readonly roundTripSentAt: () => number | undefined;
   readonly dropped: () => number;
   readonly arrive: (bytes: Buffer, key?: number) => void;
 }
-/** Greeted on both sides, unless it is told not to be. */
+/** A wire that has completed the handshake on both sides, unless `greeted` is false. */
 function aWire(greeted = true, more: Partial<Connection> = {}): WireWorld {
   const clock = new VirtualClock(1000);
   const { scope, ear } = aScope();
@@ -371,7 +371,7 @@ function aWire(greeted = true, more: Partial<Connection> = {}): WireWorld {
 }
 const probe = encodeFrame({ kind: 'probe', nonce: 5 }, 9);
 
-Wires('encode what goes out and decode what comes in, with the Lamport time', () => {
+Wires('encode outgoing frames and decode incoming ones, with their Lamport time', () => {
   const world = aWire();
   world.wire.receive({ type: 'frame.out', frame: { kind: 'probe', nonce: 5 }, lamport: 9 });
   assert.ok(world.out[0]?.equals(probe));
@@ -379,7 +379,7 @@ Wires('encode what goes out and decode what comes in, with the Lamport time', ()
   assert.equal(world.story(), ['clock:frame.received']);
 });
 
-Wires('leave out of a ping what a peer of an older release does not know (R39)', () => {
+Wires('omit the ping fields that a peer of an older release does not know (R39)', () => {
   for (const [version, start] of [
     [4, 0],
     [5, 17],
@@ -397,7 +397,7 @@ Wires('leave out of a ping what a peer of an older release does not know (R39)',
   }
 });
 
-Wires('drop and count what comes on another connection, or on none (A1)', () => {
+Wires('drop and count frames that arrive on another connection or while detached', () => {
   const world = aWire();
   world.arrive(probe, 7);
   world.wire.receive({ type: 'wire.detach' });
@@ -408,7 +408,7 @@ Wires('drop and count what comes on another connection, or on none (A1)', () => 
   assert.equal(world.out, []);
 });
 
-Wires('send nothing before their HELLO, and hear nothing but a greeting before the peer’s was accepted (A2)', () => {
+Wires('send nothing before their HELLO, and accept only the handshake until the peer’s HELLO is accepted', () => {
   const world = aWire(false);
   world.wire.receive({ type: 'frame.out', frame: { kind: 'probe', nonce: 5 }, lamport: 9 });
   assert.equal(world.out, []);
@@ -425,7 +425,7 @@ Wires('send nothing before their HELLO, and hear nothing but a greeting before t
   assert.is(world.story().length, 2);
 });
 
-Wires('tell who votes only to releases that know this frame (R39)', () => {
+Wires('send VOTERS only to releases that know this frame (R39)', () => {
   const frame: Frame = { kind: 'voters', revision: 1, voters: [{ id: 3, address: 'there:1' }] };
   for (const version of [1, 4, 5]) {
     const world = aWire(true, { version });
@@ -434,7 +434,7 @@ Wires('tell who votes only to releases that know this frame (R39)', () => {
   }
 });
 
-Wires('find out where a peer is that does not know it: where it was dialled, or where it called from', () => {
+Wires('fill in the host of a peer that does not know its own, from the dialled or the remote address', () => {
   const greets = (address: string, more: Partial<Connection>): string | undefined => {
     const world = aWire(false, more);
     world.arrive(encodeFrame({ ...hello, about: { release: '', address, format: 3 } }, 0));
@@ -448,7 +448,7 @@ Wires('find out where a peer is that does not know it: where it was dialled, or 
   assert.is(greets('own:9000', { address: 'name:9001' }), 'own:9000');
 });
 
-Wires('close the connection behind what was sent on it, when they are told why', () => {
+Wires('close the connection after the frames already sent, if they are given a reason', () => {
   const world = aWire();
   world.wire.receive({ type: 'frame.out', frame: { kind: 'probe', nonce: 5 }, lamport: 9 });
   world.wire.receive({ type: 'wire.detach', close: 'refused' });
@@ -459,13 +459,13 @@ Wires('close the connection behind what was sent on it, when they are told why',
   assert.equal(other.closed, []);
 });
 
-Wires('give up a peer that sends what nobody can read', () => {
+Wires('drop a peer that sends malformed data', () => {
   const world = aWire();
   world.arrive(Buffer.from('GET / HTTP/1.1'));
   assert.equal(world.story(), ['link:2:peer.misbehaved']);
 });
 
-Wires('give up a peer that does not read what it is sent (A4)', () => {
+Wires('drop a peer that does not read what it is sent', () => {
   const world = aWire();
   world.connection.bufferedBytes = maxBufferedBytes + 1;
   world.wire.receive({ type: 'frame.out', frame: { kind: 'probe', nonce: 5 }, lamport: 9 });
@@ -473,7 +473,7 @@ Wires('give up a peer that does not read what it is sent (A4)', () => {
   assert.equal(world.out, []);
 });
 
-Wires('give up a connection on which nothing came for long', () => {
+Wires('drop a connection that has been silent for too long', () => {
   const world = aWire();
   const ping = (): void => world.wire.receive({ type: 'frame.out', frame: aPing(), lamport: 0 });
   world.clock.advance(5000);
@@ -484,7 +484,7 @@ Wires('give up a connection on which nothing came for long', () => {
   assert.equal(world.story(), ['link:2:peer.fell-silent']);
 });
 
-Wires('take bytes for a sign of life when no ping came with them, and tell the peer so (A3)', () => {
+Wires('count incoming bytes as a sign of life when no ping came with them, and tell the peer so', () => {
   const world = aWire();
   const saysReceiving = (): boolean => {
     world.wire.receive({ type: 'frame.out', frame: aPing(), lamport: 0 });
@@ -493,7 +493,7 @@ Wires('take bytes for a sign of life when no ping came with them, and tell the p
   };
   const story = (): string[] => world.story().filter((event) => event === 'election:peer.receiving');
   assert.not.ok(saysReceiving(), 'nothing came');
-  // Part of a frame, longer than silence may last.
+  // A partial frame trickles in for longer than the silence timeout.
   for (let i = 1; i <= 3; i++) {
     world.clock.advance(3000);
     world.connection.receivedBytes += 100;
@@ -507,7 +507,7 @@ Wires('take bytes for a sign of life when no ping came with them, and tell the p
   assert.is(story().length, 3);
 });
 
-Wires('take a peer that receives for one that echoed just now (A3)', () => {
+Wires('treat a peer that reports receiving data as if it had just echoed a ping', () => {
   const world = aWire();
   const arrived: (number | undefined)[] = [];
   world.clock.advance(900);
@@ -518,7 +518,7 @@ Wires('take a peer that receives for one that echoed just now (A3)', () => {
   assert.equal(arrived, [1000, 1900]);
 });
 
-Wires('echo pings with the time they were held, and measure the round trip without it', () => {
+Wires('echo pings with their hold time, and subtract it from the round trip', () => {
   const world = aWire();
   const lastPing = () => {
     const read = decodeFrame(world.out.at(-1) as Buffer);
@@ -535,7 +535,7 @@ Wires('echo pings with the time they were held, and measure the round trip witho
   assert.equal([lastPing().sentAt, lastPing().echo, lastPing().heldMs], [1050, 77_000, 20]);
 });
 
-Wires('tell the round trip of the last ping alone, and count a ping once however often it is echoed', () => {
+Wires('report the round trip of the last ping, and count each ping once however often it is echoed', () => {
   const { wire, clock, arrive } = aWire();
   const told = (): unknown[] => [wire.pingsAnswered, wire.lastRttMs];
   const echo = (sentAt: number, heldMs: number): void => arrive(encodeFrame(aPing({ echo: sentAt, heldMs }), 0));
@@ -552,7 +552,7 @@ Wires('tell the round trip of the last ping alone, and count a ping once however
   assert.ok(wire.roundTrips.srttMs < 20, 'which is smoothed all the same');
 });
 
-Wires('say whether the peer lives when another process calls as it: by a ping that was sent later (A5)', () => {
+Wires('confirm that the peer is alive by a ping sent after a second process dialled in as that peer', () => {
   const world = aWire();
   const ping = (): void => world.wire.receive({ type: 'frame.out', frame: aPing(), lamport: 0 });
   const answer = (sentAt: number): void => world.arrive(encodeFrame(aPing({ echo: sentAt }), 0));
@@ -569,7 +569,7 @@ Wires('say whether the peer lives when another process calls as it: by a ping th
 });
 
 Wires(
-  'take a peer for gone that leaves many pings unanswered, if another process calls as it, and hear that one (A5)',
+  'give up on a peer with many unanswered pings when a second process dials in, and hear that process',
   () => {
     const world = aWire();
     const ping = (): void => world.wire.receive({ type: 'frame.out', frame: aPing(), lamport: 0 });
@@ -583,7 +583,7 @@ Wires(
   },
 );
 
-Wires('know nothing of an earlier connection’s pings', () => {
+Wires('forget the pings of an earlier connection', () => {
   const world = aWire();
   world.arrive(encodeFrame(aPing({ sentAt: 500 }), 0));
   world.wire.receive({ type: 'wire.attach', key: 2, connection: world.connection as unknown as Connection });

@@ -1,6 +1,6 @@
 /**
- * Every statechart, looked at as data. XState ignores the name of an action that does not exist, and drops an event that
- * nobody handles: a typing mistake would be silence.
+ * Static checks of every statechart. XState ignores an unknown action name and drops an unhandled event, so a typo would
+ * otherwise go unnoticed.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -62,7 +62,7 @@ function nodesOf(node: StateNode): StateNode[] {
 }
 const edgesOf = (node: StateNode): Edge[] => [...[...node.transitions.values()].flat(), ...(node.always ?? [])];
 
-/** What is named and does not exist. */
+/** The names that the machine refers to but does not define. */
 function faultsOf(machine: AnyStateMachine): string[] {
   const { implementations, root } = machine as unknown as { implementations: Implementations; root: StateNode };
   const faults: string[] = [];
@@ -89,7 +89,7 @@ function faultsOf(machine: AnyStateMachine): string[] {
   }
   return faults;
 }
-/** What is there and nobody names. */
+/** The actions, guards and delays that are defined but never used. */
 function idleOf(machine: AnyStateMachine): string[] {
   const { implementations, root } = machine as unknown as { implementations: Implementations; root: StateNode };
   const used = new Set<string>();
@@ -128,10 +128,10 @@ function reachableOf(machine: AnyStateMachine): { readonly all: StateNode[]; rea
 const Charts = suite('statecharts');
 
 for (const [name, machine] of Object.entries(machines)) {
-  Charts(`${name}: every action, guard, delay, actor and state that is named exists`, () => {
+  Charts(`${name}: every referenced action, guard, delay, actor and state exists`, () => {
     assert.equal(faultsOf(machine), []);
   });
-  Charts(`${name}: nothing was written for nobody`, () => {
+  Charts(`${name}: every action, guard and delay is used`, () => {
     assert.equal(idleOf(machine), []);
   });
   Charts(`${name}: every state can be reached`, () => {
@@ -143,7 +143,7 @@ for (const [name, machine] of Object.entries(machines)) {
   });
 }
 
-Charts('a mistake in a name is found', () => {
+Charts('the checks detect a misspelled name', () => {
   const wrong = setup({ actions: { right: () => undefined }, guards: { never: () => false } }).createMachine({
     id: 'wrong',
     initial: 'a',
@@ -170,12 +170,12 @@ Charts('a mistake in a name is found', () => {
   );
 });
 
-Charts('every event that one actor tells a chart is handled somewhere in it', () => {
+Charts('every event that can be sent to a statechart is handled somewhere in it', () => {
   let root = dirname(fileURLToPath(import.meta.url));
   while (!root.endsWith('/test')) root = dirname(root);
   root = join(root, '..', '..', 'actors');
   const events = readFileSync(join(root, 'events.ts'), 'utf8');
-  /** Types of the union `name` in events.ts, with the unions and helpers that it names. */
+  /** The event types of the union `name` in events.ts, including those of the unions and helpers that it refers to. */
   const typesOf = (name: string): string[] => {
     const found =
       new RegExp(`export type ${name}\\b[^=]*=([\\s\\S]*?)\\n(?=\\n|export |//|/\\*\\*)`).exec(events)?.[1] ?? '';

@@ -47,7 +47,7 @@ const store = (metrics: Metrics, lamport: number, previousLamport: number): void
     previousLamport,
   });
 
-Numbers('the causality check finds a batch that does not begin above what stands before it (A1)', () => {
+Numbers('the causality check finds a batch whose Lamport time is not above that of the previous entry', () => {
   const { metrics, log } = aMetrics();
   store(metrics, 5, 4);
   store(metrics, 900, 5);
@@ -65,7 +65,7 @@ Numbers('the causality check finds a batch that does not begin above what stands
   );
 });
 
-Numbers('what recovery found counts as well', () => {
+Numbers('causality violations found during recovery are counted too', () => {
   const batch = aBatch(nothingBefore, e(1, 1), [aWrite()]);
   const violation = { batch, previousLamport: 77 };
   const { metrics, log } = aMetrics([violation, violation]);
@@ -76,7 +76,7 @@ Numbers('what recovery found counts as well', () => {
   );
 });
 
-Numbers('messages that this node took and those that came from others', () => {
+Numbers('messages accepted by this node and messages from other nodes are counted separately', () => {
   const { metrics, commit } = aMetrics();
   metrics.receive({ type: 'messages.taken', count: 4 });
   commit(10);
@@ -85,7 +85,7 @@ Numbers('messages that this node took and those that came from others', () => {
   assert.equal([messagesSent, messagesReceived], [4, 6]);
 });
 
-Numbers('messages a second are those of the last ten', () => {
+Numbers('the message rate covers the last ten seconds', () => {
   const { metrics, commit, advance } = aMetrics();
   advance(20_000);
   commit(100);
@@ -99,7 +99,7 @@ Numbers('messages a second are those of the last ten', () => {
   assert.is(metrics.read().messagesPerSecond, 0);
 });
 
-Numbers('latencies are averaged over a minute, and bounded in number (A2)', () => {
+Numbers('latencies are averaged over a minute, and the number of samples is bounded', () => {
   const { metrics, advance } = aMetrics();
   for (let i = 1; i <= 100; i++) metrics.receive({ type: 'batch.acknowledged', peer: 2, ms: i });
   const reading = metrics.read();
@@ -112,7 +112,7 @@ Numbers('latencies are averaged over a minute, and bounded in number (A2)', () =
   assert.equal([metrics.read().latencyMeasurements, metrics.read().averageLatencyMs], [[], 0]);
 });
 
-Numbers('histograms are cumulative, and take the longest time there is', () => {
+Numbers('histograms are cumulative, and accept arbitrarily long durations', () => {
   const { metrics } = aMetrics();
   for (const ms of [0, 0.5, 3, 1e9]) metrics.receive({ type: 'fsync.measured', ms });
   const { boundsSeconds, counts, sumSeconds } = metrics.read().histograms.fsync;
@@ -123,7 +123,7 @@ Numbers('histograms are cumulative, and take the longest time there is', () => {
   assert.ok(sumSeconds > 1e6);
 });
 
-Numbers('time without a leader is measured from the first that missed it, and not at the start', () => {
+Numbers('the time without a leader is measured from the first miss, and not at startup', () => {
   const { metrics, advance } = aMetrics();
   metrics.receive({ type: 'leader.counted', self: false, epoch: 1 });
   assert.is(metrics.read().histograms.election.counts.at(-1), 0);
@@ -137,7 +137,7 @@ Numbers('time without a leader is measured from the first that missed it, and no
   assert.is(metrics.read().leaderElections, 2);
 });
 
-Numbers('a leader that is heard again was not elected again', () => {
+Numbers('hearing the same leader again does not count as an election', () => {
   const { metrics, advance } = aMetrics();
   metrics.receive({ type: 'leader.counted', self: false, epoch: 4 });
   metrics.receive({ type: 'leader.missed' });
@@ -147,7 +147,7 @@ Numbers('a leader that is heard again was not elected again', () => {
   assert.equal([leaderElections, histograms.election.counts.at(-1)], [1, 1]);
 });
 
-Numbers('lines about messages come at most ten times a second, and leave none out (A2)', () => {
+Numbers('messages are logged at most ten times a second, and none is left out', () => {
   const { commit, advance, infos } = aMetrics();
   for (let i = 0; i < 1000; i++) {
     commit(2);
@@ -164,14 +164,14 @@ Numbers('lines about messages come at most ten times a second, and leave none ou
   assert.is(next, 2001);
 });
 
-Numbers('each message has a line of its own for who wants every detail', () => {
+Numbers('at debug level, each message gets its own log line', () => {
   const { log, commit } = aMetrics([], true);
   commit(3);
   const ids = log.lines.filter(({ level }) => level === 'debug').map(({ fields }) => fields.id);
   assert.equal(ids, [1, 2, 3]);
 });
 
-Numbers('a reset empties all but the uptime', () => {
+Numbers('a reset clears everything but the uptime', () => {
   const { metrics, commit, advance } = aMetrics();
   commit(3);
   store(metrics, 1, 9);

@@ -3,11 +3,11 @@ import * as assert from 'uvu/assert';
 import { Outbox } from '../../actors/link/outbox.ts';
 import { VirtualClock } from '../support/virtualClock.ts';
 
-const Held = suite('frames that may wait');
+const Held = suite('delayed frames in the outbox');
 
 const holdMs = 5;
 
-/** `sent`: the first letter of each, with a plus where it is followed. */
+/** `sent` holds the first letter of each frame, with a plus if more frames follow in the same flush. */
 function anOutbox() {
   const clock = new VirtualClock();
   const sent: string[] = [];
@@ -16,13 +16,13 @@ function anOutbox() {
   return { clock, sent, outbox };
 }
 
-Held('leave in order with the next one that may not (A1)', () => {
+Held('are sent in order, together with the next urgent frame', () => {
   const { outbox, sent } = anOutbox();
   for (const text of 'abcd') outbox.send(Buffer.from(text), text < 'c' ? holdMs : 0);
   assert.equal(sent, ['a+', 'b+', 'c', 'd']);
 });
 
-Held('leave when the first has waited long enough (A2)', () => {
+Held('are sent when the first one has waited long enough', () => {
   const { clock, outbox, sent } = anOutbox();
   outbox.send(Buffer.from('a'), holdMs);
   clock.runUntil(holdMs - 1);
@@ -32,7 +32,7 @@ Held('leave when the first has waited long enough (A2)', () => {
   assert.equal(sent, ['a+', 'b']);
 });
 
-Held('leave when they are much (A2)', () => {
+Held('are sent when they exceed the size limit', () => {
   const { outbox, sent } = anOutbox();
   for (const text of 'abc') outbox.send(Buffer.alloc(30_000, text), holdMs);
   assert.equal(sent, ['a+', 'b']);

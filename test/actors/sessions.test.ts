@@ -1,4 +1,4 @@
-/** The desk for client reads (PROTOCOL §6, §8). */
+/** The actor that holds client reads until they may proceed (PROTOCOL §6, §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { SessionsEvent } from '../../actors/events.ts';
@@ -60,7 +60,7 @@ function aDesk({ self = 1, boot = 0 } = {}) {
     },
     lead: (leader: number | null): void =>
       desk.receive({ type: 'leader.changed', leader, epoch: leader ? e(1, leader) : 0, established: true }),
-    /** Nonces that were asked of a peer. */
+    /** The nonces of the read index requests so far. */
     get nonces(): number[] {
       return ear.named('pipeline', 'readIndex.wanted').map(({ nonce }) => nonce);
     },
@@ -79,22 +79,22 @@ function aDesk({ self = 1, boot = 0 } = {}) {
 const codes = (answers: readonly (ReadPoint | Trouble)[]): string[] =>
   answers.map((it) => (it.kind === 'ready' ? `ready ${it.lastId}` : it.code));
 
-const Tokens = suite('sessions: reads with a token (§6, §8)');
+const Tokens = suite('sessions: reads with a Lamport token (§6, §8)');
 
-Tokens('a read without conditions is let through at once', () => {
+Tokens('a read without conditions proceeds immediately', () => {
   const desk = aDesk();
   desk.commit(3);
   assert.equal(desk.ask(), [{ kind: 'ready', lastId: 3, lastLamport: 3 }]);
 });
 
-Tokens('the Lamport time of the answer is that of the newest message, not of a barrier behind it', () => {
+Tokens('the answer has the Lamport time of the newest message, not that of a barrier after it', () => {
   const desk = aDesk();
   desk.commit(2);
   desk.commit('barrier');
   assert.equal(desk.ask(), [{ kind: 'ready', lastId: 2, lastLamport: 2 }]);
 });
 
-Tokens('a token is waited for, and a barrier satisfies it too', () => {
+Tokens('a read waits for its token, which a barrier can also satisfy', () => {
   const desk = aDesk();
   const answers = desk.ask({ lamportTime: 3 });
   desk.commit(2);
@@ -106,7 +106,7 @@ Tokens('a token is waited for, and a barrier satisfies it too', () => {
   assert.is(answers.length, 1);
 });
 
-Tokens('one that does not come in time is answered at its deadline', () => {
+Tokens('a read whose token is not reached fails at its deadline', () => {
   const desk = aDesk();
   const [late, soon] = [desk.ask({ lamportTime: 9, timeoutMs: 500 }), desk.ask({ lamportTime: 9, timeoutMs: 100 })];
   desk.advance(100);
@@ -115,13 +115,13 @@ Tokens('one that does not come in time is answered at its deadline', () => {
   assert.equal(codes(late), ['LOG_NOT_CAUGHT_UP']);
 });
 
-Tokens('one beyond the guard is refused (§8)', () => {
+Tokens('a token that is too far ahead is refused (§8)', () => {
   const desk = aDesk();
   assert.equal(codes(desk.ask({ lamportTime: lamportGuard + 1 })), ['LAMPORT_TIME_ABSURD']);
   assert.equal(desk.ask({ lamportTime: lamportGuard }), []);
 });
 
-Tokens('watchers hear of each commit until they go', () => {
+Tokens('listeners are notified of each commit until they unsubscribe', () => {
   const desk = aDesk();
   const heard: number[] = [];
   const listener = ({ lastId }: ReadPoint): void => {
@@ -135,7 +135,7 @@ Tokens('watchers hear of each commit until they go', () => {
   assert.equal(heard, [1, 3]);
 });
 
-Tokens('a desk that stops answers everybody', () => {
+Tokens('stopping answers all pending reads', () => {
   const desk = aDesk();
   const answers = desk.ask({ lamportTime: 9 });
   desk.sessions.stop();
@@ -148,7 +148,7 @@ Tokens.run();
 
 const Linear = suite('sessions: linearizable reads (§6)');
 
-Linear('ask the leader, and wait until its index is committed here', () => {
+Linear('a read asks the leader for the read index, and waits until that is committed locally', () => {
   const desk = aDesk();
   desk.lead(3);
   const answers = desk.ask({ linearizable: true });
@@ -159,7 +159,7 @@ Linear('ask the leader, and wait until its index is committed here', () => {
   assert.equal(codes(answers), ['ready 2']);
 });
 
-Linear('ask the own pipeline where this node leads', () => {
+Linear('a read asks the local pipeline when this node leads', () => {
   const desk = aDesk();
   desk.lead(1);
   const answers = desk.ask({ linearizable: true });
@@ -171,7 +171,7 @@ Linear('ask the own pipeline where this node leads', () => {
   assert.equal(codes(answers), ['ready 0']);
 });
 
-Linear('each has a nonce of its own, which none of another boot had: only its own answer confirms it (A2)', () => {
+Linear('each read has a nonce that is unique across boots, and only the answer with that nonce confirms it', () => {
   const [desk, later] = [aDesk({ boot: 1 }), aDesk({ boot: 2 })];
   const answers = [desk, desk, later].map((it) => {
     it.lead(3);
@@ -185,7 +185,7 @@ Linear('each has a nonce of its own, which none of another boot had: only its ow
   assert.equal(answers.map(codes), [[], ['ready 0'], []]);
 });
 
-Linear('a new leader is asked at once, and what the old one had confirmed meanwhile counts all the same (A2)', () => {
+Linear('a new leader is asked immediately, but a confirmation from the old one still counts', () => {
   const desk = aDesk();
   const answers = desk.ask({ linearizable: true });
   assert.equal(desk.nonces, [], 'nobody leads');
@@ -201,7 +201,7 @@ Linear('a new leader is asked at once, and what the old one had confirmed meanwh
   assert.equal(codes(answers), ['ready 2'], 'the first answer is enough');
 });
 
-Linear('a NO is tried again soon', () => {
+Linear('a refused request is retried soon', () => {
   const desk = aDesk();
   desk.lead(3);
   desk.ask({ linearizable: true });
@@ -212,7 +212,7 @@ Linear('a NO is tried again soon', () => {
   assert.is(desk.nonces.length, 2);
 });
 
-Linear('a leader that is far is asked again, ever more seldom, and its first answer is enough (A2)', () => {
+Linear('a distant leader is asked again with backoff, and its first answer is enough', () => {
   const desk = aDesk();
   desk.lead(3);
   const answers = desk.ask({ linearizable: true, timeoutMs: 5000 });
@@ -222,7 +222,7 @@ Linear('a leader that is far is asked again, ever more seldom, and its first ans
   assert.equal(codes(answers), ['ready 0']);
 });
 
-Linear('a lost question is asked again, whoever else waits', () => {
+Linear('a lost request is retried regardless of the other waiting reads', () => {
   const desk = aDesk();
   desk.lead(3);
   const first = desk.ask({ linearizable: true, timeoutMs: 60_000 });
@@ -235,7 +235,7 @@ Linear('a lost question is asked again, whoever else waits', () => {
   assert.equal(desk.nonces, [1, 2, 2]);
 });
 
-Linear('without an answer the trouble says who is missing', () => {
+Linear('without an answer, the error says whether there was no leader or it did not respond', () => {
   const desk = aDesk();
   const nobody = desk.ask({ linearizable: true, timeoutMs: 50 });
   desk.advance(50);
@@ -245,7 +245,7 @@ Linear('without an answer the trouble says who is missing', () => {
   assert.equal([codes(nobody), codes(silent)], [['NO_LEADER'], ['NOT_LINEARIZABLE']]);
 });
 
-Linear('with a token too, both must hold', () => {
+Linear('a linearizable read with a token must satisfy both conditions', () => {
   const desk = aDesk();
   desk.lead(3);
   const answers = desk.ask({ linearizable: true, lamportTime: 2 });

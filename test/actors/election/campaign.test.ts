@@ -1,4 +1,4 @@
-/** A campaign, from the own promise to the lead: R1-R5. */
+/** A campaign, from the candidate's own promise to becoming the leader (R1-R5). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { start } from '../../../actors/protocol/epoch.ts';
@@ -32,7 +32,7 @@ Campaign('sends PREPARE only when its own promise is durable (R1, R2)', () => {
   ]);
 });
 
-Campaign('does not win by the promises of others before its own is durable (R4)', () => {
+Campaign('does not win on the promises of others until its own is durable (R4)', () => {
   const voter = new Voter();
   voter.until('probing');
   voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
@@ -43,7 +43,7 @@ Campaign('does not win by the promises of others before its own is durable (R4)'
   assert.is(voter.state, 'establishing');
 });
 
-Campaign('wins with a majority, and begins with its own log when that is the best', () => {
+Campaign('wins with a majority, and leads with its own log if that is the best', () => {
   const voter = new Voter();
   voter.elect();
   assert.equal(voter.offices.slice(-1), ['office.leading']);
@@ -55,7 +55,7 @@ Campaign('wins with a majority, and begins with its own log when that is the bes
   });
 });
 
-Campaign('is told by the new leader: whom it lost and why, how long nobody led, and who promised', () => {
+Campaign('logs which leader was lost and why, how long there was no leader, and which nodes promised', () => {
   const lostBy = (loss: (voter: Voter) => void): unknown => {
     const log = aLog();
     const voter = new Voter({ promised: e(1, 3), log });
@@ -78,7 +78,7 @@ Campaign('is told by the new leader: whom it lost and why, how long nobody led, 
   );
 });
 
-Campaign('counts no promise of another epoch', () => {
+Campaign('ignores promises for another epoch', () => {
   const voter = new Voter();
   voter.until('probing');
   voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
@@ -88,7 +88,7 @@ Campaign('counts no promise of another epoch', () => {
   assert.is(voter.state, 'candidate');
 });
 
-Campaign('first adopts the most complete log (R5), and leads when that is done', () => {
+Campaign('adopts the most complete log before it leads (R5)', () => {
   const voter = new Voter({ position: at(e(1, 1), 900) });
   voter.until('probing');
   voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
@@ -107,7 +107,7 @@ Campaign('first adopts the most complete log (R5), and leads when that is done',
   assert.is(voter.state, 'establishing');
 });
 
-Campaign('an adoption may take long while batches come, and ends when they stop or it failed', () => {
+Campaign('keeps adopting while batches arrive, and gives up when they stop or the adoption fails', () => {
   const adopting = (): Voter => {
     const voter = new Voter();
     voter.until('probing');
@@ -130,7 +130,7 @@ Campaign('an adoption may take long while batches come, and ends when they stop 
   assert.is(failed.state, 'follower');
 });
 
-Campaign('a candidate that nobody promises tries again, with a higher epoch', () => {
+Campaign('retries with a higher epoch if no node promises', () => {
   const voter = new Voter();
   voter.until('probing');
   voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
@@ -143,7 +143,7 @@ Campaign('a candidate that nobody promises tries again, with a higher epoch', ()
   assert.ok(voter.ballot.promised > first);
 });
 
-Campaign('ends when another one is further on, or a leader is there', () => {
+Campaign('gives up when it learns of a higher epoch or of a leader', () => {
   const candidate = (): Voter => {
     const voter = new Voter();
     voter.until('probing');
@@ -166,7 +166,7 @@ Campaign('ends when another one is further on, or a leader is there', () => {
   assert.is(old.state, 'candidate', 'a leader of a lower epoch is none');
 });
 
-Campaign('a lone voter elects itself', () => {
+Campaign('a single voter elects itself', () => {
   const voter = new Voter({ configuration: votersAre([2]) });
   voter.until('candidate');
   voter.persisted();

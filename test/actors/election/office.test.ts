@@ -1,4 +1,4 @@
-/** In office: R6, R12, R16-R18, R23. */
+/** The election actor in the leader role (R6, R12, R16-R18, R23). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { start } from '../../../actors/protocol/epoch.ts';
@@ -11,9 +11,9 @@ import { prepare, Voter } from '../../support/voter.ts';
 
 const { suspectMs: TS, heartbeatMs: H, handoverMs: HO, stableMs } = defaultTiming;
 
-const Office = suite('election: in office (R6, R16-R18)');
+const Office = suite('election: as the leader (R6, R16-R18)');
 
-Office('it leads when its barrier is committed, and of its own epoch (R6)', () => {
+Office('starts leading once the barrier of its own epoch is committed (R6)', () => {
   const voter = new Voter();
   voter.elect();
   voter.world.send({ type: 'barrier.committed', epoch: e(99, 2) } as never);
@@ -23,7 +23,7 @@ Office('it leads when its barrier is committed, and of its own epoch (R6)', () =
   assert.is(voter.ear.named('ingress', 'leader.changed').at(-1)?.established, true);
 });
 
-Office('its pings name the epoch in which it leads, and no longer when it does not', () => {
+Office('names its epoch in its pings only while it leads', () => {
   const voter = new Voter();
   voter.establish();
   voter.ear.forget();
@@ -37,7 +37,7 @@ Office('its pings name the epoch in which it leads, and no longer when it does n
   assert.ok(leading().every((epoch) => epoch === 0));
 });
 
-Office('without a majority’s answers it steps down after 2·TS, not after TS (R16)', () => {
+Office('check quorum: steps down after 2·TS without answers from a majority, not after TS (R16)', () => {
   const voter = new Voter();
   voter.establish();
   voter.advance(TS + 20);
@@ -50,7 +50,7 @@ Office('without a majority’s answers it steps down after 2·TS, not after TS (
   assert.is(voter.ear.named('ingress', 'leader.changed').at(-1)?.leader, null);
 });
 
-Office('it answers probes and PREPAREs with a NO while it leads (R12)', () => {
+Office('refuses pre-votes and PREPAREs while it leads (R12)', () => {
   const voter = new Voter();
   voter.establish();
   const { promised } = voter.ballot;
@@ -61,7 +61,7 @@ Office('it answers probes and PREPAREs with a NO while it leads (R12)', () => {
   assert.is(voter.sent('nack')[0]?.[1].leaderEpoch, promised);
 });
 
-Office('it steps down for a leader of a higher epoch: by ping, by APPEND, by a NACK that names it', () => {
+Office('steps down when a ping, an APPEND or a NACK reveals a leader with a higher epoch', () => {
   const byPing = new Voter();
   byPing.establish();
   byPing.receive(3, aPing({ leading: e(40, 3) }));
@@ -94,7 +94,7 @@ Office('it steps down for a leader of a higher epoch: by ping, by APPEND, by a N
   });
 });
 
-Office('it renews its epoch for a follower that promised a campaign that died (R18)', () => {
+Office('renews its epoch when a follower has promised a failed campaign (R18)', () => {
   const voter = new Voter();
   voter.establish();
   const { promised } = voter.ballot;
@@ -112,7 +112,7 @@ Office('it renews its epoch for a follower that promised a campaign that died (R
   assert.is(voter.sent('prepare').length, 4, 'without probing');
 });
 
-Office('a leader that does not get on steps down and turns grey (R23)', () => {
+Office('steps down and turns grey when it makes no progress (R23)', () => {
   const voter = new Voter();
   voter.establish();
   voter.world.send({ type: 'office.stuck', epoch: e(0, 2), reason: 'late' } as never);
@@ -122,7 +122,7 @@ Office('a leader that does not get on steps down and turns grey (R23)', () => {
   assert.is(voter.ballot.unelectable(voter.world.clock.now()), 'grey');
 });
 
-/** Node 2 leads; node 3 is up, near, and higher. */
+/** Node 2 leads. Node 3 is higher, up and caught up. */
 function aWillingLeader(): Voter {
   const voter = new Voter();
   voter.establish();
@@ -131,7 +131,7 @@ function aWillingLeader(): Voter {
   return voter;
 }
 
-Office('it drains for a higher one that was up and near for TSTABLE, and hands over when it is drained (R17)', () => {
+Office('drains and then transfers leadership to a higher node that has been up and caught up for TSTABLE (R17)', () => {
   const voter = aWillingLeader();
   assert.is(voter.state, 'draining');
   assert.equal(voter.ear.named('replicator', 'office.draining'), [{ type: 'office.draining', peer: 3 }]);
@@ -155,7 +155,7 @@ Office('it drains for a higher one that was up and near for TSTABLE, and hands o
   );
 });
 
-Office('it resumes in its own epoch when nothing came of it, and waits longer the next time (R17)', () => {
+Office('resumes in the same epoch after a failed transfer, and waits longer before the next one (R17)', () => {
   const voter = aWillingLeader();
   const { promised } = voter.ballot;
   voter.advance(HO);
@@ -168,7 +168,7 @@ Office('it resumes in its own epoch when nothing came of it, and waits longer th
   assert.is(voter.state, 'leading');
 });
 
-Office('it resumes at once when the successor goes', () => {
+Office('resumes immediately when the successor disconnects', () => {
   const voter = aWillingLeader();
   voter.world.send({ type: 'peer.disconnected', peer: 1, byThisSide: false } as never);
   assert.is(voter.state, 'draining');
@@ -176,13 +176,13 @@ Office('it resumes at once when the successor goes', () => {
   assert.is(voter.state, 'leading');
 });
 
-Office('while it drains it does not renew against the one it hands over to (R18)', () => {
+Office('does not renew its epoch against the successor while draining (R18)', () => {
   const voter = aWillingLeader();
   voter.receive(3, { kind: 'nack', refused: voter.ballot.promised, seenEpoch: e(40, 3), leaderEpoch: 0 });
   assert.is(voter.state, 'draining');
 });
 
-Office('whoever is handed the lead campaigns with the token, without probing', () => {
+Office('the target of a leadership transfer campaigns with the token and skips the pre-vote', () => {
   const voter = new Voter({ self: 3, promised: e(1, 2) });
   voter.receive(2, aPing({ leading: e(1, 2), promised: e(1, 2) }));
   voter.receive(1, { kind: 'handover', epoch: e(1, 2) });
@@ -201,7 +201,7 @@ Office('whoever is handed the lead campaigns with the token, without probing', (
   );
 });
 
-Office('a campaign by hand-over has the time of the hand-over, and as long again for the votes (R17)', () => {
+Office('a campaign that follows a leadership transfer may take twice the transfer timeout (R17)', () => {
   const voter = new Voter({ self: 3, promised: e(1, 2) });
   voter.receive(2, aPing({ leading: e(1, 2), promised: e(1, 2) }));
   voter.receive(2, { kind: 'handover', epoch: e(1, 2) });
@@ -213,7 +213,7 @@ Office('a campaign by hand-over has the time of the hand-over, and as long again
   assert.is(voter.state, 'follower', 'not for ever');
 });
 
-Office('who gave it a vote leaves it as much time as the leader does (R15, R17)', () => {
+Office('a voter gives the target of a transfer as much time as the leader does (R15, R17)', () => {
   const voter = new Voter({ promised: e(1, 3) });
   voter.receive(3, aPing({ leading: e(1, 3), promised: e(1, 3) }));
   voter.receive(1, prepare(e(2, 1), { epoch: e(1, 3), by: 3 }));
@@ -225,7 +225,7 @@ Office('who gave it a vote leaves it as much time as the leader does (R15, R17)'
   assert.is(voter.state, 'probing', 'not for ever');
 });
 
-Office('who leaves says so, at once when it does not lead (R17b)', () => {
+Office('a follower that is told to leave confirms immediately (R17b)', () => {
   const voter = new Voter();
   voter.world.send({ type: 'node.leave' } as never);
   assert.equal(
@@ -236,7 +236,7 @@ Office('who leaves says so, at once when it does not lead (R17b)', () => {
   assert.equal(voter.sent('probe'), []);
 });
 
-Office('a leader that leaves hands over first', () => {
+Office('a leader that is told to leave transfers leadership first', () => {
   const voter = new Voter();
   voter.establish();
   voter.world.send({ type: 'peer.near', peer: 1, near: true } as never);

@@ -1,4 +1,4 @@
-/** When a node probes: R13-R15, R19-R21. */
+/** When a node starts a pre-vote, or probe (R13-R15, R19-R21). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { election } from '../../../actors/election.ts';
@@ -10,9 +10,9 @@ import { Voter } from '../../support/voter.ts';
 
 const { suspectMs: TS, staggerMs: D, heartbeatMs: H } = defaultTiming;
 
-const Start = suite('election: when a node probes (R13, R15, R19-R21)');
+const Start = suite('election: when a node starts a pre-vote (R13, R15, R19-R21)');
 
-Start('waits out the boot grace, then its rank', () => {
+Start('waits for the boot grace period, plus a delay for its rank', () => {
   const highest = new Voter({ self: 3 });
   highest.advance(TS - 1);
   assert.is(highest.state, 'follower');
@@ -29,7 +29,7 @@ Start('waits out the boot grace, then its rank', () => {
   assert.is(lowest.sent('probe').length, 2);
 });
 
-Start('does not probe without a majority that answers it', () => {
+Start('does not probe unless a majority answers its pings', () => {
   const voter = new Voter();
   voter.answering = [];
   voter.advance(20 * TS);
@@ -48,7 +48,7 @@ Start('does not probe while a leader pings', () => {
   );
 });
 
-Start('loses a silent leader after TS, not before, and says so', () => {
+Start('gives up on a silent leader after TS, not before, and announces that', () => {
   const voter = new Voter({ promised: e(1, 3) });
   voter.answering = [1];
   voter.receive(3, aPing({ leading: e(1, 3) }));
@@ -59,7 +59,7 @@ Start('loses a silent leader after TS, not before, and says so', () => {
   assert.is(voter.ear.named('ingress', 'leader.changed').at(-1)?.leader, null);
 });
 
-Start('knows at once when the leader’s connection was closed by the other side (R19)', () => {
+Start('gives up on the leader immediately when the other side closes the connection (R19)', () => {
   const voter = new Voter({ promised: e(1, 3) });
   voter.receive(3, aPing({ leading: e(1, 3) }));
   voter.world.send({ type: 'peer.disconnected', peer: 3, byThisSide: true } as never);
@@ -70,7 +70,7 @@ Start('knows at once when the leader’s connection was closed by the other side
   assert.is(voter.ballot.leader, null);
 });
 
-Start('suspects nobody after it was asleep itself (R20)', () => {
+Start('suspects no peer right after its own process was paused (R20)', () => {
   const clock = new VirtualClock(1000);
   const due: (() => void)[] = [];
   let sleeping = false;
@@ -108,7 +108,7 @@ Start('suspects nobody after it was asleep itself (R20)', () => {
   assert.is(world.snapshot().context.ballot.leader, null);
 });
 
-Start('a probe that nobody answers is made again, with a new nonce', () => {
+Start('retries an unanswered pre-vote with a new nonce', () => {
   const voter = new Voter({ self: 3 });
   voter.until('probing');
   const first = voter.ballot.nonce;
@@ -120,7 +120,7 @@ Start('a probe that nobody answers is made again, with a new nonce', () => {
   assert.is(voter.state, 'probing', 'an answer to the first counts for nothing');
 });
 
-Start('who hears of a live leader gives up, who hears of a bully does not (R14)', () => {
+Start('abandons a pre-vote on hearing of a live leader, but not on a "bully" answer (R14)', () => {
   const voter = new Voter();
   voter.until('probing');
   const { nonce } = voter.ballot;
@@ -131,7 +131,7 @@ Start('who hears of a live leader gives up, who hears of a bully does not (R14)'
   assert.is(voter.ballot.seen, e(7, 1));
 });
 
-Start('probing changes no epoch (R13)', () => {
+Start('a pre-vote does not change the epoch (R13)', () => {
   const voter = new Voter({ promised: e(4, 1) });
   voter.until('probing');
   voter.advance(10);

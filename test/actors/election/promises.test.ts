@@ -1,4 +1,4 @@
-/** What a node promises to others, and refuses them: R1, R3, R3a, R7, R12. */
+/** When a node grants or refuses a promise (its vote) to another node (R1, R3, R3a, R7, R12). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { start } from '../../../actors/protocol/epoch.ts';
@@ -12,7 +12,7 @@ const { suspectMs: TS } = defaultTiming;
 
 const Voting = suite('election: promises to others (R1, R3, R3a, R7)');
 
-Voting('a promise is sent when it is durable, with the log’s end at that time', () => {
+Voting('a promise is sent once it is durable, with the end of the log at that time', () => {
   const voter = new Voter();
   voter.receive(3, prepare(e(5, 3)));
   assert.is(voter.ballot.promised, e(5, 3), 'in memory at once');
@@ -25,7 +25,7 @@ Voting('a promise is sent when it is durable, with the log’s end at that time'
   ]);
 });
 
-Voting('a promise is told as one, and a leader as lost only once', () => {
+Voting('a promise is logged, and the loss of the leader is logged only once', () => {
   const log = aLog();
   const voter = new Voter({ promised: e(1, 3), log });
   voter.receive(3, aPing({ leading: e(1, 3), promised: e(1, 3) }));
@@ -37,7 +37,7 @@ Voting('a promise is told as one, and a leader as lost only once', () => {
   );
 });
 
-Voting('not when a higher one came meanwhile (R3a)', () => {
+Voting('a promise is not sent if a higher one was made in the meantime (R3a)', () => {
   const voter = new Voter();
   voter.receive(3, prepare(e(5, 3)));
   voter.receive(1, prepare(e(6, 1)));
@@ -50,10 +50,10 @@ Voting('not when a higher one came meanwhile (R3a)', () => {
   );
 });
 
-Voting('who gave it waits before it stands itself: its probe would take the vote away again (R15)', () => {
+Voting('a node that has voted waits before it runs itself, so that it does not disrupt the candidate (R15)', () => {
   const voter = new Voter();
-  voter.ping = { unelectable: 'grey' }; // It need wait for nobody else.
-  voter.until('probing'); // Its own turn has come; the other one was quicker.
+  voter.ping = { unelectable: 'grey' }; // It does not have to defer to any peer.
+  voter.until('probing'); // Its own turn has come, but node 3 will be faster.
   const probes = voter.sent('probe').length;
   voter.receive(3, prepare(e(5, 3)));
   voter.persisted(e(5, 3));
@@ -65,7 +65,7 @@ Voting('who gave it waits before it stands itself: its probe would take the vote
   assert.is(voter.state, 'probing', 'for a candidate that died nobody waits for ever');
 });
 
-Voting('the same epoch is answered again, through the disk', () => {
+Voting('a repeated PREPARE is answered again, after going through the write queue', () => {
   const voter = new Voter();
   voter.receive(3, prepare(e(5, 3)));
   voter.persisted();
@@ -76,13 +76,13 @@ Voting('the same epoch is answered again, through the disk', () => {
   assert.is(voter.sent('promise').length, 2);
 });
 
-Voting('a lower epoch gets a NACK with what was seen', () => {
+Voting('a lower epoch gets a NACK with the highest epoch seen', () => {
   const voter = new Voter({ promised: e(9, 1) });
   voter.receive(3, prepare(e(5, 3)));
   assert.equal(voter.sent('nack'), [[3, { kind: 'nack', refused: e(5, 3), seenEpoch: e(9, 1), leaderEpoch: 0 }]]);
 });
 
-Voting('while a leader is heard nobody else gets a promise, and the epoch stands still (R12)', () => {
+Voting('while a leader is heard, no other node gets a promise and the epoch does not change (R12)', () => {
   const voter = new Voter({ promised: e(1, 3) });
   voter.receive(3, aPing({ leading: e(1, 3) }));
   voter.receive(1, prepare(e(5, 1)));
@@ -95,7 +95,7 @@ Voting('while a leader is heard nobody else gets a promise, and the epoch stands
   );
 });
 
-Voting('an APPEND of a higher epoch is held until the promise to it is durable (R7)', () => {
+Voting('an APPEND of a higher epoch is held until the promise for that epoch is durable (R7)', () => {
   const voter = new Voter({ promised: e(1, 1) });
   const append = (epoch: number): void =>
     voter.world.send({
@@ -123,7 +123,7 @@ Voting('an APPEND of a higher epoch is held until the promise to it is durable (
   assert.is(voter.sent('nack').length, 1);
 });
 
-Voting('a PREPARE is not lost on a candidate: the higher epoch wins', () => {
+Voting('a candidate yields to a PREPARE with a higher epoch', () => {
   const voter = new Voter();
   voter.until('probing');
   voter.receive(1, { kind: 'probeOk', nonce: voter.ballot.nonce, seenEpoch: 0 });
@@ -134,7 +134,7 @@ Voting('a PREPARE is not lost on a candidate: the higher epoch wins', () => {
   assert.is(voter.sent('promise').length, 1);
 });
 
-Voting('a damaged or unbound node promises nothing, and probes nobody (R-D3, R25)', () => {
+Voting('a damaged or unbound node neither promises nor probes (R-D3, R25)', () => {
   for (const input of [{ damaged: true }, { bound: false }]) {
     const voter = new Voter(input);
     voter.receive(3, prepare(e(5, 3)));
@@ -150,7 +150,7 @@ Voting('a damaged or unbound node promises nothing, and probes nobody (R-D3, R25
   }
 });
 
-Voting('a bully’s answer makes the higher node probe at once (R14)', () => {
+Voting('a higher node probes immediately after it has answered "bully" (R14)', () => {
   const voter = new Voter({ self: 3 });
   voter.advance(TS + 1);
   voter.until('probing');

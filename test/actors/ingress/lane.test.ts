@@ -1,11 +1,11 @@
-/** Writes whose order counts: R10a, R24. */
+/** Per-producer ordering of writes, in lanes (R10a, R24). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aDesk, e1, e2, textsOf } from '../../support/writeDesk.ts';
 
 const Lanes = suite('ingress: writes of one lane keep their order');
 
-Lanes('what was taken back goes before what came later', () => {
+Lanes('resent writes go before later ones', () => {
   const desk = aDesk();
   const lane = {};
   desk.ask({ lane, text: 'a' });
@@ -18,7 +18,7 @@ Lanes('what was taken back goes before what came later', () => {
   assert.equal(textsOf(desk), ['a', 'b', 'a', 'b', 'c']);
 });
 
-Lanes('a later write waits while an earlier one pauses', () => {
+Lanes('a later write waits while an earlier one is backing off', () => {
   const desk = aDesk();
   const lane = {};
   desk.ask({ lane, text: 'a' });
@@ -30,21 +30,21 @@ Lanes('a later write waits while an earlier one pauses', () => {
   assert.equal(textsOf(desk), ['a', 'another', 'a', 'b']);
 });
 
-Lanes('a later write waits until the earlier ones of an older connection are resolved', () => {
+Lanes('a later write waits until the earlier ones from an older connection are resolved', () => {
   const desk = aDesk();
   const lane = {};
   const asked = ['a', 'b'].map((text) => desk.ask({ lane, text }));
   desk.gone(3);
   desk.greet(3, 7, e1, 1, 5);
   desk.ask({ lane, text: 'c' });
-  // a was appended, b never came: but b and c must not overtake a, of which nobody knows yet whether it stays.
+  // a was appended and b never arrived. Still, b and c must not overtake a, which may yet be lost.
   assert.equal(textsOf(desk), ['a', 'b']);
   desk.commit(e1, [{ n: 1 }]);
   assert.is(asked[0]?.outcome, 'done');
   assert.equal(textsOf(desk), ['a', 'b', 'b', 'c']);
 });
 
-Lanes('behind the first that fails nothing is done', () => {
+Lanes('after the first failure, no later write of the lane is done', () => {
   const desk = aDesk();
   const lane = {};
   const first = desk.ask({ lane, text: 'a', timeoutMs: 500 });

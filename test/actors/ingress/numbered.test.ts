@@ -3,9 +3,9 @@ import * as assert from 'uvu/assert';
 import { Numbered } from '../../../actors/ingress/numbered.ts';
 import { SeededDice } from '../../support/dice.ts';
 
-const Things = suite('numbered things');
+const Things = suite('Numbered');
 
-Things('are what a sorted map has, whatever comes, goes and comes back', () => {
+Things('behaves like a sorted map under random inserts, deletes and reinserts', () => {
   const dice = new SeededDice(1);
   const things = new Numbered<{ n: number }>();
   const model = new Set<number>();

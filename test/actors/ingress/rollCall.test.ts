@@ -1,14 +1,14 @@
-/** Clients of several kinds write at a desk whose leader commits one batch at a time. */
+/** Linger (adaptive batching) with several kinds of clients, against a leader that commits one batch at a time. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SeededDice } from '../../support/dice.ts';
 import { e1, WriteDesk } from '../../support/writeDesk.ts';
 
-const Calls = suite('ingress: the roll call');
+const Calls = suite('ingress: linger');
 
 class Office {
   readonly desk = new WriteDesk();
-  /** Of each batch. */
+  /** The size of each batch. */
   readonly sizes: number[] = [];
   /** How long each write was held. */
   readonly heldMs: number[] = [];
@@ -17,9 +17,9 @@ class Office {
   #waiting: number[] = [];
   #isBusy = false;
   #heard = 0;
-  /** The clients are one process. */
+  /** All clients share one process, which is busy until this time. */
   #freeAt = 0;
-  /** So many of them write no more. */
+  /** The number of clients that stop after their next answer. */
   leaving = 0;
 
   constructor(commitMs = 1) {
@@ -35,7 +35,7 @@ class Office {
       settle,
     });
   }
-  /** Each writes again when it is answered, which takes `workMs`. */
+  /** Starts closed-loop clients. Each spends `workMs` on an answer and then writes again. */
   loops(clients: number, { workMs = 0.02, bytes = 100 } = {}): this {
     const { clock } = this.desk;
     const again = (): void => {
@@ -81,13 +81,13 @@ class Office {
 
 const lastSizes = ({ sizes }: Office): number[] => [...new Set(sizes.slice(-10))];
 
-Calls('brings clients that write again at once into one batch, on quick disks and slow ones', () => {
+Calls('gathers closed-loop clients into one batch, on both fast and slow disks', () => {
   for (const clients of [2, 16, 64])
     for (const commitMs of [1, 4])
       assert.equal(lastSizes(new Office(commitMs).loops(clients).run(150 * commitMs)), [clients]);
 });
 
-Calls('waits once for a client that has gone, and takes in those that come', () => {
+Calls('waits only once for a client that has left, and includes new clients', () => {
   const office = new Office().loops(16).run(100);
   const before = office.heldMs.length;
   office.leaving = 1;
@@ -98,31 +98,31 @@ Calls('waits once for a client that has gone, and takes in those that come', () 
   assert.equal(lastSizes(office.loops(5).run(50)), [20]);
 });
 
-Calls('waits for a part of a crowd (A2)', () => {
+Calls('waits for only some of the clients when there are very many', () => {
   const office = new Office(2).loops(400, { workMs: 0.005 }).run(100);
   assert.ok(office.partHeld > 0.1);
   assert.ok(Math.max(...lastSizes(office)) < 400);
 });
 
-Calls('holds nothing of one client, of large writes, or where commits are far', () => {
+Calls('does not delay a single client, large writes, or writes whose commits are slow', () => {
   assert.is(new Office().loops(1).run(100).partHeld, 0);
   assert.is(new Office().loops(8, { bytes: 10_000 }).run(100).partHeld, 0);
   assert.is(new Office(30).loops(8).run(3000).partHeld, 0);
 });
 
-Calls('is forgotten after a pause', () => {
+Calls('resets after a pause', () => {
   const office = new Office().loops(16).run(100);
   office.leaving = 16;
   office.run(20).write();
   assert.is(office.run(5).heldMs.at(-1), 0);
 });
 
-Calls('rests beside clients whose own work takes longer than commits (A1)', () => {
+Calls('backs off when the clients take longer than a commit to write again', () => {
   const { partHeld } = new Office(0.3).loops(4, { workMs: 0.35 }).run(2000);
   assert.ok(partHeld < 0.02, `${partHeld}`);
 });
 
-Calls('rests beside clients that write at their own pace (A1)', () => {
+Calls('backs off when the clients write at their own pace', () => {
   for (const inMs of [0.5, 2, 10]) {
     const dice = new SeededDice(`pace ${inMs}`);
     const office = new Office();

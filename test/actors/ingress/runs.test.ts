@@ -1,11 +1,11 @@
-/** Runs at the desk for client writes: R10e, A4 of ingress.ts. */
+/** How the ingress actor handles runs of keys (R10e). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aDesk, e1, e2, textsOf, type WriteDesk } from '../../support/writeDesk.ts';
 
 const Runs = suite('ingress, runs of keys (R10e)');
 
-/** Is filled with ids and troubles. */
+/** Requests a run. The returned array fills up with ids and errors as the outcomes arrive. */
 function askRun(desk: WriteDesk, first: number, texts: string, lane = {}): (number | string)[] {
   const said: (number | string)[] = [];
   const contents = [...texts].map((text) => Buffer.from(text));
@@ -19,7 +19,7 @@ function askRun(desk: WriteDesk, first: number, texts: string, lane = {}): (numb
   return said;
 }
 
-Runs('one is one send, and keeps the numbers behind its own', () => {
+Runs('a run is one send, and reserves the send numbers after its own', () => {
   const desk = aDesk();
   const said = askRun(desk, 1, 'abc');
   desk.ask();
@@ -29,7 +29,7 @@ Runs('one is one send, and keeps the numbers behind its own', () => {
   assert.equal([said, desk.ingress.waiting], [[10], 1]);
 });
 
-Runs('in an older format of the log its messages go one by one, with their keys', () => {
+Runs('in an older log format, the messages of a run are sent one by one with their keys', () => {
   const desk = aDesk(3);
   const said = askRun(desk, 9, 'ab');
   const writes = desk.ear.framesOf('forward').flatMap((frame) => frame.writes);
@@ -41,7 +41,7 @@ Runs('in an older format of the log its messages go one by one, with their keys'
   assert.equal(said, [1, 2]);
 });
 
-Runs('where the leader has divided it, each message has its own outcome', () => {
+Runs('if the leader splits a run, each message gets its own outcome', () => {
   const desk = aDesk();
   const said = askRun(desk, 1, 'abcd');
   desk.commit(e1, [{ n: 3 }]);
@@ -53,7 +53,7 @@ Runs('where the leader has divided it, each message has its own outcome', () => 
   assert.is(desk.ingress.waiting, 0);
 });
 
-Runs('the next leader gets what is left of it, before the next run', () => {
+Runs('the next leader gets the rest of a run before the next run', () => {
   const desk = aDesk();
   const lane = {};
   askRun(desk, 1, 'abc', lane);
@@ -65,7 +65,7 @@ Runs('the next leader gets what is left of it, before the next run', () => {
   assert.equal(textsOf(desk), ['a,b,c', 'd,e', 'b', 'c', 'd,e']);
 });
 
-Runs('what a newer connection has said of it holds for its parts (R10a)', () => {
+Runs('what a newer connection reports about a run also applies to its parts (R10a)', () => {
   const desk = aDesk();
   askRun(desk, 1, 'ab');
   desk.gone(3);

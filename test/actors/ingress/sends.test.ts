@@ -1,4 +1,4 @@
-/** When a write may be sent again: R10a. */
+/** When a write may be sent again (R10a). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
@@ -7,7 +7,7 @@ import { type Asked, aDesk, e1, e2, WriteDesk } from '../../support/writeDesk.ts
 
 const Resolving = suite('ingress: when a send is resolved (R10a)');
 
-Resolving('done by the answer', () => {
+Resolving('a send is done when the leader answers', () => {
   const desk = aDesk();
   const asked = desk.ask();
   assert.equal(desk.sends, [1]);
@@ -19,7 +19,7 @@ Resolving('done by the answer', () => {
   assert.is(asked.answers.length, 1);
 });
 
-Resolving('done by its own tag in the committed log, whoever leads by then', () => {
+Resolving('a send is done when its tag appears in the committed log, whichever node leads by then', () => {
   const desk = aDesk();
   const asked = desk.ask();
   desk.lead(2, e2);
@@ -27,7 +27,7 @@ Resolving('done by its own tag in the committed log, whoever leads by then', () 
   assert.is(asked.outcome, 'done');
 });
 
-Resolving('not by the same n of another origin or of an earlier boot', () => {
+Resolving('the same n from another origin or an earlier boot does not resolve a send', () => {
   const desk = aDesk();
   const asked = desk.ask();
   desk.commit(e1, [{ n: 1, boot: 0 }]);
@@ -35,7 +35,7 @@ Resolving('not by the same n of another origin or of an earlier boot', () => {
   assert.is(asked.outcome, 'waits');
 });
 
-Resolving('not done (a): the leader says so with certainty; then it is sent again with a fresh n', () => {
+Resolving('a send that the leader refuses with certainty is repeated with a fresh n', () => {
   const desk = aDesk();
   const asked = desk.ask();
   desk.no(1, true);
@@ -48,7 +48,7 @@ Resolving('not done (a): the leader says so with certainty; then it is sent agai
   assert.is(asked.outcome, 'done');
 });
 
-Resolving('unknown when the leader is not certain', () => {
+Resolving('the outcome is unknown if the leader refuses without certainty', () => {
   const desk = aDesk();
   const asked = desk.ask();
   desk.no(1, false);
@@ -58,7 +58,7 @@ Resolving('unknown when the leader is not certain', () => {
   assert.is(asked.outcome, 'OUTCOME_UNKNOWN unknown');
 });
 
-Resolving('not done (b): a later leader’s barrier is committed without it', () => {
+Resolving('a send is repeated once the barrier of a later leader is committed without it', () => {
   const desk = aDesk();
   const asked = desk.ask();
   desk.greet(2, 6);
@@ -70,14 +70,14 @@ Resolving('not done (b): a later leader’s barrier is committed without it', ()
   assert.is(asked.outcome, 'done');
 });
 
-Resolving('not (b) by the barrier of its own epoch', () => {
+Resolving('the barrier of its own epoch does not resolve a send', () => {
   const desk = aDesk();
   desk.ask();
   desk.commit(e1, 'barrier');
   assert.equal(desk.sends, [1]);
 });
 
-Resolving('done, when its tag stands below that barrier', () => {
+Resolving('a send is done if its tag precedes the barrier of the later leader', () => {
   const desk = aDesk();
   const asked = desk.ask();
   const first = aBatch(nothingBefore, e1, [aWrite({ n: 1 })]);
@@ -88,7 +88,7 @@ Resolving('done, when its tag stands below that barrier', () => {
   assert.equal(desk.sends, [1]);
 });
 
-Resolving('not done (c): the leader’s greeting on a newer connection never saw that n', () => {
+Resolving('a send is repeated if the handshake on a newer connection says that its n never arrived', () => {
   const desk = aDesk();
   desk.ask();
   desk.gone(3);
@@ -96,7 +96,7 @@ Resolving('not done (c): the leader’s greeting on a newer connection never saw
   assert.equal(desk.sends, [1, 2]);
 });
 
-Resolving('not (c) when that n was appended: it waits for the greeting’s `last`', () => {
+Resolving('if the handshake says that its n was appended, a send waits until the commit reaches `last`', () => {
   const desk = aDesk();
   const asked = desk.ask();
   desk.gone(3);
@@ -109,7 +109,7 @@ Resolving('not (c) when that n was appended: it waits for the greeting’s `last
   assert.is(asked.outcome, 'waits');
 });
 
-Resolving('done, when it is found before the greeting’s `last`', () => {
+Resolving('a send is done if it is committed before the `last` of the handshake', () => {
   const desk = aDesk();
   const asked = desk.ask();
   desk.gone(3);
@@ -120,7 +120,7 @@ Resolving('done, when it is found before the greeting’s `last`', () => {
   assert.equal(desk.sends, [1]);
 });
 
-Resolving('not (c) by a greeting of another node, of another epoch, of none, or on the same connection', () => {
+Resolving('a handshake from another node, of another or no epoch, or on the same connection resolves nothing', () => {
   const desk = aDesk();
   desk.ask();
   desk.greet(2, 7, e1, 0, 0);
@@ -130,7 +130,7 @@ Resolving('not (c) by a greeting of another node, of another epoch, of none, or 
   assert.equal(desk.sends, [1]);
 });
 
-Resolving('not done at the leader itself, when its own office ends before it was appended', () => {
+Resolving('a local send is repeated if this node stops leading before appending it', () => {
   const desk = new WriteDesk();
   desk.lead(1, e(1, 1));
   desk.ask();
@@ -141,12 +141,12 @@ Resolving('not done at the leader itself, when its own office ends before it was
   assert.equal(desk.sends, [1, 2]);
 });
 
-Resolving('there are never two unresolved sends of a write, and no n comes twice', () => {
+Resolving('a write never has two unresolved sends, and no n is used twice', () => {
   for (let seed = 0; seed < 60; seed++) {
     const dice = new SeededDice(`ingress ${seed}`);
     const desk = new WriteDesk();
     const asked: Asked[] = [];
-    /** What the world has done with each n: the test's own account. */
+    /** The test's own record of which sends are unresolved. */
     const unresolved = new Set<number>();
     let round = 1;
     let key = 10;
@@ -184,7 +184,7 @@ Resolving('there are never two unresolved sends of a write, and no n comes twice
 });
 
 Resolving(
-  'what began anew has missed is sent again with its key, and stays in doubt when that is refused (R36)',
+  'after the log is replaced, keyed writes are resent, and stay unknown if the resend is refused (R36)',
   () => {
     const desk = aDesk();
     const key = { key: 'order 7', bodyHash: Buffer.alloc(16) };

@@ -8,7 +8,7 @@ import { batchesOf, ObserverWorld } from '../../support/observerWorld.ts';
 
 const Messages = suite('observer: messages');
 
-Messages('shows every committed message while they are few, and counts them once', () => {
+Messages('shows every committed message when there are few, and counts each once', () => {
   const world = new ObserverWorld();
   world.want();
   world.commit(...batchesOf(10, 4));
@@ -22,7 +22,7 @@ Messages('shows every committed message while they are few, and counts them once
   assert.equal(world.own.messages, { count: 0, shown: [] });
 });
 
-Messages('shows some of many, spread over all of them, with the number of all', () => {
+Messages('shows an evenly spread sample when there are many, with the total count', () => {
   const world = new ObserverWorld();
   world.want();
   world.commit(...batchesOf(500, 20));
@@ -54,7 +54,7 @@ Messages('always shows a message that breaks the causal order', () => {
   assert.ok(world.own.messages.shown.length <= maxShownMessages);
 });
 
-Messages('cuts a message at about 200 bytes, never inside a character', () => {
+Messages('truncates a message to 200 bytes, never inside a character', () => {
   const world = new ObserverWorld();
   world.want();
   const contents = ['€'.repeat(100), 'x'.repeat(200), 'x'.repeat(201), `${'x'.repeat(199)}é`];

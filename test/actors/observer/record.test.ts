@@ -1,4 +1,4 @@
-/** What a node remembers of itself for those who look: stories, events of actors, frames. */
+/** What a node records about itself for the dashboard: its event history, the events of its actors, and frames. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createMachine, getInitialSnapshot, transition } from 'xstate';
@@ -9,7 +9,7 @@ import { basic, batchesOf, everything, ObserverWorld } from '../../support/obser
 
 const Recording = suite('observer: record');
 
-Recording('lets every line through and keeps the newest 100 stories, looked at or not', () => {
+Recording('passes every log line on and keeps the newest 100 events, even without viewers', () => {
   const world = new ObserverWorld();
   const { story } = world.record;
   story.write('info', 'leader_elected', 'node 1 leads in epoch 9', { leader: 1, epoch: 9 });
@@ -39,7 +39,7 @@ Recording('lets every line through and keeps the newest 100 stories, looked at o
   assert.is(world.own.story.length, 100);
 });
 
-Recording('tells the story whole to whoever begins to look and every five seconds, else what came since (A4)', () => {
+Recording('sends the full history to a new viewer and every five seconds, and otherwise only recent events', () => {
   const world = new ObserverWorld();
   const { story } = world.record;
   const lost = (words: string): void => story.write('warn', 'leader_lost', words);
@@ -65,7 +65,7 @@ Recording('tells the story whole to whoever begins to look and every five second
   assert.equal(told(), ['a', 'b', 'c'], 'a peer that begins to look gets it too');
 });
 
-Recording('tells once that a peer was cut off, however often it is dialled then; and why', () => {
+Recording('records a disconnection once, however often the peer is redialled, and keeps the reason', () => {
   const { record } = new ObserverWorld();
   const { story } = record;
   const away = (reason: string) => story.write('info', 'peer_disconnected', `peer 2: ${reason}`, { peer: 2, reason });
@@ -90,7 +90,7 @@ Recording('tells once that a peer was cut off, however often it is dialled then;
   assert.is(story.errors.has(3), false);
 });
 
-Recording('counts events of actors only while actors are wanted', () => {
+Recording('counts actor events only while a viewer wants them', () => {
   const world = new ObserverWorld();
   world.want(everything);
   const { counts } = world.record;
@@ -113,7 +113,7 @@ Recording('counts events of actors only while actors are wanted', () => {
   assert.is(counts.delivered, null);
 });
 
-Recording('keeps how a statechart changed, and by which event, however many others come between', () => {
+Recording('records the state changes of a statechart and their events, however many other events come in between', () => {
   const machine = createMachine({
     id: 'door',
     initial: 'shut',
@@ -152,7 +152,7 @@ const append = (batch: Batch | null): Frame => ({
   batch,
 });
 
-Recording('traces both ends of a frame under one name', () => {
+Recording('gives a frame the same name at both ends of the trace', () => {
   const here = new ObserverWorld();
   const there = new ObserverWorld();
   here.want(everything);
@@ -169,7 +169,7 @@ Recording('traces both ends of a frame under one name', () => {
   assert.equal([received?.kind, received?.lamport, received?.peer], ['receive', 44, 1]);
 });
 
-Recording('samples frames about messages by the time of their sending, and never an election or a fault', () => {
+Recording('samples message frames by their send time, but keeps every election frame and fault', () => {
   const { record } = new ObserverWorld();
   const { trace, story } = record;
   trace.want(10);
@@ -189,7 +189,7 @@ Recording('samples frames about messages by the time of their sending, and never
   assert.is(events.at(-1)?.seq, 151, 'what is left out has its number too; what people look at has none');
 });
 
-Recording('keeps the same frames at both ends when there are too many, and says how many it left out', () => {
+Recording('keeps the same frames at both ends when there are too many, and reports how many it dropped', () => {
   const ends = [new ObserverWorld(), new ObserverWorld()].map(({ record }) => record.trace);
   for (const trace of ends) trace.want(1);
   for (let lamport = 1; lamport <= 5000; lamport++) {
@@ -208,7 +208,7 @@ Recording('keeps the same frames at both ends when there are too many, and says 
   );
 });
 
-Recording('marks a message that is younger than the frame which brings it', () => {
+Recording('flags a message whose Lamport time is not before that of the frame that carries it', () => {
   const { record } = new ObserverWorld();
   record.trace.want(1);
   const batch = aBatch(nothingBefore, e(1, 1), [aWrite()], 50);

@@ -1,4 +1,4 @@
-/** Who is shown what, how often, and what a node believes of its peers. */
+/** Which views are sent to whom and how often, and how a node validates the views of its peers. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { maxTraceEvents, maxViewBytes } from '../../../actors/observation.ts';
@@ -11,7 +11,7 @@ import { basic, everything, ObserverWorld, viewOf } from '../../support/observer
 
 const Views = suite('observer: views');
 
-Views('does nothing while nobody looks (A1)', () => {
+Views('does nothing while there are no viewers', () => {
   const world = new ObserverWorld();
   world.run(10_000);
   assert.equal(world.ear.told, []);
@@ -20,7 +20,7 @@ Views('does nothing while nobody looks (A1)', () => {
   assert.is(world.record.counts.delivered, null);
 });
 
-Views('shows a view every 100 ms while somebody looks, numbered, and stops with them', () => {
+Views('emits a numbered view every 100 ms while there is a viewer, and stops when it leaves', () => {
   const world = new ObserverWorld();
   world.want();
   world.run(1050);
@@ -37,7 +37,7 @@ Views('shows a view every 100 ms while somebody looks, numbered, and stops with 
   assert.equal(world.frames('watch'), []);
 });
 
-Views('asks the connected peers once a second for what all its watchers want together', () => {
+Views('asks the connected peers once a second for the union of what its viewers want', () => {
   const world = new ObserverWorld();
   world.up.delete(3);
   world.want({ trace: true, actors: false, oneOf: 10 });
@@ -49,7 +49,7 @@ Views('asks the connected peers once a second for what all its watchers want tog
   assert.equal(world.frames('watch', 3), []);
 });
 
-Views('tells the peers at once when something else is wanted', () => {
+Views('tells the peers immediately when the viewers want something else', () => {
   const world = new ObserverWorld();
   world.want();
   world.run(250);
@@ -61,7 +61,7 @@ Views('tells the peers at once when something else is wanted', () => {
   );
 });
 
-Views('never sends what a peer would take for a malformed frame', () => {
+Views('never sends a WATCH that a peer would reject as malformed', () => {
   for (const oneOf of [0, -1, 0.5, Number.NaN, Number.POSITIVE_INFINITY]) {
     const world = new ObserverWorld();
     world.want({ trace: true, actors: false, oneOf });
@@ -72,7 +72,7 @@ Views('never sends what a peer would take for a malformed frame', () => {
   }
 });
 
-Views('answers a WATCH ten times a second for three seconds, then stops everything (A1)', () => {
+Views('answers a WATCH ten times a second for three seconds, and then stops', () => {
   const world = new ObserverWorld();
   world.receive(2, { kind: 'watch', wanted: everything });
   world.run(2950);
@@ -88,7 +88,7 @@ Views('answers a WATCH ten times a second for three seconds, then stops everythi
   assert.is(world.record.counts.delivered, null);
 });
 
-Views('sends each peer what that one wanted, and no more', () => {
+Views('sends each peer only what it asked for', () => {
   const world = new ObserverWorld();
   world.receive(2, { kind: 'watch', wanted: basic });
   world.receive(3, { kind: 'watch', wanted: everything });
@@ -100,7 +100,7 @@ Views('sends each peer what that one wanted, and no more', () => {
   assert.ok(names(whole?.bytes).includes('trace') && names(whole?.bytes).includes('actors'));
 });
 
-Views('skips a view when its connection has other things to send (A2)', () => {
+Views('skips a view while the connection has a backlog', () => {
   const world = new ObserverWorld();
   world.buffered.set(2, 64 * 1024);
   world.receive(2, { kind: 'watch', wanted: basic });
@@ -111,7 +111,7 @@ Views('skips a view when its connection has other things to send (A2)', () => {
   assert.is(world.frames('view').length, 1);
 });
 
-Views('sends a far peer one view a round trip (A2)', () => {
+Views('sends a distant peer one view per round trip', () => {
   const world = new ObserverWorld();
   world.rtts.set(2, 450);
   world.receive(2, { kind: 'watch', wanted: basic });
@@ -119,7 +119,7 @@ Views('sends a far peer one view a round trip (A2)', () => {
   assert.is(world.frames('view').length, 4);
 });
 
-Views('sends one a second at least: a round trip may be long because somebody stood still', () => {
+Views('sends at least one view a second, because a long round trip may only reflect a pause', () => {
   const world = new ObserverWorld();
   world.rtts.set(2, 8000);
   world.receive(2, { kind: 'watch', wanted: basic });
@@ -127,7 +127,7 @@ Views('sends one a second at least: a round trip may be long because somebody st
   assert.is(world.frames('view').length, 3);
 });
 
-Views('gives what peers told of themselves, with its age; their newest once more when nothing came', () => {
+Views('includes the views of peers with their age, and repeats the last one if nothing new arrived', () => {
   const world = new ObserverWorld();
   world.want();
   world.run(150);
@@ -152,7 +152,7 @@ Views('gives what peers told of themselves, with its age; their newest once more
   );
 });
 
-Views('drops and counts nonsense, lies, repetitions, floods, and what nobody asked for (A3)', () => {
+Views('drops and counts views that are malformed, misattributed, repeated, too frequent or unsolicited', () => {
   const world = new ObserverWorld();
   world.receive(2, viewOf(2, 1));
   assert.is(world.observer.refused, 1, 'nobody looks');
@@ -184,7 +184,7 @@ Views('drops and counts nonsense, lies, repetitions, floods, and what nobody ask
   assert.is(world.shown.at(-1)?.length, 2);
 });
 
-Views('hears a peer again that began anew and counts from 1', () => {
+Views('accepts the views of a peer that restarted and counts from 1 again', () => {
   const world = new ObserverWorld();
   world.want();
   world.receive(2, viewOf(2, 900, { boot: 3 }));
@@ -194,7 +194,7 @@ Views('hears a peer again that began anew and counts from 1', () => {
   assert.is(world.shown.at(-1)?.[1]?.view.boot, 4);
 });
 
-Views('ends with its node', () => {
+Views('stops when its node stops', () => {
   const world = new ObserverWorld();
   world.want();
   world.receive(2, { kind: 'watch', wanted: basic });
@@ -204,7 +204,7 @@ Views('ends with its node', () => {
   assert.equal(world.shown, []);
 });
 
-Views('makes the lists of a view shorter until it fits, and says what it left out (A2 of observation.ts)', () => {
+Views('shortens the lists in a view until it fits, and reports what it dropped', () => {
   const world = new ObserverWorld();
   world.want(everything);
   const hostile = Array.from({ length: 50 }, () => '\u0000'.repeat(200));
@@ -222,7 +222,7 @@ Views('makes the lists of a view shorter until it fits, and says what it left ou
   assert.equal(readView(bytes), JSON.parse(bytes.toString()));
 });
 
-Views('wants of nobody are null, of several the union', () => {
+Views('unionOf merges the requests of several viewers, and is null for none', () => {
   assert.is(unionOf([]), null);
   assert.equal(
     unionOf([

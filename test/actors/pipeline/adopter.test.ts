@@ -1,4 +1,4 @@
-/** The pipeline of a node that was elected and first adopts the best log: R5. */
+/** The pipeline of an elected candidate that first adopts the best log (R5). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Batch } from '../../../actors/protocol/batch.ts';
@@ -12,7 +12,7 @@ const donorLog = aLogOf([e1, 0], [e1, 1], [e(2, 3), 0], [e(2, 3), 2]);
 const target = at(e(2, 3), 5);
 const mine = e(4, 1);
 
-/** Node 1 was promised `mine`; the best log is node 3's. */
+/** Node 1 has won the epoch `mine`, and node 3 has the best log. */
 function anAdopter(batches = aLogOf([e1, 0], [e1, 1], [e1, 2])): PipelineWorld {
   const world = new PipelineWorld({ self: 1, batches, commit: 1 });
   world.halt(mine);
@@ -26,7 +26,7 @@ const data = (world: PipelineWorld, batch: Batch, more = false, epoch = mine): v
   world.receive({ type: 'data.received', peer: 3, connection: 1, frame: { kind: 'data', epoch, after, more, batch } });
 };
 
-Adopting('asks behind where the logs may agree, and again where the donor says', () => {
+Adopting('fetches after the point where the logs may agree, and again from the donor’s hint', () => {
   const world = anAdopter();
   assert.equal(asked(world), [at(e1, 4)]);
   world.receive({
@@ -38,7 +38,7 @@ Adopting('asks behind where the logs may agree, and again where the donor says',
   assert.equal(asked(world), [at(e1, 4), at(e1, 2)]);
 });
 
-Adopting('is done when its durable log ends at exactly what was promised', () => {
+Adopting('finishes when its durable log ends exactly at the promised position', () => {
   const world = anAdopter();
   const adopted = (): number => world.ear.named('election', 'log.adopted').length;
   data(world, donorLog[2] as Batch, true);
@@ -53,13 +53,13 @@ Adopting('is done when its durable log ends at exactly what was promised', () =>
   assert.is(world.ear.named('election', 'adoption.renewed').length, 2);
 });
 
-Adopting('asks for more when the donor stopped short', () => {
+Adopting('asks for more when the donor stops early', () => {
   const world = anAdopter();
   data(world, donorLog[2] as Batch, false);
   assert.equal(asked(world).at(-1), at(e(2, 3), 3));
 });
 
-Adopting('keeps what it has already, and writes it once', () => {
+Adopting('keeps the batches that it already has, and writes each new one once', () => {
   const world = anAdopter(donorLog.slice(0, 3));
   data(world, donorLog[1] as Batch, true);
   data(world, donorLog[2] as Batch, true);
@@ -69,7 +69,7 @@ Adopting('keeps what it has already, and writes it once', () => {
   assert.is(world.written.length, 1);
 });
 
-Adopting('heeds nobody else, and no other epoch', () => {
+Adopting('ignores other peers and other epochs', () => {
   const world = anAdopter();
   const frame = { kind: 'data', epoch: mine, after: at(e1, 2), more: false, batch: donorLog[2] as Batch } as const;
   world.receive({ type: 'data.received', peer: 2, connection: 1, frame });
@@ -80,7 +80,7 @@ Adopting('heeds nobody else, and no other epoch', () => {
   assert.equal(world.ear.named('election', 'adoption.failed'), []);
 });
 
-Adopting('fails when the donor no longer serves, or is gone', () => {
+Adopting('fails when the donor stops serving or disconnects', () => {
   const world = anAdopter();
   world.receive({ type: 'gone.received', peer: 3, connection: 1, frame: { kind: 'gone', epoch: mine } });
   world.disconnect(3);
@@ -90,7 +90,7 @@ Adopting('fails when the donor no longer serves, or is gone', () => {
   assert.is(other.ear.named('election', 'adoption.failed').length, 1);
 });
 
-Adopting('takes nothing behind what was promised', () => {
+Adopting('accepts nothing after the promised position', () => {
   const world = anAdopter(donorLog);
   const beyond = aBatch(donorLog[3] as Batch, e(2, 3), [aWrite()]);
   world.receive({
@@ -102,7 +102,7 @@ Adopting('takes nothing behind what was promised', () => {
   assert.equal(world.log.last, target);
 });
 
-Adopting('a donor serves the epoch that it promised last, and only while nobody writes to its log', () => {
+Adopting('a donor serves only the epoch that it promised last, and only while no leader writes to its log', () => {
   const world = new PipelineWorld({ self: 3, batches: donorLog, commit: 1 });
   const fetch = (epoch: number, after = start): void => {
     world.forget();

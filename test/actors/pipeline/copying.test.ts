@@ -2,13 +2,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Copying } from '../../../actors/pipeline/copying.ts';
 
-const Pace = suite('the pace of a copy');
+const Pace = suite('learner pacing');
 
 const pieceBytes = 1000;
 const done = { idle: true, quickestMs: 0 };
 const underWay = { idle: false, quickestMs: 0 };
 
-Pace('a piece is followed by a rest four times as long while clients write (A1)', () => {
+Pace('while clients write, each chunk is followed by a pause four times as long as it took', () => {
   const copying = new Copying(pieceBytes);
   const begins = (peer: number, progress: typeof done, at: number): boolean => {
     copying.appended(1, at);
@@ -24,7 +24,7 @@ Pace('a piece is followed by a rest four times as long while clients write (A1)'
   assert.ok(begins(4, done, 101));
 });
 
-Pace('the way there and back is no work, and one that stood still does not rest for long', () => {
+Pace('the round trip does not count as work, and a stalled learner does not get a long pause', () => {
   const copying = new Copying(pieceBytes);
   const far = { idle: true, quickestMs: 200 };
   copying.begins(4, far, 0);
@@ -38,7 +38,7 @@ Pace('the way there and back is no work, and one that stood still does not rest 
   assert.ok(copying.begins(4, far, 9500));
 });
 
-Pace('it does not rest when nobody writes, nor when it would fall behind (A2)', () => {
+Pace('there is no pause when no client writes, or when the learner would fall behind', () => {
   const copying = new Copying(pieceBytes);
   copying.appended(1, 0);
   assert.ok(copying.begins(4, done, 0));

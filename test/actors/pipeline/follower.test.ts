@@ -1,4 +1,4 @@
-/** The pipeline of a follower: R3, R7, R8, and of a damaged one, R-D3. */
+/** The pipeline of a follower (R3, R7, R8), including one with a damaged log (R-D3). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Batch } from '../../../actors/protocol/batch.ts';
@@ -9,7 +9,7 @@ import { aPing, e1, e2, e3, type PipelineOptions, PipelineWorld } from '../../su
 
 const Following = suite('pipeline, following (R7, R8)');
 
-/** Node 3 follows node 2 in `e2`; its log has an entry of `e1` and two that only it holds. */
+/** Node 3 follows node 2 in `e2`. Its log ends with two entries of `e1` that only it holds. */
 function aFollower(options: PipelineOptions = {}): PipelineWorld {
   const world = new PipelineWorld({ self: 3, batches: aLogOf([e1, 0], [e1, 1], [e1, 2]), commit: 1, ...options });
   world.connect(2);
@@ -19,7 +19,7 @@ function aFollower(options: PipelineOptions = {}): PipelineWorld {
 }
 const acks = (world: PipelineWorld): number[] => world.ear.framesOf('ack', 2).map(({ match }) => match);
 
-Following('appends behind what both logs hold, and says so only when it is durable', () => {
+Following('appends after a matching entry, and acknowledges only once the batch is durable', () => {
   const world = aFollower();
   const batch = aBatch(aLogOf([e1, 0], [e1, 1], [e1, 2])[2] as Batch, e2, 'barrier');
   world.append(e2, at(e1, 4), batch);
@@ -29,7 +29,7 @@ Following('appends behind what both logs hold, and says so only when it is durab
   assert.equal(acks(world), [5]);
 });
 
-Following('acknowledges once what became durable together', () => {
+Following('sends one ACK for batches that became durable together', () => {
   const world = aFollower();
   const barrier = aBatch(aLogOf([e1, 0], [e1, 1], [e1, 2])[2] as Batch, e2, 'barrier');
   const second = aBatch(barrier, e2, [aWrite({ n: 1 })]);
@@ -49,7 +49,7 @@ Following('replaces entries of another epoch', () => {
   assert.equal(world.written[0]?.previous, second.end);
 });
 
-Following('keeps entries of the same epoch, and whatever stands behind them', () => {
+Following('keeps entries of the same epoch, and everything after them', () => {
   const batches = [aBatch(nothingBefore, e2, 'barrier')];
   for (let i = 0; i < 4; i++) batches.push(aBatch(batches.at(-1) as Batch, e2, [aWrite({ n: i + 1 })]));
   const other = new PipelineWorld({ self: 3, batches });
@@ -60,7 +60,7 @@ Following('keeps entries of the same epoch, and whatever stands behind them', ()
   assert.equal(acks(other), [2], 'the end of the batch of this message, not of the log');
 });
 
-Following('refuses what does not join, with a hint where to look', () => {
+Following('rejects an APPEND that does not match its log, with a hint', () => {
   const world = aFollower();
   world.append(e2, at(e(1, 3), 4), null);
   assert.equal(world.ear.framesOf('reject', 2), [{ kind: 'reject', epoch: e2, hint: at(e1, 4) }]);
@@ -69,7 +69,7 @@ Following('refuses what does not join, with a hint where to look', () => {
   assert.equal(acks(world), []);
 });
 
-Following('begins anew once nothing is on its way to the disk, and compares no time with what was there (R34)', () => {
+Following('replaces its log once no write is in flight, without comparing Lamport times with the old log (R34)', () => {
   const world = aFollower();
   const own = aLogOf([e1, 0], [e1, 1], [e1, 2]);
   world.append(e2, at(e1, 4), aBatch(own[2] as Batch, e2, 'barrier'));
@@ -85,7 +85,7 @@ Following('begins anew once nothing is on its way to the disk, and compares no t
   assert.ok(stored && stored.previousLamport < stored.batch.baseLamport);
 });
 
-Following('stops the node rather than replace what is committed', () => {
+Following('stops the node rather than replace a committed entry', () => {
   const world = aFollower({ commit: 4 });
   const [, second] = aLogOf([e1, 0], [e1, 1]) as [Batch, Batch];
   assert.throws(
@@ -94,7 +94,7 @@ Following('stops the node rather than replace what is committed', () => {
   );
 });
 
-Following('gives an APPEND of any other epoch to the election, and touches nothing', () => {
+Following('passes an APPEND of any other epoch to the election actor and changes nothing', () => {
   const world = aFollower();
   for (const epoch of [e1, e3]) world.append(epoch, at(e1, 4), null);
   assert.is(world.ear.named('election', 'append.strange').length, 2);
@@ -104,12 +104,12 @@ Following('gives an APPEND of any other epoch to the election, and touches nothi
   assert.is(world.ear.named('election', 'append.strange').length, 3);
 });
 
-Following('answers in the order in which it was asked, also what was durable before', () => {
+Following('answers APPENDs in order, even those that are already durable', () => {
   const world = aFollower();
   const tail = aLogOf([e1, 0], [e1, 1], [e1, 2]);
   const first = aBatch(tail[2] as Batch, e2, 'barrier');
   world.append(e2, at(e1, 4), first);
-  world.append(e2, at(e1, 4), null); // Durable, but behind one that is not.
+  world.append(e2, at(e1, 4), null); // Already durable, but queued after one that is not.
   const second = aBatch(first, e2, [aWrite()]);
   world.append(e2, first.end, second);
   assert.equal(acks(world), []);
@@ -119,7 +119,7 @@ Following('answers in the order in which it was asked, also what was durable bef
   assert.equal(acks(world), [5, 4, 6]);
 });
 
-Following('news without an answer is not answered', () => {
+Following('does not acknowledge a quiet APPEND', () => {
   const world = aFollower();
   world.append(e2, at(e1, 4), null, { quiet: true, commit: 4 });
   assert.equal(acks(world), []);
@@ -128,7 +128,7 @@ Following('news without an answer is not answered', () => {
   assert.is(world.log.commit, 4);
 });
 
-Following('says nothing any more once a higher epoch was promised (R3, R3a)', () => {
+Following('sends no more ACKs once it has promised a higher epoch (R3, R3a)', () => {
   const world = aFollower();
   world.append(e2, at(e1, 4), aBatch(aLogOf([e1, 0], [e1, 1], [e1, 2])[2] as Batch, e2, 'barrier'));
   world.halt(e3);
@@ -138,7 +138,7 @@ Following('says nothing any more once a higher epoch was promised (R3, R3a)', ()
   assert.is(world.log.commit, 1);
 });
 
-Following('hands the promise to the log store behind everything that it has written (R3)', () => {
+Following('queues a promise after all of its earlier writes (R3)', () => {
   const world = aFollower();
   world.append(e2, at(e1, 4), aBatch(aLogOf([e1, 0], [e1, 1], [e1, 2])[2] as Batch, e2, 'barrier'));
   world.halt(e3);
@@ -154,7 +154,7 @@ Following('commits what the leader has committed, as far as it has acknowledged 
   assert.is(world.log.commit, 4, 'the leader’s commit does not go back');
 });
 
-Following('believes a ping only of its leader in its epoch (R8)', () => {
+Following('takes a commit index only from the pings of its own leader in its own epoch (R8)', () => {
   const world = aFollower();
   world.append(e2, at(e1, 4), null);
   const pings = [
@@ -168,7 +168,7 @@ Following('believes a ping only of its leader in its epoch (R8)', () => {
   assert.is(world.log.commit, 4);
 });
 
-Following('confirms read rounds of its leader in its pings, and nothing while it is halted (§6)', () => {
+Following('confirms its leader’s read rounds in its pings, but not while it is halted (§6)', () => {
   const world = aFollower();
   const confirms = (): (readonly [number, number] | undefined)[] => {
     world.forget();
@@ -181,13 +181,13 @@ Following('confirms read rounds of its leader in its pings, and nothing while it
   assert.equal(confirms(), [[e2, 7]]);
   world.receive({ type: 'ping.noted', peer: 1, ping: aPing({ leading: e3, readRound: 99 }), rttMs: -1 });
   assert.equal(confirms(), [[e2, 7]]);
-  world.append(e2, at(e3, 9), null, { readRound: 8 }); // Refused.
+  world.append(e2, at(e3, 9), null, { readRound: 8 }); // Rejected.
   assert.equal(confirms(), [[e2, 7]]);
   world.halt(e3);
   assert.equal(confirms(), [[0, 0]]);
 });
 
-Following('takes in what came while its promise was on the way', () => {
+Following('processes the APPENDs that arrived while its promise was being saved', () => {
   const world = new PipelineWorld({ self: 3, batches: aLogOf([e1, 0]) });
   const frame = {
     kind: 'append',
@@ -217,7 +217,7 @@ Damaged('acknowledges as a learner, and confirms no read', () => {
   assert.is(world.ear.framesOf('ping', 2)[0]?.confirmEpoch, 0);
 });
 
-Damaged('is healed by a leader whose barrier was committed without it, up to where that leader’s log ended', () => {
+Damaged('is repaired once the leader’s barrier is committed and it has caught up to the leader’s earlier end', () => {
   const world = aFollower({ damaged: true });
   const heals = (): number => world.ear.named('writer', 'damage.clear').length;
   const tail = aLogOf([e1, 0], [e1, 1], [e1, 2]);
@@ -245,7 +245,7 @@ Damaged('is healed by a leader whose barrier was committed without it, up to whe
   assert.is(world.ear.framesOf('ack', 2).at(-1)?.learner, false);
 });
 
-Damaged('serves its log to nobody', () => {
+Damaged('does not serve its log to a candidate', () => {
   const world = aFollower({ damaged: true });
   world.halt(e3);
   world.receive({ type: 'fetch.received', peer: 3, connection: 1, frame: { kind: 'fetch', epoch: e3, after: start } });

@@ -1,11 +1,11 @@
-/** Which followers get a batch at once, and when a leader gathers the next one. */
+/** Replication pacing: which followers get a batch immediately, and when a leader lets the next batch fill up. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { aWrite } from '../../support/actorWorld.ts';
 import { aLeader, done, e1, forward, type PipelineWorld, submit } from '../../support/pipelineWorld.ts';
 
-const Haste = suite('a stream of writes');
+const Haste = suite('pacing a stream of writes');
 
 function commit(world: PipelineWorld, by: readonly NodeId[]): void {
   world.persist();
@@ -23,7 +23,7 @@ function aStream({ voters = [1, 2, 3], quick = [2], rttMs = 0.1, pauseMs = 0.5 }
   world.forget();
   return world;
 }
-/** For whom the newest frame may wait. */
+/** The followers whose latest frame may be delayed. */
 const spared = (world: PipelineWorld): NodeId[] =>
   world.others.filter((peer) => world.ear.framesOf('append', peer).at(-1)?.holdMs);
 function sparedNext(world: PipelineWorld): NodeId[] {
@@ -31,17 +31,17 @@ function sparedNext(world: PipelineWorld): NodeId[] {
   return spared(world);
 }
 
-Haste('goes at once to the quickest majority alone', () => {
+Haste('only the fastest majority gets a batch immediately', () => {
   assert.equal(sparedNext(aStream()), [3]);
   assert.equal(sparedNext(aStream({ quick: [3] })), [2]);
   assert.equal(sparedNext(aStream({ voters: [1, 2, 3, 4, 5], quick: [3, 5] })), [2, 4]);
 });
 
-Haste('is none with pauses between them', () => {
+Haste('nothing is delayed when there are pauses between the writes', () => {
   assert.equal(sparedNext(aStream({ pauseMs: 2 })), []);
 });
 
-Haste('of many clients may have longer gaps, and is held longer (A3)', () => {
+Haste('with many clients, the gaps may be longer and frames are delayed for longer', () => {
   const world = aLeader();
   for (let batch = 0; batch < 40; batch++) {
     const writes = Array.from({ length: 100 }, (_, i) => ({ write: aWrite({ n: 100 * batch + i + 1 }), firstTry: 0 }));
@@ -55,13 +55,13 @@ Haste('of many clients may have longer gaps, and is held longer (A3)', () => {
   assert.is(world.ear.framesOf('append', 3).at(-1)?.commit, world.log.last.index);
 });
 
-Haste('goes at once to where somebody wrote, however slow that is', () => {
+Haste('a follower that forwarded a write gets the batch immediately, however slow it is', () => {
   const world = aStream();
   forward(world, 3, { n: 1 });
   assert.equal(spared(world), [2]);
 });
 
-Haste('turns to the other follower when the quick one stalls, or is gone', () => {
+Haste('the other follower takes over when the fast one stalls or disconnects', () => {
   const stalled = aStream();
   submit(stalled, { n: 21 });
   commit(stalled, [3]);
@@ -71,7 +71,7 @@ Haste('turns to the other follower when the quick one stalls, or is gone', () =>
   assert.equal(sparedNext(gone), []);
 });
 
-Haste('ends with news for all, which take along what was held back', () => {
+Haste('when the stream ends, all followers get the commit index, which flushes the delayed frames', () => {
   const world = aStream();
   world.turn(3);
   const news = world.ear.framesOf('append', 3).map(({ commit, holdMs }) => [commit, holdMs]);
@@ -79,7 +79,7 @@ Haste('ends with news for all, which take along what was held back', () => {
   assert.equal(sparedNext(world), []);
 });
 
-Haste('holds back nothing that a linearizable read needs', () => {
+Haste('nothing that a linearizable read needs is delayed', () => {
   const world = aStream();
   const frame = { kind: 'readIndex', nonce: 1, epoch: e1 } as const;
   world.receive({ type: 'readIndex.received', peer: 3, connection: 1, frame });
@@ -87,7 +87,7 @@ Haste('holds back nothing that a linearizable read needs', () => {
   assert.is(world.ear.framesOf('readIndexOk', 3)[0]?.index, world.log.commit);
 });
 
-Haste('is gathered until a near commit, never for a far one', () => {
+Haste('writes wait for the previous commit only if the round trip is short', () => {
   const sizes = (rttMs: number): number[] => {
     const world = aStream({ rttMs });
     for (const n of [21, 22, 23]) {
@@ -101,7 +101,7 @@ Haste('is gathered until a near commit, never for a far one', () => {
   assert.equal(sizes(2), [1, 1, 1]);
 });
 
-Haste('has its commits told by the next batch, and at once after a pause (R8)', () => {
+Haste('the commit index is piggybacked on the next batch, or sent immediately after a pause (R8)', () => {
   const world = aLeader();
   const told = () => world.ear.framesOf('append', 2).map(({ commit, batch }) => [commit, batch?.endIndex ?? null]);
   const write = (n: number) => {

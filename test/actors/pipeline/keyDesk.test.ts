@@ -1,4 +1,4 @@
-/** What a leader makes of idempotency keys: PROTOCOL §8, R24. */
+/** How a leader deduplicates writes by idempotency key (PROTOCOL §8, R24). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Batch } from '../../../actors/protocol/batch.ts';
@@ -29,7 +29,7 @@ function withKey(): PipelineWorld {
 }
 const twice = { key: 'k', contents: ['a', 'b'] };
 
-Keys('a key that is committed gives the first answer again, and appends nothing', () => {
+Keys('a committed key returns the original answer and appends nothing', () => {
   const world = withKey();
   forward(world, 2, { ...twice, n: 5 });
   assert.equal(world.ear.framesOf('forwardOk', 2), [
@@ -41,7 +41,7 @@ Keys('a key that is committed gives the first answer again, and appends nothing'
   assert.equal(world.written, []);
 });
 
-Keys('with another body or another number of messages it is refused', () => {
+Keys('a key reused with another body or another number of messages is refused', () => {
   const world = withKey();
   submit(world, { ...twice, n: 5, body: 'other' });
   submit(world, { n: 6, key: 'k', contents: ['a'] });
@@ -54,7 +54,7 @@ Keys('with another body or another number of messages it is refused', () => {
   );
 });
 
-Keys('one that is on its way is joined: both are answered when it is committed', () => {
+Keys('a duplicate of a write in flight joins it, and both are answered when it commits', () => {
   const world = aLeader();
   submit(world, { ...twice, n: 1 });
   forward(world, 2, { ...twice, n: 9 });
@@ -72,7 +72,7 @@ Keys('one that is on its way is joined: both are answered when it is committed',
   );
 });
 
-Keys('two in the same batch are one', () => {
+Keys('duplicates within one batch are appended once', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   forward(world, 2, { ...twice, n: 8 });
@@ -84,7 +84,7 @@ Keys('two in the same batch are one', () => {
   );
 });
 
-Keys('a leader knows the keys of what it took over uncommitted (overlay)', () => {
+Keys('a new leader knows the keys of the uncommitted entries that it inherited', () => {
   const first = aBatch(nothingBefore, e1, 'barrier');
   const keyed = aBatch(first, e1, [aWrite({ n: 1, origin: 2, ...twice })]);
   const world = anElected({ batches: [first, keyed], commit: 1 }, e(3, 1));
@@ -101,7 +101,7 @@ Keys('a leader knows the keys of what it took over uncommitted (overlay)', () =>
   );
 });
 
-Keys('who joined a write that goes with its connection stands for itself', () => {
+Keys('a duplicate is appended itself if the write that it joined is dropped with its connection', () => {
   const world = aLeader();
   world.holdsStamps = true;
   forward(world, 2, { ...twice, n: 8 });
@@ -121,7 +121,7 @@ Keys('who joined a write that goes with its connection stands for itself', () =>
   ]);
 });
 
-/** A leader whose next batch, with one write of 3 and one of 2, waits for its times; another write of 2 has joined that of 3. */
+/** The next batch holds one write from node 3 and one from node 2, and awaits timestamps. Node 2 also duplicated 3's write. */
 function withJoined(): PipelineWorld {
   const world = aLeader();
   submit(world, { n: 1 });
@@ -136,7 +136,7 @@ function withJoined(): PipelineWorld {
 const tagsIn = (world: PipelineWorld): readonly (readonly [origin: number, n: number])[] =>
   world.written.flatMap(({ batch }) => [...batch.writes()].map(({ write: { tag } }) => [tag.origin, tag.n] as const));
 
-Keys('who joined a write that goes takes its place, before what its own client sent later (R24)', () => {
+Keys('a duplicate takes the place of a dropped write, before the later writes of its own origin (R24)', () => {
   const world = withJoined();
   world.disconnect(3);
   world.stamp();
@@ -152,7 +152,7 @@ Keys('who joined a write that goes takes its place, before what its own client s
   assert.is(world.ear.framesOf('greeted', 2).at(-1)?.appended, 5);
 });
 
-Keys('who joined over a connection that has ended is not appended later (R24)', () => {
+Keys('a duplicate whose own connection has closed is not appended later (R24)', () => {
   const world = withJoined();
   world.disconnect(2);
   world.connect(2, 1, 22);
@@ -164,7 +164,7 @@ Keys('who joined over a connection that has ended is not appended later (R24)', 
   assert.equal(tagsIn(world), [[1, 1]]);
 });
 
-/** A leader that knows two keys at least, for a second, and has committed these. */
+/** A leader that has committed these keys. It remembers keys for one second, and accepts a burst of two. */
 function withFewKeys(...keys: readonly string[]): PipelineWorld {
   const world = aLeader({ keyMemory: { volumes: 17, marks: 1, lastMs: 1000 } });
   for (const [i, key] of keys.entries()) write(world, i + 1, key);
@@ -178,7 +178,7 @@ function write(world: PipelineWorld, n: number, key?: string, firstTry = 0): voi
 }
 const reasons = (world: PipelineWorld) => refused(world).map(({ reason, certain }) => [reason, certain]);
 
-Keys('more than the table can remember for so long are refused, for a while (R10c)', () => {
+Keys('new keys are refused for a while when the table could not remember them for long enough (R10c)', () => {
   const world = withFewKeys('a', 'b');
   write(world, 3, 'c');
   assert.equal(reasons(world), [['keysFull', true]]);
@@ -197,7 +197,7 @@ Keys('more than the table can remember for so long are refused, for a while (R10
   assert.is(done(world).at(-1)?.n, 6);
 });
 
-Keys('one that may have been forgotten since its first try is refused, as unknown (R10d)', () => {
+Keys('a key that may have been evicted since its first try is refused as unknown (R10d)', () => {
   const world = withFewKeys();
   for (let i = 1; i <= 18; i++) {
     world.turn(100);
@@ -219,7 +219,7 @@ Keys('one that may have been forgotten since its first try is refused, as unknow
   assert.is(done(world).at(-1)?.earlier, null);
 });
 
-Keys('what a key had brought is read from the disk when it has left memory, once for all that ask', () => {
+Keys('the original write is read from disk if it has left memory, once for all duplicates', () => {
   const world = aLeader({ tailBytes: 0 });
   submit(world, { n: 1, key: 'k 1' });
   submit(world, { n: 2 });
@@ -254,7 +254,7 @@ Keys('what a key had brought is read from the disk when it has left memory, once
   );
 });
 
-Keys('who still waits for the disk when the office ends is certainly not appended', () => {
+Keys('a duplicate that awaits a disk read is refused with certainty when the leader steps down', () => {
   const world = aLeader({ tailBytes: 0 });
   for (const n of [1, 2]) write(world, n, `k ${n}`);
   world.forget();
@@ -263,7 +263,7 @@ Keys('who still waits for the disk when the office ends is certainly not appende
   assert.equal(reasons(world), [['notLeader', true]]);
 });
 
-Keys('at the end of the office those that joined are certainly not done themselves', () => {
+Keys('duplicates that joined another write are refused with certainty when the leader steps down', () => {
   const world = aLeader();
   submit(world, { ...twice, n: 1 });
   world.persist();

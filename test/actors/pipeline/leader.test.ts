@@ -1,4 +1,4 @@
-/** The pipeline of a leader: R6, R9, R10, R24, PROTOCOL §8. */
+/** The pipeline of a leader (R6, R9, R10, R24, PROTOCOL §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type NodeId, start } from '../../../actors/protocol/epoch.ts';
@@ -20,7 +20,7 @@ import {
 
 const Leading = suite('pipeline, leading (R6, R9, R10)');
 
-Leading('begins with a barrier, and is established when that is committed (R6)', () => {
+Leading('starts with a barrier (no-op entry), and is established once that is committed (R6)', () => {
   const world = anElected();
   const [order] = world.written;
   assert.is(order?.batch.type, 'barrier');
@@ -42,14 +42,14 @@ Leading('counts itself only after its own fsync (R9)', () => {
   assert.is(alone.log.commit, 1);
   const world = anElected();
   world.ack(2, e1, 1);
-  world.persist(0); // What it had written before it was elected.
+  world.persist(0); // What it wrote before it was elected.
   assert.is(world.log.commit, 0, 'one follower and a leader that has nothing on disk are no majority');
   world.ack(3, e1, 1);
   assert.is(world.log.commit, 1, 'two followers are');
 });
 
-Leading('commits nothing by counting entries of older epochs (R9, figure 8)', () => {
-  // S1 is elected again: the entry of its first term is on a majority now, and must not be committed by that.
+Leading('never commits entries of older epochs by counting replicas (R9, Raft figure 8)', () => {
+  // S1 is re-elected. The entry from its first term is now on a majority, but that must not commit it.
   const batches = aLogOf([e1, 0], [e1, 1]);
   const world = anElected({ batches, commit: 1 }, e(4, 1));
   world.persist(0);
@@ -61,7 +61,7 @@ Leading('commits nothing by counting entries of older epochs (R9, figure 8)', ()
   assert.is(world.log.commit, 3, 'with the barrier, and all before it');
 });
 
-Leading('counts answers of this epoch alone, on the present connection (R9)', () => {
+Leading('counts only ACKs of this epoch on the current connection (R9)', () => {
   const world = anElected({ voters: [1, 2, 3, 4, 5] });
   world.persist();
   world.ack(2, e(1, 2), 1);
@@ -70,7 +70,7 @@ Leading('counts answers of this epoch alone, on the present connection (R9)', ()
   world.disconnect(2);
   world.ack(3, e1, 1);
   assert.is(world.log.commit, 0);
-  world.ack(2, e1, 1); // Of the connection that has ended.
+  world.ack(2, e1, 1); // From the closed connection.
   assert.is(world.log.commit, 0);
   world.connect(2);
   world.ack(4, e1, 1);
@@ -86,7 +86,7 @@ Leading('does not count a learner (R-D3)', () => {
   assert.is(world.log.commit, 1);
 });
 
-Leading('tells each what is committed once it has that, as soon as its own disk has it (R8a)', () => {
+Leading('once a batch is on its own disk, tells each follower that it is committed as soon as they have it (R8a)', () => {
   const world = aLeader();
   const toldTo = (peer: NodeId): number[] => world.ear.framesOf('append', peer).map(({ commit }) => commit);
   world.ack(2, e1, 1);
@@ -111,7 +111,7 @@ Leading('tells each what is committed once it has that, as soon as its own disk 
   assert.is(world.ear.framesOf('forwardOk', 2).length, 1, 'its own disk is slow');
 });
 
-Leading('tells a learner, and who has not acknowledged anything, only what is committed (R8a)', () => {
+Leading('sends only the real commit index to a learner, or to a follower that has not acknowledged anything (R8a)', () => {
   const world = aLeader();
   world.ack(2, e1, 1, { learner: true });
   world.disconnect(3);
@@ -126,7 +126,7 @@ Leading('tells a learner, and who has not acknowledged anything, only what is co
 });
 
 Leading(
-  'tells nothing ahead before its barrier is committed: who is on the way there has only what is older (R8a)',
+  'sends no early commit index before its barrier is committed, or older entries could commit (R8a)',
   () => {
     const epoch = e(4, 1);
     const world = anElected({ batches: aLogOf([e1, 0], [e1, 1]), commit: 1 }, epoch);
@@ -152,7 +152,7 @@ Leading('answers a write when it is committed, with ids and Lamport times (R10)'
   assert.equal(done(world), [{ n: 7, firstId: 1, firstLamport: 2, earlier: null }]);
 });
 
-Leading('puts what comes during a write into the next batch', () => {
+Leading('group commit: puts the writes that arrive during a disk write into the next batch', () => {
   const world = aLeader();
   for (let n = 1; n <= 4; n++) submit(world, { n });
   assert.equal(
@@ -166,7 +166,7 @@ Leading('puts what comes during a write into the next batch', () => {
   );
 });
 
-Leading('puts a thousand writes into a batch at the most', () => {
+Leading('puts at most a thousand writes into a batch', () => {
   const world = aLeader();
   for (let n = 1; n <= 2_501; n++) submit(world, { n });
   for (let batches = 0; batches < 3; batches++) world.persist();
@@ -176,7 +176,7 @@ Leading('puts a thousand writes into a batch at the most', () => {
   );
 });
 
-Leading('takes writes before its barrier is on disk, and answers none before it is committed', () => {
+Leading('accepts writes before its barrier is on disk, but answers none before it is committed', () => {
   const world = anElected();
   submit(world, { n: 1 });
   assert.is(world.written.length, 1);
@@ -189,9 +189,9 @@ Leading('takes writes before its barrier is on disk, and answers none before it 
   assert.is(done(world).length, 1);
 });
 
-Leading('gives each message the Lamport time after what stands before it', () => {
+Leading('gives each message a Lamport time later than everything before it', () => {
   const world = aLeader();
-  world.lamport = 40; // Frames of others.
+  world.lamport = 40; // Frames from peers advanced the clock.
   submit(world, { n: 1, contents: ['a', 'b'] });
   world.persist();
   submit(world, { n: 2 });
@@ -201,7 +201,7 @@ Leading('gives each message the Lamport time after what stands before it', () =>
   );
 });
 
-Leading('refuses with certainty what is meant for another leadership (R24)', () => {
+Leading('refuses with certainty the writes meant for another epoch (R24)', () => {
   const world = aLeader();
   forward(world, 2, { n: 5 }, e(0, 1));
   submit(world, { n: 6 }, e3);
@@ -211,7 +211,7 @@ Leading('refuses with certainty what is meant for another leadership (R24)', () 
   assert.equal(world.written, []);
 });
 
-Leading('at its end refuses with certainty what waits, and says nothing of what it appended (R10, R24)', () => {
+Leading('on stepping down, refuses queued writes with certainty and does not answer appended ones (R10, R24)', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   forward(world, 2, { n: 1 });
@@ -231,7 +231,7 @@ Leading('at its end refuses with certainty what waits, and says nothing of what 
   assert.is(world.log.commit, 1);
 });
 
-Leading('writes nothing for times that come after its end', () => {
+Leading('writes nothing if the timestamps arrive after it has stepped down', () => {
   const world = aLeader();
   world.holdsStamps = true;
   submit(world, { n: 1 });
@@ -244,7 +244,7 @@ Leading('writes nothing for times that come after its end', () => {
   assert.equal(world.written, []);
 });
 
-Leading('drops what came over a connection that has ended, before the next one is greeted (R24)', () => {
+Leading('drops the writes from a closed connection before it answers the next HELLO (R24)', () => {
   const world = aLeader();
   submit(world, { n: 1 }); // Keeps the log store busy.
   forward(world, 2, { n: 8 });
@@ -257,7 +257,7 @@ Leading('drops what came over a connection that has ended, before the next one i
   assert.equal(tags, [1, 9]);
 });
 
-Leading('drops it also from the batch that waits for its times (R24)', () => {
+Leading('also drops them from a batch that is waiting for its timestamps (R24)', () => {
   const world = aLeader();
   world.holdsStamps = true;
   forward(world, 2, { n: 8 });
@@ -267,7 +267,7 @@ Leading('drops it also from the batch that waits for its times (R24)', () => {
   assert.equal(world.written, []);
 });
 
-Leading('greets with the highest n of that origin and boot, and where its log ends (R24)', () => {
+Leading('answers a HELLO with the highest n of that origin and boot, and the end of its log (R24)', () => {
   const world = aLeader();
   forward(world, 2, { n: 8 });
   world.persist();
@@ -286,7 +286,7 @@ Leading('greets with the highest n of that origin and boot, and where its log en
   assert.is(world.ear.framesOf('greeted', 3)[0]?.appended, 0);
 });
 
-Leading('is greeted as no leader by who does not lead', () => {
+Leading('a node that does not lead answers a HELLO with epoch 0 and refuses forwarded writes', () => {
   const world = new PipelineWorld({ self: 3, batches: aLogOf([e1, 0]) });
   world.connect(1);
   assert.equal(world.ear.framesOf('greeted', 1), [{ kind: 'greeted', epoch: 0, appended: 0, last: 1 }]);
@@ -297,7 +297,7 @@ Leading('is greeted as no leader by who does not lead', () => {
   );
 });
 
-Leading('answers a forward only to the boot that asked', () => {
+Leading('answers a forwarded write only to the boot that sent it', () => {
   const world = aLeader();
   forward(world, 2, { n: 1, boot: 1 });
   world.connect(2, 2, 50);
@@ -307,7 +307,7 @@ Leading('answers a forward only to the boot that asked', () => {
   assert.equal(world.ear.framesOf('forwardOk', 2), []);
 });
 
-Leading('refuses beyond what may wait, with certainty', () => {
+Leading('refuses writes with certainty when its queue is full', () => {
   const world = aLeader();
   submit(world, { n: 1 }); // Keeps the log store busy.
   const big = aWrite({ n: 2, contents: ['x'.repeat(4 * 1024 * 1024)] });
@@ -320,7 +320,7 @@ Leading('refuses beyond what may wait, with certainty', () => {
   );
 });
 
-Leading('stops appending when too much is not committed, and goes on when it is', () => {
+Leading('stops appending while too much is uncommitted, and resumes after a commit', () => {
   const world = aLeader();
   for (let n = 1; n <= 8; n++) {
     submit(world, aWrite({ n, contents: ['x'.repeat(4 * 1024 * 1024)] }));
@@ -332,7 +332,7 @@ Leading('stops appending when too much is not committed, and goes on when it is'
   assert.is(world.written.length, appended + 1);
 });
 
-Leading('refuses writes while no majority has room, also those that wait for their turn (R-D2, R10)', () => {
+Leading('refuses new and queued writes while no majority has disk space (R-D2, R10)', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   submit(world, { n: 2 });
@@ -369,7 +369,7 @@ Leading('finds where a follower’s log agrees, and sends from there', () => {
   );
 });
 
-Leading('reads what has left its memory from its disk, once at a time', () => {
+Leading('reads batches that have left memory from disk, one read at a time', () => {
   const batches = aLogOf([e1, 0], [e1, 1], [e1, 1], [e1, 1]);
   const world = new PipelineWorld({ batches, commit: 0, tailBytes: 0 });
   world.connect(2);
@@ -388,7 +388,7 @@ Leading('reads what has left its memory from its disk, once at a time', () => {
   assert.is(order?.after, 1);
   assert.equal(others, []);
   order?.reply(batches.slice(1));
-  world.receive({ type: 'ping.noted', peer: 3, ping: aPing(), rttMs: 1 }); // What was sent meanwhile is delivered with it.
+  world.receive({ type: 'ping.noted', peer: 3, ping: aPing(), rttMs: 1 }); // Also delivers the pending events.
   assert.equal(
     world.ear.framesOf('append', 3).map(({ batch }) => batch?.baseIndex),
     [2],
@@ -398,7 +398,7 @@ Leading('reads what has left its memory from its disk, once at a time', () => {
   assert.is(world.ear.named('writer', 'log.read').at(-1)?.after, 2);
 });
 
-Leading('asks again when the answers stay away', () => {
+Leading('resends when ACKs stop arriving', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   world.forget();

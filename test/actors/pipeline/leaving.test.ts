@@ -1,4 +1,4 @@
-/** Why a leader's pipeline gives up its office: it hands over (R17), or it does not get on (R23). */
+/** Why a leader's pipeline gives up the role: for a leadership transfer (R17), or because it makes no progress (R23). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aLeader, e1, type PipelineWorld, submit, timing } from '../../support/pipelineWorld.ts';
@@ -7,7 +7,7 @@ const Draining = suite('pipeline, draining (R17)');
 
 const drained = (world: PipelineWorld): number => world.ear.named('election', 'office.drained').length;
 
-Draining('appends nothing more, and says when everything is committed and the successor has it', () => {
+Draining('stops appending, and reports when everything is committed and the successor has it', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   world.receive({ type: 'office.draining', peer: 3 });
@@ -22,7 +22,7 @@ Draining('appends nothing more, and says when everything is committed and the su
   assert.is(drained(world), 1, 'once');
 });
 
-Draining('says so at once when nothing is under way, and not while a batch is being made', () => {
+Draining('reports immediately if nothing is in flight, but not while a batch is being built', () => {
   const idle = aLeader();
   idle.receive({ type: 'office.draining', peer: 3 });
   assert.is(drained(idle), 1);
@@ -33,7 +33,7 @@ Draining('says so at once when nothing is under way, and not while a batch is be
   assert.is(drained(busy), 0);
 });
 
-Draining('goes on where it stopped when the hand-over fails', () => {
+Draining('resumes where it stopped when the leadership transfer fails', () => {
   const world = aLeader();
   world.receive({ type: 'office.draining', peer: 3 });
   submit(world, { n: 2 });
@@ -45,7 +45,7 @@ Draining('goes on where it stopped when the hand-over fails', () => {
   );
 });
 
-Draining('a peer is near while it holds what the log held two heartbeats ago', () => {
+Draining('a peer counts as caught up while it has everything that the log held two heartbeats ago', () => {
   const world = aLeader();
   const near = () => world.ear.named('election', 'peer.near').map(({ peer, near: is }) => [peer, is]);
   world.beat();
@@ -66,11 +66,11 @@ Draining('a peer is near while it holds what the log held two heartbeats ago', (
 
 Draining.run();
 
-const Grey = suite('pipeline: a leader that does not get on (R23)');
+const Grey = suite('pipeline: a leader that makes no progress (R23)');
 
 const stuck = (world: PipelineWorld): number => world.ear.named('election', 'office.stuck').length;
 
-Grey('a write after a long silence is no sign of being stuck', () => {
+Grey('is not stuck just because a write follows a long silence', () => {
   const world = aLeader();
   world.clock.advance(100 * timing.suspectMs);
   submit(world, { n: 1 });
@@ -79,7 +79,7 @@ Grey('a write after a long silence is no sign of being stuck', () => {
   assert.is(stuck(world), 0);
 });
 
-Grey('nothing acknowledged for 4·TS although a majority answers pings is one', () => {
+Grey('is stuck if nothing is acknowledged for 4·TS although a majority answers pings', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   world.persist();
@@ -93,7 +93,7 @@ Grey('nothing acknowledged for 4·TS although a majority answers pings is one', 
   assert.is(stuck(world), 1);
 });
 
-Grey('honest catching up is none: what a majority needs moves', () => {
+Grey('is not stuck while a follower that the majority needs is catching up', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   world.persist();
@@ -105,7 +105,7 @@ Grey('honest catching up is none: what a majority needs moves', () => {
   assert.is(stuck(world), 0);
 });
 
-Grey('an own fsync that is pending for a second is one', () => {
+Grey('is stuck if its own fsync has been pending for a second', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   world.ack(2, e1, 2);

@@ -1,4 +1,4 @@
-/** Linearizable reads: PROTOCOL §6, R6, R11. */
+/** Linearizable reads by read index (PROTOCOL §6, R6, R11). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Batch } from '../../../actors/protocol/batch.ts';
@@ -14,7 +14,7 @@ const read = (world: PipelineWorld, nonce: number): void =>
 const confirm = (world: PipelineWorld, peer: number, confirmRound: number, confirmEpoch = e1): void =>
   world.receive({ type: 'ping.noted', peer, ping: aPing({ confirmEpoch, confirmRound }), rttMs: -1 });
 
-Reads('need a round that began after they came, and a majority', () => {
+Reads('a read needs a majority to confirm a round that began after it arrived', () => {
   const world = aLeader({ voters: [1, 2, 3, 4, 5] });
   confirm(world, 2, 0);
   read(world, 1);
@@ -31,7 +31,7 @@ Reads('need a round that began after they came, and a majority', () => {
   assert.equal(confirmed(world), [[1, 1]]);
 });
 
-Reads('give the commit at their arrival, not an earlier one', () => {
+Reads('a read gets the commit index at the time of its arrival', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   world.persist();
@@ -46,7 +46,7 @@ Reads('give the commit at their arrival, not an earlier one', () => {
 
 const nonces = (world: PipelineWorld) => confirmed(world).map(([nonce]) => nonce);
 
-Reads('that come during a round share the next one', () => {
+Reads('reads that arrive during a round share the next one', () => {
   const world = aLeader();
   for (const nonce of [1, 2, 3]) read(world, nonce);
   assert.is(world.ear.framesOf('append', 2).length, 1);
@@ -59,7 +59,7 @@ Reads('that come during a round share the next one', () => {
   assert.equal(nonces(world), [1, 2, 3]);
 });
 
-Reads('do not wait for a round that takes long: the next begins meanwhile, and confirms the earlier ones too', () => {
+Reads('a new round starts while a slow one is pending, and also confirms the earlier ones', () => {
   const world = aLeader({ voters: [1, 2, 3, 4, 5] });
   for (const nonce of [1, 2, 3]) {
     read(world, nonce);
@@ -78,7 +78,7 @@ Reads('do not wait for a round that takes long: the next begins meanwhile, and c
   assert.equal(nonces(world), [1, 2, 3]);
 });
 
-Reads('are not confirmed by a learner (R-D3)', () => {
+Reads('a learner does not confirm a read (R-D3)', () => {
   const world = aLeader();
   world.ack(2, e1, 1, { learner: true });
   read(world, 1);
@@ -89,7 +89,7 @@ Reads('are not confirmed by a learner (R-D3)', () => {
   assert.is(confirmed(world).length, 1);
 });
 
-Reads('are refused before the barrier is committed (R6), and by who does not lead', () => {
+Reads('a read is refused before the barrier is committed (R6), and by a node that does not lead', () => {
   const elected = anElected();
   read(elected, 1);
   const follower = new PipelineWorld({ self: 3 });
@@ -101,7 +101,7 @@ Reads('are refused before the barrier is committed (R6), and by who does not lea
     assert.equal(world.ear.named('sessions', 'readIndex.refused'), [{ type: 'readIndex.refused', nonce }]);
 });
 
-Reads('that a follower asks for are confirmed by its question, where the two are a majority (R6a)', () => {
+Reads('the request of a follower confirms its own read if it and the leader are a majority (R6a)', () => {
   const ask = (world: PipelineWorld, nonce: number, epoch: number | null): void =>
     world.receive({ type: 'readIndex.received', peer: 3, connection: 1, frame: { kind: 'readIndex', nonce, epoch } });
   const answered = (world: PipelineWorld): number[] => world.ear.framesOf('readIndexOk', 3).map(({ nonce }) => nonce);
@@ -113,7 +113,7 @@ Reads('that a follower asks for are confirmed by its question, where the two are
   assert.equal(answered(five), []);
 });
 
-Reads('that this node wants are asked of its leader, with the epoch that it has promised', () => {
+Reads('a follower asks its leader for the read index, and includes its promised epoch', () => {
   const asked = (world: PipelineWorld) => world.ear.framesOf('readIndex', 1).map(({ epoch }) => epoch);
   const follower = new PipelineWorld({ self: 3 });
   follower.receive({ type: 'readIndex.wanted', nonce: 1, leader: 1 });
@@ -123,7 +123,7 @@ Reads('that this node wants are asked of its leader, with the epoch that it has 
   assert.equal(asked(follower), [null, e1]);
 });
 
-Reads('fail when the office ends', () => {
+Reads('pending reads fail when the leader steps down', () => {
   const world = aLeader();
   read(world, 1);
   world.receive({
@@ -139,7 +139,7 @@ Reads('fail when the office ends', () => {
   assert.equal(confirmed(world), []);
 });
 
-Reads('of a peer are answered with its own nonce and the epoch', () => {
+Reads('the read of a peer is answered with its nonce and the epoch', () => {
   const world = aLeader();
   world.receive({
     type: 'readIndex.received',
@@ -151,13 +151,13 @@ Reads('of a peer are answered with its own nonce and the epoch', () => {
   assert.equal(world.ear.framesOf('readIndexOk', 3), [{ kind: 'readIndexOk', nonce: 44, epoch: e1, index: 1 }]);
 });
 
-Reads('a node alone is its own majority', () => {
+Reads('a single node is its own majority', () => {
   const world = aLeader({ voters: [1] });
   read(world, 1);
   assert.equal(confirmed(world), [[1, 3]]);
 });
 
-Reads('messages are shown up to the commit only (R11)', () => {
+Reads('only committed messages are returned (R11)', () => {
   const world = aLeader();
   submit(world, { n: 1 });
   world.persist();

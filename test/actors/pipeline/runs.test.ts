@@ -1,4 +1,4 @@
-/** A run is short for its writes (R10e): what the model says of those holds for it, if a leader does the same with both. */
+/** A run is shorthand for its writes (R10e). The model's results carry over to runs only if a leader treats both alike. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type EncodedWrite, partsOfRun } from '../../../actors/protocol/write.ts';
@@ -22,7 +22,7 @@ const writesOf = (world: PipelineWorld) =>
   world.written.flatMap(({ batch }) => [...batch.writes()].map(({ write }) => write));
 const textsOf = (world: PipelineWorld): string[] => writesOf(world).flatMap(({ contents }) => contents.map(String));
 
-/** Of each message: its id, or why it has none. */
+/** The id of each message, or the reason why it was refused. */
 function answersTo(world: PipelineWorld, { tag, count }: EncodedWrite): (number | string | undefined)[] {
   const idOf = (n: number) => done(world).find((result) => result.n === n)?.firstId;
   const whole = idOf(tag.n);
@@ -32,7 +32,7 @@ function answersTo(world: PipelineWorld, { tag, count }: EncodedWrite): (number 
   });
 }
 
-Runs('new keys are one write, with one answer', () => {
+Runs('a run of new keys is one write with one answer', () => {
   const world = aLeader();
   submit(world, aRun(1, 's', 98, ['a', 'b', 'c']));
   settle(world);
@@ -46,7 +46,7 @@ Runs('new keys are one write, with one answer', () => {
   );
 });
 
-Runs('log and answers are those of the same messages one by one, however runs overlap', () => {
+Runs('the log and the answers are the same as for single writes, however the runs overlap', () => {
   for (let seed = 0; seed < 40; seed++) {
     const dice = new SeededDice(`runs ${seed}`);
     const [mixed, single] = [aLeader(), aLeader()];
@@ -73,7 +73,7 @@ Runs('log and answers are those of the same messages one by one, however runs ov
   }
 });
 
-Runs('the parts of one wait for the next turn, and are certainly not done if the office ends before', () => {
+Runs('the parts of a split run wait for the next turn, and are refused with certainty if the leader steps down', () => {
   const world = aLeader();
   submit(world, aRun(1, 's', 1, ['a']));
   settle(world);
@@ -83,7 +83,7 @@ Runs('the parts of one wait for the next turn, and are certainly not done if the
   assert.equal(textsOf(world), ['a']);
 });
 
-Runs('one takes no more marks than there is room for (R10c)', () => {
+Runs('a run takes no more key digests than there is room for (R10c)', () => {
   const world = aLeader({ keyMemory: { volumes: 17, marks: 1, lastMs: 1000 } });
   const run = aRun(1, 's', 199, Array(102).fill('a'));
   submit(world, run);

@@ -1,4 +1,4 @@
-/** The writes that wait at the leader (A1, A2): their order, who drops out, and that nothing taken stays in memory. */
+/** The leader's queue of writes: their order, which ones are dropped, and that dequeued writes are not kept in memory. */
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -14,7 +14,7 @@ const wide = { maxBytes: 1e6, maxMessages: 1e6, maxWrites: 1e6 };
 const numbersOf = (submissions: readonly Submission[]): number[] => submissions.map(({ write }) => write.tag.n);
 const from1To = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
-Waiting('are taken in their order, each once, however many are taken at a time', () => {
+Waiting('are dequeued in order, each once, however many are taken at a time', () => {
   for (const atATime of [1, 2, 3, 7, 100]) {
     const waiting = new Submissions();
     const taken: number[] = [];
@@ -28,7 +28,7 @@ Waiting('are taken in their order, each once, however many are taken at a time',
   }
 });
 
-Waiting('give one at least, and no more than fit', () => {
+Waiting('are dequeued up to the limits, but at least one at a time', () => {
   const waiting = new Submissions();
   for (const n of from1To(5)) waiting.add(submission(n));
   const { length } = submission(1).write.bytes;
@@ -38,7 +38,7 @@ Waiting('give one at least, and no more than fit', () => {
   assert.equal(numbersOf(waiting.take({ ...wide, maxWrites: 1 })), [4]);
 });
 
-Waiting('go with the connection over which they came, and only they', () => {
+Waiting('are dropped when their connection closes, without affecting others', () => {
   const waiting = new Submissions();
   for (const n of from1To(6)) waiting.add(submission(n, n % 2 === 0 ? 2 : 3));
   waiting.take({ ...wide, maxWrites: 1 });
@@ -48,7 +48,7 @@ Waiting('go with the connection over which they came, and only they', () => {
   assert.is(waiting.bytes, 0);
 });
 
-Waiting('are let go once they are taken, also while others always wait', async () => {
+Waiting('can be garbage-collected once dequeued, even if the queue is never empty', async () => {
   setFlagsFromString('--expose-gc');
   const collectGarbage = runInNewContext('gc') as () => void;
   const waiting = new Submissions();
@@ -58,7 +58,7 @@ Waiting('are let go once they are taken, also while others always wait', async (
     if (n > 10) taken.push(...waiting.take({ ...wide, maxWrites: 1 }).map((one) => new WeakRef(one)));
   }
   assert.not.ok(waiting.isEmpty);
-  await setImmediate(); // Whatever a WeakRef was made of or showed in a turn stays until its end.
+  await setImmediate(); // The target of a WeakRef stays alive until the end of the turn that created or read it.
   collectGarbage();
   const kept = taken.filter((one) => one.deref() !== undefined).length;
   assert.ok(kept <= 20, `${kept} of ${taken.length} are still in memory`);
