@@ -1,9 +1,9 @@
-/** One WebSocket of an append stream: frames out, answers in, and how it ended. */
+/** One WebSocket connection of an append stream. It sends frames, parses acknowledgements and records why it closed. */
 import { LogError } from './errors.ts';
 import { objectIn } from './failure.ts';
 import { isPosition } from './write.ts';
 
-/** As browsers have it, and `ws`. */
+/** The part of the WebSocket interface that browsers and `ws` have in common. */
 export interface Socket {
   readonly readyState: number;
   readonly bufferedAmount: number;
@@ -14,10 +14,10 @@ export interface Socket {
   send(text: string): void;
   close(): void;
 }
-/** Undefined where none can be opened with these headers. */
+/** Returns undefined if this platform cannot open a WebSocket with these headers. */
 export type OpenSocket = (url: string, headers: Readonly<Record<string, string>>) => Socket | undefined;
 
-/** Frames up to `n` are written: `count` messages. */
+/** Acknowledges the frames up to number `n`, which were committed as `count` messages. */
 export interface Answer {
   readonly n: number;
   readonly first_id: number;
@@ -25,10 +25,10 @@ export interface Answer {
   readonly lamport_timestamp: number;
 }
 
-/** Why it ended. */
+/** Why the connection ended. */
 export interface End {
   readonly error: LogError;
-  /** The stream itself is wrong: no other node would take it. */
+  /** True if the stream itself is invalid, so that no other node would accept it either. */
   readonly isFinal: boolean;
 }
 
@@ -46,9 +46,9 @@ export class AppendSocket {
     let error: LogError | undefined;
     let answeredTo = from - 1;
     socket.onopen = on.change;
-    socket.onerror = () => {}; // Its end follows.
+    socket.onerror = () => {}; // A close event always follows.
     socket.onmessage = ({ data }: { readonly data: unknown }) => {
-      if (this.end !== undefined) return; // Its frames go by another way now, and are answered there.
+      if (this.end !== undefined) return; // The unanswered frames are resent, and acknowledged, elsewhere.
       for (const line of String(data).trimEnd().split('\n')) {
         const said = objectIn(line);
         if (typeof said.code === 'string') {

@@ -1,9 +1,14 @@
-/** Values as texts. */
+/** Codecs convert between a program's values and the text that the log stores. */
 import type { Codec } from './types.ts';
 
 export const plainText: Codec<string> = { encode: (value) => value, decode: (text) => text };
 
-/** `json<Order>()`, or with a check that throws, such as `json(schema.parse)`. */
+/**
+ * A codec that stores values as JSON, for example `json<Order>()`.
+ *
+ * @param check Validates each parsed value when it is read, and throws if it is invalid, for example `json(schema.parse)`.
+ * Default: no validation.
+ */
 export const json = <T>(check: (value: unknown) => T = (value) => value as T): Codec<T> => ({
   encode: (value) => {
     const text = JSON.stringify(value);

@@ -1,4 +1,4 @@
-/** From the options of a program to a client. */
+/** Builds a client from the caller's options. */
 import type { OpenSocket } from './appendSocket.ts';
 import { plainText } from './codec.ts';
 import { Nodes } from './nodes.ts';
@@ -6,8 +6,18 @@ import { Client } from './session.ts';
 import type { Codec, Log, Options } from './types.ts';
 
 export interface Connect {
-  /** Returns at once; the first call meets the nodes. */
+  /**
+   * Creates a client whose messages are strings. Returns immediately: the nodes are contacted by the first call.
+   *
+   * @param urls The base URL of one or more nodes, such as `http://127.0.0.1:8001`. The client fails over between them.
+   */
   (urls: string | readonly string[], options?: Options): Log<string>;
+  /**
+   * Creates a client whose messages are converted by `options.codec`, such as `json<Order>()`. Returns immediately: the nodes are
+   * contacted by the first call.
+   *
+   * @param urls The base URL of one or more nodes, such as `http://127.0.0.1:8001`. The client fails over between them.
+   */
   <T>(urls: string | readonly string[], options: Options & { readonly codec: Codec<T> }): Log<T>;
 }
 

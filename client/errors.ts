@@ -1,6 +1,12 @@
 /** The errors of the client. Calls end with a LogError. */
 
-/** What became of a write. */
+/**
+ * What happened to a write whose call failed.
+ *
+ * - `not_done`: it is not in the log, so it is safe to append it again.
+ * - `unknown`: it may be in the log, or may still be committed. Repeating it is safe only with the same `key`.
+ * - `done`: it is committed, but the response with its ids was lost.
+ */
 export type Outcome = 'done' | 'not_done' | 'unknown';
 
 export interface LogErrorDetails extends ErrorOptions {
@@ -9,13 +15,15 @@ export interface LogErrorDetails extends ErrorOptions {
   readonly firstId?: number | undefined;
 }
 
+/** The error with which the client's calls reject. */
 export class LogError extends Error {
   /** An error code of the API, or UNREACHABLE, REDIRECTED, TIMEOUT, ABORTED, BUFFER_FULL or CLOSED. */
   readonly code: string;
-  /** Of a write. */
+  /** For a write, whether it reached the log: `not_done`, `unknown` or `done`. */
   declare readonly outcome?: Outcome;
+  /** Advice on how to fix the problem, meant for people. */
   declare readonly hint?: string;
-  /** With MESSAGE_GONE: the first message that there is. */
+  /** For MESSAGE_GONE, the id of the next message that still exists. To continue, read with `after: firstId - 1`. */
   declare readonly firstId?: number;
 
   constructor(code: string, message: string, details: LogErrorDetails = {}) {

@@ -1,4 +1,4 @@
-/** The lines of an answer, as they come. */
+/** Splits a streamed response body into lines as it arrives. */
 import type { Answer } from './nodes.ts';
 import { within } from './waiting.ts';
 
@@ -11,7 +11,7 @@ export class Lines {
   readonly #stop: AbortController;
   readonly #pieces: ReadableStreamDefaultReader<Uint8Array> | undefined;
   readonly #decoder = new TextDecoder();
-  /** The line that has not ended: a long one comes in hundreds of pieces. */
+  /** The chunks of the incomplete last line. A long line arrives in hundreds of chunks. */
   #rest: Uint8Array[] = [];
   #next: Promise<string | undefined> | undefined;
 

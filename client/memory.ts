@@ -1,7 +1,10 @@
-/** What a session has seen and written (C6): sent with each call, so that every node shows at least that. */
+/**
+ * A session's position: the log's id and the highest Lamport time that the session has read or written. Every request carries it,
+ * which gives read-your-writes and monotonic reads at any node.
+ */
 import { LogError } from './errors.ts';
 
-/** Nodes of release 0.1.0 do not name their log. */
+/** A bookmark is `<log id>@<Lamport time>`. The id may be empty, because nodes of release 0.1.0 send no Log-Id. */
 const pattern = /^([!-~]{0,100})@(\d{1,16})$/;
 
 export class Memory {
@@ -19,7 +22,7 @@ export class Memory {
   get lamport(): number {
     return this.#lamport;
   }
-  /** Empty before the first answer. */
+  /** Empty until the first response arrives. */
   get bookmark(): string {
     return this.#logId === undefined && this.#lamport === 0 ? '' : `${this.#logId ?? ''}@${this.#lamport}`;
   }

@@ -1,4 +1,4 @@
-/** Messages as nodes write them, and as programs get them. */
+/** Messages in their wire format, and as the objects that the caller receives. */
 import { InvalidAnswer, LogError } from './errors.ts';
 import type { Codec, Message } from './types.ts';
 
@@ -47,11 +47,11 @@ export class Received<T> implements Message<T> {
 }
 
 /**
- * What lines of a list, or of events, say: messages, and up to which id there is nothing more to come. Throws, and gives none,
- * if one was spoilt on the way.
+ * Parses lines of NDJSON or of server-sent events. Returns the messages, and a number for each position marker, which is the id
+ * after which the stream continues. If any line is corrupt, it throws and returns none of them.
  */
 export function saidIn(lines: string): readonly (Raw | number)[] {
-  // That is much quicker than line by line.
+  // Parsing all lines as one array is much faster than parsing them one by one.
   if (lines.startsWith('{')) return JSON.parse(`[${lines.trimEnd().replaceAll('\n', ',')}]`).map(checkedMessage);
   return lines.split('\n').flatMap((line) => {
     if (line.startsWith('data: ')) {
@@ -62,7 +62,7 @@ export function saidIn(lines: string): readonly (Raw | number)[] {
         firstId: said.first_id,
       });
     }
-    // A place without a message names its log, too.
+    // A position marker is an event without data, whose id also names the log.
     const [, id] = /^id: (\d+)@/.exec(line) ?? [];
     return id === undefined ? [] : Number(id);
   });

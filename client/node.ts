@@ -1,4 +1,4 @@
-/** The client for programs on Node, where WebSockets need a package and can have headers. */
+/** The client's entry point for Node. Its WebSockets come from the `ws` package and can carry headers. */
 import { type Connect, connectBy } from './connect.ts';
 import { openSocket } from './nodeSocket.ts';
 
@@ -6,4 +6,5 @@ export { json } from './codec.ts';
 export { LogError, type Outcome } from './errors.ts';
 export type * from './types.ts';
 
+/** Creates a client for a cluster. */
 export const connect: Connect = connectBy(openSocket);

@@ -1,6 +1,6 @@
 /**
- * The WebSocket of programs on Node. Frames that are sent in one go leave together: a system call for each would cost more than all
- * else that the client does with it.
+ * The WebSocket used on Node. It corks the socket so that frames sent in the same tick share one write. A system call per frame
+ * would cost more than everything else that the client does with the frame.
  */
 import './lendRequire.ts'; // It must be evaluated just before ws.
 import { WebSocket } from 'ws';
@@ -9,7 +9,7 @@ import { takeBackRequire } from './lendRequire.ts';
 
 takeBackRequire();
 
-/** A source that never waits would keep them all. */
+/** Flush after this many frames. Otherwise a source that never yields to the event loop would hold back all of them. */
 const maxHeld = 64;
 
 export const openSocket: OpenSocket = (url, headers) => {

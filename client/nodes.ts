@@ -1,9 +1,9 @@
 /**
- * The nodes: which one is asked next, and what its answer means (C4).
+ * Node selection, retries and failover.
  *
- * N1. A call is tried at one node after the other until it succeeds, is refused for good, or its time is over.
- * N2. The next is the one with the fewest failures in the last minute, then the one that answered first when all were met.
- * N3. At rest there is no timer.
+ * - A call is tried at one node after another until it succeeds, fails permanently, or times out.
+ * - The next node is the one with the fewest failures in the last minute. Ties go to the fastest in the initial health check.
+ * - An idle client has no timers running.
  */
 import { InvalidAnswer } from './errors.ts';
 import { type Failure, failureOfAnswer, failureOfThrow } from './failure.ts';
@@ -20,12 +20,12 @@ export interface Call {
 }
 
 export interface Question<R> {
-  /** The call, for a try that has so long. */
+  /** Builds the request for an attempt that may take `tryMs`. */
   call(tryMs: number): Call;
-  /** Reads what is wanted of a good answer; a failure here is one of the node. */
+  /** Extracts the result from a successful response. If this throws, it counts as a failure of the node. */
   read(answer: Answer): Promise<R>;
   readonly memory: Memory;
-  /** By the wall clock: who slept an hour has had his time. */
+  /** The deadline. It uses the wall clock, so that time during which the machine was suspended counts too. */
   readonly until: number;
   readonly signal?: AbortSignal | undefined;
   readonly tries: Tries;
@@ -37,7 +37,7 @@ export interface Question<R> {
 export interface Answer {
   readonly url: string;
   readonly response: Response;
-  /** Ends the connection, also while it is read. */
+  /** Aborts the request, even while its body is being read. */
   readonly stop: AbortController;
 }
 
@@ -50,14 +50,14 @@ export interface Health {
 
 interface Node {
   readonly url: string;
-  /** Of its first answer. */
+  /** Measured once, by the initial health check. */
   roundTripMs: number;
   failedAt: number[];
 }
 
-export const maxWaitMs = 60_000; // What nodes take as `timeout`.
+export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 const firstTryMs = 2_000;
-/** What an answer may take beside what the node was told to wait. */
+/** Extra time for the network, on top of the timeout that the node is given. */
 const wayMs = 1_000;
 const shortestTryMs = 100;
 /** Readers share an answer of /health for this long. */
@@ -93,7 +93,7 @@ export class Nodes {
       const node = await this.#next(tried, until - Date.now(), signal, question.firstUrl);
       if (signal?.aborted) throw tries.aborted(signal.reason);
       const leftMs = until - Date.now();
-      // A last try that ends too late would leave in doubt what became of all. And timers may come a millisecond early.
+      // Skip a last attempt that has too little time: it would make the outcome unknown. Timers may also fire 1 ms early.
       if (leftMs <= (tries.areMade ? shortestTryMs : 1)) throw tries.late;
       const tryMs = Math.min((question.firstTryMs ?? firstTryMs) * 2 ** round, 0.9 * leftMs, maxWaitMs);
       tries.begin();
@@ -119,7 +119,7 @@ export class Nodes {
     }
   }
 
-  /** Which one to open something else than a request at. */
+  /** Picks the node for a connection that does not go through `ask`, such as a WebSocket. */
   async next(tried: ReadonlySet<string>, signal?: AbortSignal): Promise<string> {
     return (await this.#next(tried, maxWaitMs, signal)).url;
   }
@@ -127,7 +127,7 @@ export class Nodes {
     const token = await this.#tokenNow();
     return { ...memory.headers, ...(token !== undefined && { Authorization: `Bearer ${token}` }) };
   }
-  /** It was refused: a function is asked for another one. */
+  /** Drops a rejected token, so that an `auth` function is called again. */
   forgetToken(): void {
     this.#token = undefined;
   }
@@ -146,13 +146,13 @@ export class Nodes {
     return answer;
   }
 
-  /** Counts against a node, and is told. */
+  /** Records a failure against a node and reports it to `notice`. */
   failed(url: string, why: Error): void {
     this.#nodes.find((node) => node.url === url)?.failedAt.push(Date.now());
     this.#options.notice?.(`${url}: ${why.message}`, why);
   }
 
-  /** Longer after each failure in a row, and never in step with other clients. */
+  /** Waits with exponential backoff. Jitter keeps clients from retrying in step. */
   pause(failures: number, signal?: AbortSignal, atLeastMs = 0): Promise<void> {
     const ms = Math.min(pauseMsMax, pauseMsMin * 2 ** failures) * (0.5 + Math.random() / 2);
     return sleep(Math.max(ms, atLeastMs), signal);

@@ -1,5 +1,5 @@
 /**
- * The items of arrays that come now and then, one by one: what is there already costs no wait but that of `for await` itself.
+ * Flattens an async generator of arrays into an iterator of items. A buffered item costs only the await of `for await` itself.
  */
 export class OneByOne<Piece, Item> implements AsyncIterableIterator<Item> {
   readonly #pieces: AsyncGenerator<readonly Piece[]>;

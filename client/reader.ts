@@ -1,12 +1,11 @@
 /**
- * Readers: messages in their order, each once, from whichever node answers (C5).
+ * Implements `read()` and `follow()`: delivers messages in order, exactly once, from whichever node responds.
  *
- * R1. Only the message that comes next is taken: what was seen is passed over, and a node that leaves one
- *     out is left.
- * R2. A reader reads no further than its loop has come. A node that has given up waiting for it is asked anew.
- * R3. A reader leaves a node that has stopped delivering (watchdog.ts). If a proxy holds a tail back, it reads a list instead.
- * R4. The end of a connection does not prove that a list is complete: proxies and Node 20's fetch can report a broken connection
- *     as a normal end. `read()` takes its end from the headers of its first list, and asks again until it has arrived there.
+ * - A reader accepts only the next id. It skips duplicates, and leaves a node that omits a message.
+ * - A reader fetches only as fast as the caller's loop consumes (backpressure). If the node hangs up meanwhile, it reconnects.
+ * - A reader leaves a node that has stopped delivering (watchdog.ts). If a proxy buffers a live tail, it reads a list instead.
+ * - The end of a connection does not prove that a list is complete: proxies and Node 20's fetch can report a broken connection
+ *   as a normal end. `read()` takes its end from the headers of its first list, and asks again until it has arrived there.
  */
 import { InvalidAnswer, LogError } from './errors.ts';
 import { Lines } from './lines.ts';
@@ -20,7 +19,7 @@ import { onAbort } from './waiting.ts';
 import { Watchdog } from './watchdog.ts';
 
 const firstTryMs = 5_000;
-/** A node's first line comes with its header. */
+/** A node sends the first line of a live tail with the headers. If it takes longer than this, a proxy is buffering it. */
 const firstLineMs = 4_000;
 
 export interface Source<T> {
@@ -36,7 +35,7 @@ export class Reader<T> {
   readonly #source: Source<T>;
   readonly #options: ReadOptions;
   readonly #follows: boolean;
-  /** The id of the last message; before the first one, where it begins, if that is known. */
+  /** The id of the last message received. Before the first one, it is the id to start after, if that is known. */
   #at: number | undefined;
   #last: number | undefined;
   #left: number;
@@ -45,10 +44,10 @@ export class Reader<T> {
   /** The Lamport time of the last message. */
   #lamport = 0;
   #isLinearizable: boolean;
-  /** Since the last message. */
+  /** The number of failures since the last message. */
   #failures = 0;
   #lines: Lines | undefined;
-  /** R1: behind what was taken of these lines. */
+  /** Set when the node skipped an id. It is thrown once the messages before the gap have been delivered. */
   #gap: Error | undefined;
   readonly #ended = new AbortController();
   readonly #watchdog: Watchdog;
@@ -162,7 +161,7 @@ export class Reader<T> {
     });
   }
 
-  /** R1. */
+  /** Returns the messages in these lines that continue the sequence. Skips duplicates and stops at a gap. */
   #taken(lines: string): readonly Raw[] {
     const taken: Raw[] = [];
     for (const found of saidIn(lines)) {

@@ -1,4 +1,4 @@
-/** Sessions: what one user of the log sees and does, over connections that all share. */
+/** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
 import type { OpenSocket } from './appendSocket.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
 import { Memory } from './memory.ts';

@@ -1,11 +1,11 @@
 /**
- * `appendFrom`: a long source as fast as the log takes it, each value once (C7).
+ * Implements `appendFrom`: streams a long source into the log as fast as the log accepts it, each value exactly once.
  *
  *   source --taken--> frames --WebSocket, or POST--> a node --answers--> progress
  *
- * T1. Frame n of a session is one write, whoever sends it, how often and by which way: its key is `<session>:<n>`.
- * T2. Frames wait here until they are answered. When a connection ends, the next one begins with the first unanswered.
- * T3. No more is taken from the source than may be under way, however slow the log is.
+ * - Frame n has the idempotency key `<session>:<n>`, so it is one write no matter who sends it, how often, or by which transport.
+ * - Frames are buffered until they are acknowledged. A new connection resumes at the first unacknowledged frame.
+ * - The source is read only while there is room for more frames in flight (backpressure), however slow the log is.
  */
 import { type Answer, AppendSocket, type End, type OpenSocket } from './appendSocket.ts';
 import { LogError } from './errors.ts';
@@ -21,9 +21,9 @@ const maxFrames = 10_000;
 const maxLength = 4 * 1024 * 1024;
 const maxBuffered = 1024 * 1024;
 const lookEveryMs = 500;
-/** Frames are under way, and no answer comes: the next node. */
+/** If frames are in flight and no acknowledgement arrives for this long, the stream moves to the next node. */
 const silentMs = 5_000;
-/** Where no node opens a WebSocket, so long goes by POST before the next attempt. */
+/** If no WebSocket has ever opened, the stream uses POST for this long before it tries a WebSocket again. */
 const postForMs = 5_000;
 
 export interface StreamParts<T> {
@@ -42,16 +42,16 @@ export class Stream<T> implements Busy {
   #taking: Promise<void> | undefined;
   /** Why the source failed or one of its values was refused. Nothing may be waiting for the source at that moment. */
   #sourceFailure: { readonly error: unknown } | undefined;
-  /** T2; the first is number `#next`. */
+  /** The unacknowledged frames. The first one has the number `#next`. */
   readonly #frames: string[] = [];
   #length = 0;
   #next: number;
   #count = 0;
-  /** Or since when an answer is due. */
+  /** When the last acknowledgement arrived, or when the first frame after an idle period was queued. */
   #answeredAt = Date.now();
   #hasOpened = false;
   #abandoned: { readonly reason: unknown } | undefined;
-  /** Up to here frames went over connections that ended: they may be written yet. */
+  /** Frames up to this number were sent over connections that ended, so they may still be committed. */
   #doubtfulTo = 0;
   #wake: () => void = () => {};
   #change: Promise<void> = Promise.resolve();
@@ -113,7 +113,7 @@ export class Stream<T> implements Busy {
     return { count: this.#count, next: this.#next };
   }
 
-  /** Wakes what waits for an answer, an open or ended connection, or time. */
+  /** Wakes whatever is waiting for an acknowledgement, for a connection to open or close, or for the periodic check. */
   readonly #changed = (): void => {
     const wake = this.#wake;
     this.#change = new Promise((resolve) => {
@@ -139,7 +139,7 @@ export class Stream<T> implements Busy {
       throw new LogError('TIMEOUT', `no answer within ${timeoutMs} ms`, { outcome: 'not_done' });
   }
 
-  /** One at a time, whoever asks: what comes is lost to none. */
+  /** Reads one value from the source. Concurrent callers share the pending read, so that no value is lost. */
   #take(): Promise<void> {
     this.#taking ??= this.#takeOne().then(
       () => {
@@ -174,7 +174,7 @@ export class Stream<T> implements Busy {
     this.#changed();
   }
 
-  /** Until all is answered, or the connection ends. */
+  /** Streams over one WebSocket. Returns undefined once everything is acknowledged, or else why the connection ended. */
   async #through(url: string): Promise<End | undefined> {
     const { nodes, memory, openSocket } = this.#parts;
     const { session } = this.#options;
@@ -209,7 +209,10 @@ export class Stream<T> implements Busy {
     }
   }
 
-  /** T1. One after the other: once to see whether any node takes it, or for a while where WebSockets do not open at all. */
+  /**
+   * The fallback: posts frames one at a time, under the keys that they have on a WebSocket. It posts a single frame to find out
+   * whether any node accepts writes, or continues for `postForMs` if no WebSocket has ever opened.
+   */
   async #post(): Promise<void> {
     const { nodes, memory } = this.#parts;
     const { session, signal, timeoutMs } = this.#options;

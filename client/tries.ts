@@ -1,4 +1,4 @@
-/** What became of the tries of one call so far, and the error that it ends with if none succeeds. */
+/** Tracks the attempts of one call, and builds the error that the call fails with if none succeeds. */
 import { LogError, type Outcome } from './errors.ts';
 
 const gravity: readonly Outcome[] = ['not_done', 'unknown', 'done'];
@@ -7,17 +7,17 @@ const graver = (one: Outcome, other: Outcome = 'not_done'): Outcome =>
 
 export class Tries {
   readonly #isWrite: boolean;
-  /** The gravest of all tries: a later "not done" does not undo an earlier one. */
+  /** The strongest outcome of any attempt: a later `not_done` does not cancel an earlier `unknown` or `done`. */
   #outcome: Outcome = 'not_done';
   #isUnderWay = false;
-  /** Of each node its last word. */
+  /** The most recent error from each node. */
   readonly #failures = new Map<string, LogError>();
 
   constructor(what: 'read' | 'write') {
     this.#isWrite = what === 'write';
   }
 
-  /** Some try that has ended may be done, or may yet come to be. */
+  /** True if a finished attempt was committed, or may still be. */
   get isDoubtful(): boolean {
     return this.#outcome !== 'not_done';
   }
@@ -35,7 +35,7 @@ export class Tries {
     this.#outcome = graver(this.#outcome, error.outcome);
   }
 
-  /** That the time is over. */
+  /** The error for a call that has run out of time. */
   get late(): LogError {
     const failures = [...this.#failures];
     const [, last] = failures.at(-1) ?? [];
@@ -46,7 +46,7 @@ export class Tries {
   aborted(reason: unknown): LogError {
     return this.#ended('ABORTED', 'the call was aborted', { cause: reason });
   }
-  /** With what became of the whole, not of the last try alone. */
+  /** The error for a permanent failure. Its outcome covers all attempts, not only the last. */
   refused(error: LogError): LogError {
     return this.#ended(error.code, error.message, error);
   }

@@ -1,93 +1,150 @@
-/** What a program sees of the client. The page docs/client.md has examples. */
+/** The client's public types. See docs/client.md for examples. */
 
+/** Options for `connect()`. */
 export interface Options {
-  /** API token; a function is asked again after a 401. */
+  /** The API token, or a function that returns it. The function is called again if a node rejects the token with a 401. */
   readonly auth?: string | (() => string | Promise<string>);
-  /** Where another client stood: see at least that. */
+  /** The `bookmark` of another session. This client then sees at least everything that the other session had read or written. */
   readonly bookmark?: string;
-  /** Of a call, with all its tries (30,000). */
+  /** Timeout for a call, including retries. Each call can override it. It does not apply to `follow()`. Default: 30,000 ms. */
   readonly timeoutMs?: number;
-  /** Of messages that wait here (16 MiB). */
+  /**
+   * Limit on the total size of the appends that await acknowledgement, measured as the string length of their JSON. Beyond it,
+   * `append` and `appendBatch` reject with BUFFER_FULL. Default: 16 MiB.
+   */
   readonly bufferBytes?: number;
-  /** For agents, proxies and tests. */
+  /** A replacement for `fetch`, for example to use a custom agent, a proxy or a test double. Default: the global `fetch`. */
   readonly fetch?: typeof fetch;
-  /** Each retry and change of node, for your log. */
+  /** Called whenever the client retries or switches nodes, with a line of text for your logs and the error that caused it. */
   readonly notice?: (text: string, error?: unknown) => void;
 }
 
+/** Converts between your values and the text that the log stores. `json()` creates a codec for JSON. */
 export interface Codec<T> {
+  /** Returns the text to store, which may be at most 1 MiB as UTF-8. */
   encode(value: T): string;
+  /** Called when a message's `value` is first accessed. It may throw. */
   decode(text: string): T;
 }
 
+/** One user's view of the log. At any node, a session sees its own writes and everything that it has read before. */
 export interface Session<T> {
-  /** Resolves when a majority has it on disk. */
+  /**
+   * Appends one message, and resolves once a majority of the nodes has it on disk. Automatic retries never create a duplicate.
+   * If the call fails, the `outcome` of the `LogError` says whether the message may be in the log.
+   */
   append(value: T, options?: AppendOptions): Promise<Position>;
-  /** Side by side in the log, all or none. */
+  /** Appends up to 10,000 messages (4 MiB) atomically: either all are committed, with consecutive ids, or none is. */
   appendBatch(values: readonly T[], options?: AppendOptions): Promise<Position[]>;
-  /** As fast as it is taken. Run it again after a crash: nothing is there twice. */
+  /**
+   * Appends every value of `source`, as fast as the log accepts them. After a crash, call it again with the same `session`
+   * and values: those already committed are not duplicated while the log remembers their keys (at least ten minutes).
+   */
   appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally>;
-  /** What is there now. The loop ends normally only after the last message. */
+  /** Iterates over the messages that are in the log now, oldest first. The loop ends normally only after the last of them. */
   read(options?: ReadOptions): AsyncIterable<Message<T>>;
-  /** What is there, then what comes. */
+  /** Iterates over the existing messages, then over new ones as they are committed. Reconnects automatically. */
   follow(options?: ReadOptions): AsyncIterable<Message<T>>;
+  /** Returns the message with this id, or `undefined` if there is none yet. Rejects with MESSAGE_GONE if it was removed. */
   get(id: number, options?: CallOptions): Promise<Message<T> | undefined>;
+  /** Returns the causal relation of the message with id `a` to the message with id `b`. */
   relation(a: number, b: number, options?: CallOptions): Promise<Relation>;
-  /** All that this session saw and wrote, for another client. */
+  /**
+   * A string that stands for everything this session has read and written. Pass it to `connect()` or `session()`, in any process,
+   * to see at least as much there. A session that began without a bookmark has an empty one until its first response.
+   */
   readonly bookmark: string;
 }
 
+/** A client for one cluster, as returned by `connect()`. It is also a session itself. */
 export interface Log<T> extends Session<T> {
-  /** The same connections, a memory of its own: one for each user of a server. */
+  /** Creates a session that shares this client's connections but has its own bookmark. In a server, use one per user. */
   session(bookmark?: string): Session<T>;
-  /** Waits for appends, and rejects those that take too long. `follow()` ends; an unfinished `read()` fails with CLOSED. */
+  /**
+   * Closes the client and all its sessions. Waits up to `timeoutMs` for pending appends, and rejects those that take longer.
+   * `follow()` ends; an unfinished `read()` fails with CLOSED.
+   */
   close(options?: CallOptions): Promise<void>;
 }
 
+/** Options that every call accepts. */
 export interface CallOptions {
+  /** Aborts the call, which then rejects with the code ABORTED. A write that was already sent may still be committed. */
   readonly signal?: AbortSignal;
-  /** For all tries. A reader has so long for each step, a stream for each answer. */
+  /**
+   * Timeout in milliseconds, including retries. It applies to each wait for more messages in `read()`, to each (re)connection in
+   * `follow()`, and to each acknowledgement in `appendFrom()`. Default: the client's setting (30,000 ms); none for `follow()`.
+   */
   readonly timeoutMs?: number;
 }
+/** Options for `append()` and `appendBatch()`. */
 export interface AppendOptions extends CallOptions {
-  /** Your own Idempotency-Key: another process may repeat this write, too. */
+  /**
+   * Your own idempotency key, of 1 to 128 printable ASCII characters. For at least ten minutes, any process can repeat the write
+   * with this key without creating a duplicate. Default: a generated key, which covers only the client's own retries.
+   */
   readonly key?: string;
 }
+/** Options for `appendFrom()`. */
 export interface StreamOptions extends CallOptions {
-  /** Names this stream, for ever: who runs it again goes on with it. */
+  /**
+   * A unique name for this stream, of 1 to 100 visible ASCII characters. Use the same name to resume it, and never reuse the name
+   * for other data.
+   */
   readonly session: string;
-  /** The number of the first value, from 1: what `progress` told last. */
+  /**
+   * The sequence number of the first value that `source` yields. To resume, pass the last `next` that `progress` reported, with a
+   * source that starts at that value. Default: 1.
+   */
   readonly from?: number;
+  /** Called each time more values have been committed. */
   readonly progress?: (done: Tally) => void;
 }
+/** Options for `read()` and `follow()`. */
 export interface ReadOptions extends CallOptions {
-  /** Begin behind this id. */
+  /** Start after the message with this id. Cannot be combined with `last`. Default: start at the oldest message in the log. */
   readonly after?: number;
-  /** Begin with the last so many. */
+  /** Start this many messages before the end. `follow({ last: 0 })` yields only new messages. Cannot be combined with `after`. */
   readonly last?: number;
+  /** Stop after this many messages. Default: no limit. */
   readonly limit?: number;
-  /** All that anybody was told to be written before this call. */
+  /**
+   * Include every write that was acknowledged to any client before this call, at the cost of a round trip to a majority of the
+   * nodes. Default: false, which guarantees only what this session has read or written.
+   */
   readonly linearizable?: boolean;
 }
 
+/** Where a message is in the log. */
 export interface Position {
+  /** The message's sequence number in the log. Ids start at 1 and are the same on every node. */
   readonly id: number;
+  /** The message's Lamport timestamp. Timestamps increase along the log, but are not consecutive. */
   readonly lamport: number;
 }
+/** The progress of `appendFrom()`. */
 export interface Tally {
+  /** How many values have been acknowledged during this call. */
   readonly count: number;
-  /** `from`, to go on. */
+  /** The sequence number of the first value that is not yet acknowledged. Pass it as `from` to resume. */
   readonly next: number;
 }
+/**
+ * The causal (happened-before) relation of message a to message b. a is `before` b if the node that received b had already
+ * committed a, or if both were sent in one request with a first. If neither is before the other, they are `concurrent`.
+ */
 export type Relation = 'before' | 'after' | 'concurrent' | 'same';
 
+/** A committed message. */
 export interface Message<T> extends Position {
-  /** Decoded when it is first read: a bad message throws in your loop, and the loop can go on. */
+  /** The value, decoded on first access, so that a malformed message throws inside your loop, which can then continue. */
   readonly value: T;
+  /** The stored text, before decoding. */
   readonly text: string;
+  /** The id of the node that received the message from its writer. */
   readonly nodeId: number;
-  /** The newest id that this node had when it took the message. */
+  /** The id of the newest message that the receiving node had committed when this one arrived, or 0 if it had none. */
   readonly seen: number;
-  /** By the clock of this node. */
+  /** When the message arrived, by the wall clock of the receiving node. Clocks differ, so order messages by `id` instead. */
   readonly time: Date;
 }

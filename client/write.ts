@@ -1,4 +1,4 @@
-/** One write: a request that keeps its key through all tries, so that however many there are, it is done once. */
+/** Sends one write. Its idempotency key stays the same across retries, so it is committed at most once. */
 import { InvalidAnswer, LogError } from './errors.ts';
 import type { Memory } from './memory.ts';
 import type { Call, Nodes, Question } from './nodes.ts';
@@ -14,7 +14,7 @@ export interface Batch {
   readonly key: string;
 }
 interface Write extends Pick<Question<unknown>, 'until' | 'signal' | 'tries'> {
-  /** Asked at each try. */
+  /** Called before each attempt. */
   readonly batch: () => Batch;
 }
 
@@ -41,7 +41,7 @@ export function write(
   });
 }
 
-/** A single message may be too large as JSON (six bytes for a control character), but never as a form. */
+/** A single message can be too large as JSON, where a control character takes six bytes, but it always fits as a form. */
 function requestOf(texts: readonly string[], jsons: readonly string[]): Call & { readonly body: string } {
   const [text = ''] = texts;
   if (texts.length > 1 || (jsons[0]?.length ?? 0) <= maxJsonLength)
@@ -53,7 +53,7 @@ function requestOf(texts: readonly string[], jsons: readonly string[]): Call & {
   };
 }
 
-/** What begins so might be taken for another encoding. A byte order mark says that it is none, and is not stored. */
+/** Prepends a byte order mark if the node might otherwise mistake the text for another encoding. The mark is not stored. */
 export const marked = (text: string): string => (/[^\t-\ufefe]/.test(text.slice(0, 4)) ? `\ufeff${text}` : text);
 
 /** The answer must give a position for each of the `count` messages that were sent. */
@@ -73,7 +73,7 @@ export const isPosition = ({ id, lamport }: Position): boolean =>
 export const byteLength = (text: string): number =>
   /[^ -~]/.test(text) ? new TextEncoder().encode(text).length : text.length;
 
-/** What no node would take is refused here, so that it does not keep its neighbours out. */
+/** Rejects a message that no node would accept, so that it cannot fail the other messages in the same request. */
 export function refusalOf(text: string): LogError | undefined {
   const refused = (code: string, message: string): LogError => new LogError(code, message, { outcome: 'not_done' });
   if (typeof text !== 'string')

@@ -1,10 +1,10 @@
 /**
- * The writes of a session, one after the other (C1 to C3).
+ * A session's write queue. It batches appends and keeps them in order.
  *
- * W1. One request is under way. What is appended meanwhile goes together in the next, in its order.
- * W2. A request keeps its key through all tries, so it is one write. One with a key of the caller's goes alone.
- * W3. Each caller hears at its own time what became of its values; the request goes on while anybody waits for it. While
- *     certainly nobody has taken it, the next try leaves out what was given up: that is "not done", and stays so.
+ * - One request is in flight at a time. Appends made meanwhile are batched into the next request, in order.
+ * - A request keeps its idempotency key across retries, so it is one write. An append with the caller's own key is sent alone.
+ * - Each append has its own deadline and signal, and the request continues while any caller still waits for it. As long as no
+ *   attempt can have been committed, a retry leaves out the abandoned appends, so their outcome `not_done` stays true.
  */
 import { LogError } from './errors.ts';
 import type { Memory } from './memory.ts';
@@ -17,10 +17,10 @@ import { type Batch, byteLength, refusalOf, write } from './write.ts';
 const maxMessagesInRequest = 10_000;
 /** Appends are joined up to this body size, which nginx's default limit of 1 MiB lets through. */
 const maxJoinedBytes = 1_000_000;
-/** A tab that slept notices so soon that its time is over. */
+/** Deadlines are checked at least this often, so that a browser tab that was suspended soon notices that they have passed. */
 const lookEveryMs = 5_000;
 
-/** What one caller wants: side by side, all or none. */
+/** One call of `append` or `appendBatch`. Its messages are committed atomically, with consecutive ids. */
 interface Item {
   readonly texts: readonly string[];
   readonly jsons: readonly string[];
@@ -31,18 +31,18 @@ interface Item {
   readonly end: (result: Position[] | LogError) => void;
 }
 
-/** Has work, which a client waits for before it closes. */
+/** A writer or stream with pending work, which `close()` waits for. */
 export interface Busy {
   /** Resolves when nothing is left to do. */
   readonly idle: Promise<unknown>;
-  /** All that waits fails now. */
+  /** Rejects all pending work now. */
   abandon(reason: unknown): void;
 }
 
 export interface WriterLimits {
   readonly timeoutMs: number;
   readonly bufferLength: number;
-  /** What all writers of a client hold. */
+  /** The total length buffered by all writers of the client. */
   readonly held: { length: number };
   readonly busy: Set<Busy>;
 }
@@ -53,7 +53,7 @@ export class Writer implements Busy {
   readonly #limits: WriterLimits;
   readonly #name = randomName();
   #n = 0;
-  /** All that wait for an answer, those under way first. */
+  /** All unsettled appends, those in flight first. */
   readonly #open = new Set<Item>();
   #queue: Item[] = [];
   #tries = new Tries('write');
@@ -111,7 +111,7 @@ export class Writer implements Busy {
     this.#giveUp([...this.#open], (tries) => tries.aborted(reason));
   }
 
-  /** W3. */
+  /** Rejects these appends, and aborts the request in flight if no caller is waiting for it any more. */
   #giveUp(items: readonly Item[], errorOf: (tries: Tries) => LogError): void {
     const error = errorOf(this.#tries);
     const { code, message, cause } = error;
@@ -139,7 +139,7 @@ export class Writer implements Busy {
 
   async #work(): Promise<void> {
     this.#limits.busy.add(this);
-    await undefined; // What is appended in the same turn goes together.
+    await undefined; // Yield once, so that appends made in the same tick share a request.
     for (let items = this.#take(); items.length > 0; items = this.#take()) {
       this.#underWay = new Set(items);
       this.#tries = new Tries('write');
@@ -161,7 +161,7 @@ export class Writer implements Busy {
     this.#limits.busy.delete(this);
   }
 
-  /** W1, W2: the next request. */
+  /** Takes as many appends from the queue as fit into one request. An append with its own key goes alone. */
   #take(): readonly Item[] {
     this.#queue = this.#queue.filter((item) => this.#open.has(item));
     let [count, bytes, messages] = [0, '['.length, 0];
@@ -183,14 +183,15 @@ export class Writer implements Busy {
   #write(): Promise<readonly Position[]> {
     let key = this.#newKey();
     const batch = (): Batch => {
-      const items = [...this.#underWay].filter((item) => this.#tries.isDoubtful || this.#open.has(item)); // W3.
+      // Abandoned appends can be left out only if no earlier attempt may have been committed.
+      const items = [...this.#underWay].filter((item) => this.#tries.isDoubtful || this.#open.has(item));
       if (items.length < this.#underWay.size) key = this.#newKey();
       this.#underWay = new Set(items);
       return { texts: items.flatMap(({ texts }) => texts), jsons: items.flatMap(({ jsons }) => jsons), key };
     };
     return write(this.#nodes, this.#memory, {
       batch,
-      until: Math.max(...[...this.#underWay].map(({ until }) => until)), // While anybody waits.
+      until: Math.max(...[...this.#underWay].map(({ until }) => until)), // Keep trying while any caller waits.
       signal: this.#stop.signal,
       tries: this.#tries,
     });
