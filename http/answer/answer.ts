@@ -1,6 +1,6 @@
 /**
- * Writes answers. They go straight to node's response in one write: half the cost of Koa's own way, which stays in use
- * for whatever is not on a hot path (it sees `respond = false` and keeps out).
+ * Writes responses directly to Node's response object, in a single write. That costs half as much as going through Koa, which
+ * sees `respond = false` and stays out of the way. Routes that are not on a hot path still use Koa.
  */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { isEventSource } from '../door/accept.ts';
@@ -12,7 +12,7 @@ export const jsonType = 'application/json; charset=utf-8';
 export const textType = 'text/plain; charset=utf-8';
 export const eventStreamType = 'text/event-stream; charset=utf-8';
 
-/** Every answer is data, for its asker, of this moment: nothing to sniff, frame, run or keep. */
+/** Every response is private, short-lived data, so browsers must not sniff, frame, execute or cache it. */
 const protection = [
   'X-Content-Type-Options',
   'nosniff',
@@ -20,7 +20,7 @@ const protection = [
   "default-src 'none'; frame-ancestors 'none'",
   'Cache-Control',
 ] as const;
-/** Read line by line as they come: a proxy that compressed them would hold lines back. */
+/** Clients read these types line by line as they arrive. A proxy that compressed them would hold lines back. */
 const streams = /^(?:text\/event-stream|application\/x-ndjson)/;
 
 export function begin(ctx: Exchange, status: number, type: string, more: readonly string[] = []): void {
@@ -29,7 +29,7 @@ export function begin(ctx: Exchange, status: number, type: string, more: readonl
   ctx.res.writeHead(status, ['Content-Type', type, ...protection, kept, ...logHeader(ctx.logId()), ...more]);
 }
 
-/** Names the log that an answer is about, once there is one. */
+/** The `Log-Id` header, once the log has an id. */
 const logHeader = (logId: string | null): readonly string[] => (logId === null ? [] : ['Log-Id', logId]);
 
 export function send(
@@ -42,32 +42,32 @@ export function send(
   if (ctx.res.headersSent) return;
   begin(ctx, status, type, ['Content-Length', String(Buffer.byteLength(body)), ...more]);
   ctx.res.end(ctx.req.method === 'HEAD' ? undefined : body);
-  discardRest(ctx.req); // At once: soon node would let it pass uncounted.
+  discardRest(ctx.req); // Do it now, before Node discards the rest of the body without counting it.
 }
 
 export const sendJson = (ctx: Exchange, status: number, value: unknown, more?: readonly string[]): void =>
   send(ctx, status, jsonType, `${JSON.stringify(value)}\n`, more);
 
-/** 204. */
+/** Responds with 204 No Content. */
 export function sendNothing(ctx: Exchange): void {
   ctx.respond = false;
   ctx.res.writeHead(204, [...protection, 'no-store', ...logHeader(ctx.logId())]).end();
 }
 
-/** An answer that shows or makes messages (PROTOCOL §8). */
+/** Responds to a read or write of messages, with the client's new Lamport token (PROTOCOL §8). */
 export const sendMessages = (ctx: Exchange, json: string, token: Lamport): void =>
   send(ctx, 200, jsonType, json, ['Lamport-Time', String(token)]);
 
-/** `retrySafe`: the request is a read, changed nothing, or has a key that makes all its tries one write. */
+/** Sends an error. `retrySafe` means that the request is a read, changed nothing, or has an idempotency key. */
 export function refuse(ctx: Exchange, refusal: Refusal, retrySafe = refusal.outcome === 'not_done'): void {
   const { res, state } = ctx;
   if (res.headersSent) {
-    res.destroy(); // Too late for an answer: a broken stream is at least no complete one.
+    res.destroy(); // It is too late to send an error, but a broken stream at least does not look complete.
     return;
   }
   state.refusal = refusal;
   if (willPass(refusal) && isEventSource(ctx.req.headers)) {
-    state.status = refusal.status; // For the log and the counters it is one all the same.
+    state.status = refusal.status; // The log and the metrics still count it as an error.
     return send(ctx, 200, eventStreamType, askAgain(refusal));
   }
   const more: string[] = [];
@@ -82,13 +82,13 @@ export function refuse(ctx: Exchange, refusal: Refusal, retrySafe = refusal.outc
 }
 
 /**
- * An `EventSource` takes an error for the end. One that will pass it gets as a stream that ends at once, and says when to
- * ask again and, to people, why.
+ * An `EventSource` gives up on an error status. So it gets a transient error as a stream that ends immediately, with a `retry`
+ * field that says when to reconnect and a comment that tells a human reader why.
  */
 export const willPass = ({ status }: Refusal): boolean => status >= 500;
 export const askAgain = ({ code, retryAfterMs = 5000 }: Refusal): string => `retry: ${retryAfterMs}\n: ${code}\n\n`;
 
-/** The client went away before it had said everything: nobody is left to answer. */
+/** Sends no response, because the client disconnected before its request was complete. */
 export function abandon(ctx: Exchange): void {
   ctx.respond = false;
 }

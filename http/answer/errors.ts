@@ -1,8 +1,8 @@
 /**
- * Every error a client can get: one table from code to status, words and what to do; docs/api.md lists it.
+ * Every error that a client can get, in one table from code to status, message and hint. docs/api.md lists the table.
  *
- * H1. A fault is a value, `Refusal`: parsers and readers return it, routes answer it. Nothing here throws.
- * H2. A client sees a stable `code`, the `outcome` of its write, and a hint; never a stack trace.
+ * - An error is a value, `Refusal`. Parsers and readers return it, and routes send it. Nothing here throws.
+ * - A client sees a stable `code`, the `outcome` of its write, and a hint. It never sees a stack trace.
  */
 import type { Trouble, TroubleCode } from '../../actors/facade.ts';
 
@@ -11,12 +11,12 @@ interface ErrorEntry {
   readonly error: string;
   /** What the client can do about it. */
   readonly hint: string;
-  /** Milliseconds after which a retry makes sense; absent where the same request can only fail again. */
+  /** How long to wait before a retry. Absent if the same request can only fail again. */
   readonly retryAfterMs?: number;
 }
 
 export const errors = {
-  // What the node says (`Trouble`).
+  // Errors that the node reports.
   NO_LEADER: {
     status: 503,
     error: 'No leader available',
@@ -103,7 +103,7 @@ export const errors = {
     retryAfterMs: 1000,
   },
 
-  // What the edge finds by itself.
+  // Errors that the HTTP layer detects itself.
   MALFORMED_REQUEST: { status: 400, error: 'Malformed request', hint: 'Send valid HTTP/1.1 or WebSocket frames.' },
   HTTPS_REQUIRED: {
     status: 400,
@@ -228,9 +228,9 @@ export type ErrorFields = Readonly<Record<string, string | number>>;
 
 export class Refusal {
   readonly code: ErrorCode;
-  /** What is known about this very case. */
+  /** Details of this particular occurrence. */
   readonly detail: string | undefined;
-  /** More members of the error's JSON, such as `line` or `position`. */
+  /** Extra members for the error's JSON, such as `line` or `position`. */
   readonly fields: ErrorFields | undefined;
   readonly outcome: 'not_done' | 'unknown' = 'not_done';
   readonly retryAfterMs: number | undefined;
@@ -252,7 +252,7 @@ export class Refusal {
     return errors[this.code].status;
   }
 
-  /** The body of the answer. A retry is safe when nothing was done, or when a key makes it one write. */
+  /** The response body. A retry is safe if nothing was done, or if the write has an idempotency key. */
   toJson(retrySafe: boolean): string {
     const { error, hint } = errors[this.code];
     return JSON.stringify({

@@ -1,4 +1,4 @@
-/** A request and its answer. */
+/** A request and its response, as an interface that both Koa and the fast paths implement. */
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { Refusal } from './errors.ts';
@@ -9,7 +9,7 @@ declare module 'koa' {
   }
 }
 
-/** What answers of one piece need of node's response, which is one. */
+/** The subset of Node's `ServerResponse` that a non-streaming response needs. */
 export interface Answer {
   readonly headersSent: boolean;
   readonly statusCode: number;
@@ -20,20 +20,20 @@ export interface Answer {
   writeContinue(): void;
 }
 
-/** Koa's context is one. */
+/** The subset of Koa's context that the write routes and responses need. */
 export interface Exchange {
   readonly req: IncomingMessage;
   readonly res: Answer;
-  /** The body, where all of it came with the headers. */
+  /** The body, if all of it arrived together with the headers. */
   readonly whole?: Buffer | undefined;
-  /** False when the answer goes past Koa. */
+  /** False if the response bypasses Koa. */
   respond?: boolean | undefined;
-  /** What the log and the counters say of it, where that is not what the answer shows. */
+  /** What the log and the metrics should record, where that differs from the response. */
   readonly state: { refusal?: Refusal; status?: number; tail?: boolean; asked?: string };
   logId(): string | null;
 }
 
-/** For the hot route, of which Koa's context would take more time than reading the request. */
+/** Used on the hot route, where creating Koa's context would take longer than reading the request. */
 export class DirectExchange implements Exchange {
   readonly req: IncomingMessage;
   readonly res: Answer;

@@ -1,6 +1,6 @@
 /**
- * Answers that stay the same while the process lives, such as pages: sent with an ETag, and with 304 and no body to a
- * client that has them. Not for messages, nor for anything of this moment (answer.ts).
+ * Responses that never change while the process runs, such as pages. They have an ETag, so a cached copy is answered with 304.
+ * Messages and other live data use answer.ts instead.
  */
 import { createHash } from 'node:crypto';
 import type { Context } from 'koa';
@@ -16,7 +16,7 @@ export interface FixedAnswer {
 
 const digest = (text: string | Buffer): string => createHash('sha256').update(text).digest('base64');
 
-/** A policy that allows this one style sheet of the page itself, pictures within it, and nothing else. */
+/** A Content-Security-Policy that allows only this inline style sheet and images in `data:` URLs. */
 export const policyForStyle = (css: string): string =>
   `default-src 'none'; style-src 'sha256-${digest(css)}'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`;
 
@@ -33,7 +33,7 @@ export function sendFixed(ctx: Context, { type, body, etag, policy, language }: 
     'Content-Security-Policy': policy,
     'X-Content-Type-Options': 'nosniff',
     'Referrer-Policy': 'no-referrer',
-    'Cache-Control': 'no-cache', // Kept, and asked about each time.
+    'Cache-Control': 'no-cache', // Clients may cache it, but must revalidate each time.
     ETag: etag,
   });
   if (language !== undefined) {

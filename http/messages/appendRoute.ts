@@ -1,4 +1,4 @@
-/** `GET /append` as a WebSocket: from the opening handshake to a stream, and what became of that. */
+/** The WebSocket route `GET /append`. It validates the upgrade request, runs an append stream, and records how that ended. */
 import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import type { NodeFacade } from '../../actors/facade.ts';
@@ -12,7 +12,7 @@ import type { Edge } from '../edge.ts';
 import { AppendStream, type StreamSettings } from './appendStream.ts';
 import { lamportTimeOf } from './lamportTime.ts';
 
-/** With the number of a frame it is a key of at most `maxKeyBytes`. */
+/** Short enough that the idempotency key `<session>:<frame number>` fits into `maxKeyBytes`. */
 const sessionPattern = /^[\x21-\x7e]{1,100}$/;
 
 function formatOf(query: Query): StreamSettings['format'] | Refusal {
@@ -27,7 +27,7 @@ function sessionOf(query: Query): string | undefined | Refusal {
   return new Refusal('PARAMETER_INVALID', 'session is 1 to 100 characters of visible ASCII, no spaces');
 }
 
-/** Since when the client may have sent frames, and up to which one: all, unless it says so. */
+/** Reads `since`, the client's Lamport time at its first attempt, and `sent`, the last frame that it sent (default: all). */
 function sinceOf(query: Query, session: string | undefined): StreamSettings['resent'] | Refusal {
   if (!query.has('since') && !query.has('sent')) return undefined;
   if (session === undefined || !query.has('since'))
@@ -56,7 +56,7 @@ function settingsOf(node: NodeFacade, req: IncomingMessage): StreamSettings | Re
   return { format, timeoutMs, session, from, resent, lamportTime };
 }
 
-/** Overload is no reason to refuse a stream: it waits. */
+/** An overloaded node still accepts a stream, because a stream can wait. */
 function settingsNow({ node, streams, limits }: Edge, req: IncomingMessage): StreamSettings | Refusal {
   if (!opensWrites(req)) return new Refusal('UPGRADE_REQUIRED');
   const trouble = node.writeRefusal();
@@ -85,7 +85,7 @@ export async function openAppend(edge: Edge, ctx: Context): Promise<void> {
   await stream.closed;
   edge.streams.delete(stream);
   unwatch();
-  ctx.state.tail = true; // How long somebody writes is no latency.
+  ctx.state.tail = true; // The lifetime of a stream must not count as request latency.
   ctx.state.refusal = stream.refusal ?? goneFor;
   ctx.state.status = ctx.state.refusal?.status ?? 101;
 }

@@ -1,14 +1,14 @@
 /**
- * An append stream: frames of messages in, lines of answers out, as fast as the log takes them.
+ * An append stream: receives frames of messages and sends acknowledgement lines, as fast as the log accepts writes.
  *
- *   frames --gather--> writes --append--> asked, oldest first --settled--> one line for what follows on each other
+ *   frames --gather--> writes --append--> in flight, oldest first --settled--> one line per range of consecutive messages
  *
- * N1. Frames are written and answered in their order, each once; the first failure is the last line, and ends the stream.
- * N2. What a stream holds is bounded: beyond its limits of frames, bytes and answers not taken, and while the node is
- *     overloaded, nothing more is read. One frame always gets through, and what came with it in one piece.
- * N3. In every turn of the event loop a stream asks and answers at most once, and asks for so much only; nothing costs a
- *     timer or a promise a frame. Messages that come in one turn are joined into writes, those of a session into runs.
- * N4. But a frame that is alone in its stream has nothing to wait for: it is asked for when it is read, and answered when it is settled.
+ * - Frames are written and acknowledged in order, each once. The first failure is the last line, and ends the stream.
+ * - Memory is bounded by backpressure: the stream stops reading when it reaches its limit of frames, bytes or unsent
+ *   acknowledgements, and while the node is overloaded. One frame always gets through, with any others from the same socket read.
+ * - A stream submits and acknowledges at most once per turn of the event loop, and submits a bounded amount. There is no timer or
+ *   promise per frame. Messages that arrive in one turn are joined into writes, or into runs if the stream has a session.
+ * - The exception is a stream's only pending frame. It has nothing to wait for, so it is submitted and acknowledged immediately.
  */
 import type { Appended, RunOutcomes, Trouble } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
@@ -25,13 +25,13 @@ import { maxMessageBytes, parseBatch } from './requests.ts';
 export interface StreamSettings {
   /** `text`: a frame is a message. `ndjson`: a frame is a batch, and one write. */
   readonly format: 'text' | 'ndjson';
-  /** For each write, from the arrival of its first frame. */
+  /** Timeout for each write, measured from the arrival of its first frame. */
   readonly timeoutMs: number;
-  /** Makes each frame a write with a key of its own. */
+  /** If set, each frame is a write with its own idempotency key. */
   readonly session: string | undefined;
   /** Number of the first frame. */
   readonly from: number;
-  /** Frames up to this one may have been sent before, when the client knew this Lamport time. */
+  /** Frames up to `upTo` may have been sent before. `since` is the Lamport time that the client knew at that point. */
   readonly resent: { readonly upTo: number; readonly since: Lamport } | undefined;
   readonly lamportTime: Lamport | undefined;
 }
@@ -45,7 +45,7 @@ interface Gathered {
   readonly arrivedAt: number;
 }
 
-/** A write that the node has; its messages are the node's. */
+/** A write that has been submitted to the node, which now owns its messages. */
 interface Asked {
   readonly first: number;
   readonly last: number;
@@ -54,22 +54,22 @@ interface Asked {
   outcome: Appended | Trouble | undefined;
 }
 
-/** What is said last, once all before it is answered. */
+/** How the stream ends at frame `n`, once all earlier frames are acknowledged. */
 interface Ending {
   readonly n: number;
   readonly refusal: Refusal | undefined;
 }
 
 const joinedBytesMax = 48 * 1024;
-/** What a message costs beside its bytes while it is here. */
+/** The memory that a buffered message takes in addition to its bytes. */
 const messageOverheadBytes = 128;
 const lookAgainMs = 4;
-/** With a session each frame may become one: thousands at once would keep the node from its peers. */
+/** With a session, each frame can become a write of its own. Thousands in one turn would keep the node from serving its peers. */
 const maxWritesInTurn = 256;
 
 export class AppendStream {
   readonly closed: Promise<void>;
-  /** Why it ended, if that was a failure. */
+  /** Why the stream ended, if it failed. */
   refusal: Refusal | undefined;
   readonly #edge: Edge;
   readonly #webSocket: ServerSocket;
@@ -103,12 +103,12 @@ export class AppendStream {
     });
   }
 
-  /** Ends it behind all that was taken. */
+  /** Ends the stream with this error after the frames received so far have been acknowledged. */
   refuse(refusal: Refusal): void {
     this.#endAt({ n: this.#next, refusal });
   }
 
-  /** The node stops: what it has is answered. */
+  /** Called when the node stops. Submitted writes are still acknowledged, and the rest are refused. */
   end(): void {
     if (this.#ended) return;
     const refusal = new Refusal('STOPPING');
@@ -117,7 +117,7 @@ export class AppendStream {
     this.#gathered = [];
     this.refuse(refusal);
   }
-  /** Or the client hears that nobody knows. */
+  /** If writes are still in flight after `ms`, ends the stream and reports their outcome as unknown. */
   endWithin(ms: number): void {
     if (this.#ended) return;
     this.#stopping = setTimeout(() => {
@@ -146,7 +146,7 @@ export class AppendStream {
     if (data.length > maxMessageBytes) return new Refusal('MESSAGE_TOO_LARGE', `it has ${data.length} bytes`);
     const bytes = data.length + messageOverheadBytes;
     this.#bytes += bytes;
-    // A run has one first try: what was never sent before begins another.
+    // A run has a single `keySince`, so resent frames and new frames must not share one.
     const open = this.#next - 1 === this.#settings.resent?.upTo ? undefined : this.#gathered.at(-1);
     if (open && open.bytes + bytes <= joinedBytesMax && open.contents.length < maxMessagesInWrite) {
       open.contents.push(data);
@@ -184,14 +184,14 @@ export class AppendStream {
 
   // -------------------------------------------------------------------------------------------------- the turn
 
-  /** N3: at the end of this turn of the event loop. */
+  /** Schedules one submit-and-acknowledge pass for the end of this turn of the event loop. */
   #turnSoon = (): void => {
     if (this.#turnIsDue) return;
     this.#turnIsDue = true;
     this.#edge.turns.runSoon(this.#turn);
   };
 
-  /** N4. */
+  /** A single pending frame has nothing to be batched with, so it does not wait for the end of the turn. */
   #turnNowIfAlone(): void {
     if (this.#turnIsDue || this.#frames > 1) return this.#turnSoon();
     this.#turnIsDue = true;
@@ -207,7 +207,7 @@ export class AppendStream {
     else if (this.#webSocket.isPaused && !this.#isFull) this.#webSocket.resume();
   };
 
-  /** The node's own answer to a write that it cannot take now would be its end; so it is asked before. */
+  /** Checks for overload before each write and waits, because a write that the node refused would end the stream. */
   #submit(): void {
     let count = 0;
     let writes = 0;
@@ -257,7 +257,7 @@ export class AppendStream {
       .then((outcome) => this.#settled(asked, [outcome]), this.#endForBug);
   }
 
-  /** Where each frame has an outcome of its own, it is as if each had been asked for alone. */
+  /** If the frames of a run have separate outcomes, the run is split as if each frame had been submitted alone. */
   #settled(asked: Asked, outcomes: RunOutcomes): void {
     if (this.#ended) return;
     if (outcomes.length === 1) asked.outcome = outcomes[0];
@@ -278,7 +278,7 @@ export class AppendStream {
 
   // ----------------------------------------------------------------------------------------------- answers out
 
-  /** One line for writes that follow on each other in the log. */
+  /** Sends one acknowledgement line for each group of writes that are consecutive in the log. */
   #answer(): void {
     if (this.#asked[0]?.outcome === undefined) return;
     let lines = '';
@@ -301,7 +301,7 @@ export class AppendStream {
       last = asked.last;
     }
     if (place > 0) {
-      this.#lamportTime = undefined; // The node has reached it.
+      this.#lamportTime = undefined; // The node has reached this time, so later writes need not wait for it.
       this.#asked.splice(0, place);
       this.#edge.eventLoop.answered(now, this);
       this.#edge.metrics.framesSent++;
@@ -317,12 +317,12 @@ export class AppendStream {
     else end(trouble);
   }
 
-  /** N2: more may be read. */
+  /** Called when acknowledgements have been flushed, which may allow reading to resume. */
   readonly #taken = (): void => {
     if (this.#webSocket.isPaused) this.#turnSoon();
   };
 
-  /** What came behind the failure is part of its outcome, as far as that is known. */
+  /** The error covers all later frames too, so it is `not_done` only if every write in flight is known to be. */
   #refusalOfFailed(trouble: Trouble): Refusal {
     const isSure = this.#asked.every(({ outcome }) => outcome?.kind === 'trouble' && outcome.outcome === 'not_done');
     return refusalOf(isSure ? trouble : { ...trouble, outcome: 'unknown' });
@@ -354,7 +354,7 @@ export class AppendStream {
     this.refusal = refusal;
     this.#end();
     if (!refusal) return this.#webSocket.end(1000, '');
-    // With keys all tries of a frame are one write.
+    // With a session, frames have idempotency keys, so a retry is always safe.
     const isRetrySafe = this.#settings.session !== undefined || refusal.outcome === 'not_done';
     this.#edge.metrics.framesSent++;
     this.#webSocket.send(`{"n":${n},${refusal.toJson(isRetrySafe).slice(1)}\n`);
@@ -365,7 +365,8 @@ export class AppendStream {
     this.#ended = true;
     this.#ending ??= { n: this.#next, refusal: undefined };
     const now = performance.now();
-    const isFault = (this.refusal?.status ?? 499) < 499; // Of the client; who went away had waited in vain.
+    // Client errors are not the node's failures. If the client disconnected instead, its pending writes count as failed.
+    const isFault = (this.refusal?.status ?? 499) < 499;
     for (const { arrivedAt } of [...this.#asked, ...this.#gathered])
       this.#edge.diary.waits.writes.end(arrivedAt, now, isFault ? null : false);
     this.#gathered = [];

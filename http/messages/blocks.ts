@@ -1,4 +1,4 @@
-/** Blocks: what is read of the log at once for a client, and made into pieces one by one, as the client takes them. */
+/** A block is the part of the log that is read for a client at once. It is encoded piece by piece, as the client consumes it. */
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 import type { Turns } from '../door/turns.ts';
@@ -10,16 +10,16 @@ export interface Source {
   readonly longReads: LongReads;
 }
 
-/** An answer that brings no more is as quick as any other. */
+/** A block up to this size is as cheap to send as any other response. */
 const littleBytes = 16 * 1024;
-/** Who wants no more reads at once: how much it is shows only then. */
+/** A read of up to this many messages skips the queue of long reads. Its size in bytes is known only afterwards. */
 const fewMessages = 100;
 
 export class Block {
-  /** The newest message that is in a piece, and the newest of all. */
+  /** `at` is the id of the last message encoded so far, and `lastId` that of the last message in the block. */
   at: number;
   readonly lastId: number;
-  /** More than goes into a quick answer. */
+  /** True if the block is too large for a quick response. */
   readonly isMuch: boolean;
   readonly #pieces: Iterator<Piece, void>;
 
@@ -30,7 +30,7 @@ export class Block {
     this.#pieces = pieces;
   }
 
-  /** Makes one: costly. */
+  /** Encodes the next piece, which is expensive. */
   next(): Piece | undefined {
     const piece = this.#pieces.next().value ?? undefined;
     this.at = piece?.lastId ?? this.lastId;
@@ -38,7 +38,7 @@ export class Block {
   }
 }
 
-/** Committed messages of a range from its beginning, about `maxBytes` of the log; none where the log cannot go on. */
+/** Reads about `maxBytes` of committed messages from the start of a range. The block is empty if the log cannot be read there. */
 export async function readBlock(
   { node, longReads }: Source,
   range: Range,
@@ -52,7 +52,7 @@ export async function readBlock(
   return new Block({ at: afterId, lastId, isMuch }, encodePieces(batches, { ...range, form, first }));
 }
 
-/** About how much of these batches is in the range. */
+/** Estimates how many bytes of these batches fall within the range. */
 function bytesWithin(batches: readonly Batch[], { afterId, upToId }: Range): number {
   let sum = 0;
   for (const { bytes, firstId, nextId, messageCount } of batches) {
@@ -62,7 +62,7 @@ function bytesWithin(batches: readonly Batch[], { afterId, upToId }: Range): num
   return sum;
 }
 
-/** Who wants much waits for others who do; who wants little does not wait for them. */
+/** Large blocks have a queue of their own, so that small responses do not wait for them. */
 export const turnsFor = (
   { turns, longTurns }: { readonly turns: Turns; readonly longTurns: Turns },
   { isMuch }: Block,

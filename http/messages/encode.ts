@@ -1,17 +1,17 @@
 /**
- * Messages as clients see them: JSON made from batches by hand, many messages at a time. Pure.
+ * Encodes messages as JSON for clients, many at a time and directly from the bytes of their batches. Pure.
  *
- * E1. A piece is at most `pieceBytes`, or one message, in memory: no batch, however big, becomes one huge buffer.
+ * A piece holds at most `pieceBytes`, or a single message, so even a very large batch never becomes one huge buffer.
  */
 import type { Message } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 
-/** How the messages of one answer are put together. */
+/** A response format: the text that surrounds and separates the messages. */
 export interface Form {
   readonly type: string;
   readonly open: string;
   readonly close: string;
-  /** What stands before message `id`; `first` in this answer. */
+  /** The text that precedes message `id`. `first` is true for the first message of the response. */
   before(id: number, first: boolean): string;
   readonly after: string;
 }
@@ -42,7 +42,7 @@ export const encodeMessage = (message: Message): string =>
   `{"id":${message.id},"content":${JSON.stringify(message.content)},"lamport_timestamp":${message.lamport},` +
   `"node_id":${message.nodeId},"physical_timestamp":${message.physicalSeconds},"seen":${message.seen}}`;
 
-/** Messages by id: those in (afterId, upToId]. */
+/** The messages with ids in (afterId, upToId]. */
 export interface Range {
   readonly afterId: number;
   readonly upToId: number;
@@ -50,17 +50,17 @@ export interface Range {
 
 export interface Piece {
   readonly bytes: Buffer;
-  /** The newest message in it. */
+  /** The id of the last message in the piece. */
   readonly lastId: number;
   readonly lastLamport: number;
 }
 
 const pieceBytes = 128 * 1024;
-/** A byte of a message takes at most six in JSON, as in \u0001; the rest of a message at most this. */
+/** One byte of content takes at most six in JSON, as in \u0001. The rest of a message takes at most `frameBytes`. */
 const growth = 6;
 const frameBytes = 512;
 
-/** The messages with ids in (afterId, upToId] of these batches. */
+/** Encodes those messages of the batches whose ids are in (afterId, upToId]. */
 export function* encodePieces(
   batches: readonly Batch[],
   { afterId, upToId, form, first }: Range & { readonly form: Form; readonly first: boolean },
@@ -72,7 +72,7 @@ export function* encodePieces(
     for (const { write, firstId, firstLamport } of batch.writes()) {
       const { contents } = write;
       if (firstId > upToId) break;
-      const seconds = String(write.physicalSeconds); // Dear, so once a write.
+      const seconds = String(write.physicalSeconds); // Formatting a float is slow, so do it once per write.
       const end = Math.min(contents.length, upToId - firstId + 1);
       for (let i = Math.max(0, afterId - firstId + 1); i < end; i++) {
         const content = contents[i] as Buffer;
@@ -106,7 +106,7 @@ export function* encodePieces(
   if (out) yield out.finish();
 }
 
-/** Enough for a few short messages in one piece, without a big buffer for each event of each tail. */
+/** Estimates the output size, so that a few short messages fit in one piece without a large buffer for every live tail event. */
 function roomFor(batches: readonly Batch[]): number {
   let room = 0;
   for (const batch of batches) room += batch.bytes.length * 2 + batch.messageCount * 200;
@@ -116,15 +116,15 @@ function roomFor(batches: readonly Batch[]): number {
 const quote = 0x22;
 const backslash = 0x5c;
 const hex = Buffer.from('0123456789abcdef');
-/** The letter of a short escape, by the byte it stands for; 0 where there is none. */
+/** Maps a byte to the letter of its short JSON escape, or to 0 if it has none. */
 const shortEscapes = new Uint8Array(256);
 for (const [letter, byte] of Object.entries({ b: 8, t: 9, n: 10, f: 12, r: 13, '"': quote, '\\': backslash })) {
   shortEscapes[byte] = letter.charCodeAt(0);
 }
 
 /**
- * Bytes under way to a socket. A message is UTF-8 already and goes over byte by byte, with what JSON must escape: no
- * strings are joined here, since to flatten those took more than half of the time.
+ * An output buffer for a socket. A message is already UTF-8, so it is copied byte by byte with JSON escapes added. This avoids
+ * string concatenation: flattening the strings took more than half of the time.
  */
 class Output {
   lastId = 0;
@@ -159,7 +159,7 @@ class Output {
       rest = next;
     }
   }
-  /** A JSON string, spelt as `JSON.stringify` does. */
+  /** Writes a JSON string with the same escapes as `JSON.stringify`. */
   text(content: Buffer): void {
     const bytes = this.#bytes;
     let at = this.#at;

@@ -1,15 +1,15 @@
 /**
- * Ids as readers see them: in a row, but where messages were trimmed or lost (PROTOCOL R42).
+ * Id arithmetic for readers. Ids are consecutive, except for gaps where messages were trimmed or lost (PROTOCOL R42).
  *
- * I1. Nobody is led over such a place without a word: who has read up to it is told, and where to go on. A list that begins
- *     before it shows by its ids what is missing.
+ * A reader that resumes at a gap is never moved across it silently: it gets MESSAGE_GONE with the id to continue at. A list that
+ * starts before a gap shows the gap by its ids.
  */
 import type { NodeFacade } from '../../actors/facade.ts';
 import { Refusal } from '../answer/errors.ts';
 
 type Node = Pick<NodeFacade, 'idsAfter'>;
 
-/** Why no message follows this id; null if one does, or may come. */
+/** Returns MESSAGE_GONE if a gap follows this id, and null if the next message exists or may still be written. */
 export function goneBehind(node: Node, afterId: number): Refusal | null {
   const { first, missing } = node.idsAfter(afterId);
   if (missing === null) return null;
@@ -21,7 +21,7 @@ export function goneBehind(node: Node, afterId: number): Refusal | null {
   return new Refusal('MESSAGE_GONE', `${which} ${why}`, { first_id: first, last_id: newestUpTo(node, afterId) });
 }
 
-/** The newest message up to this id; 0: none. */
+/** Returns the highest message id that is at most `id`, or 0 if there is none. */
 export function newestUpTo(node: Node, id: number): number {
   for (let found = 0; ; ) {
     const { first, last } = node.idsAfter(found);
@@ -31,7 +31,7 @@ export function newestUpTo(node: Node, id: number): number {
   }
 }
 
-/** The id of the message that is `count` behind this one. */
+/** Returns the id of the `count`th message after `afterId`, skipping gaps. */
 export function idAhead(node: Node, afterId: number, count: number): number {
   for (let [at, left] = [afterId, count]; ; ) {
     const { first, last } = node.idsAfter(at);
@@ -41,7 +41,7 @@ export function idAhead(node: Node, afterId: number, count: number): number {
   }
 }
 
-/** Behind this id the last `count` messages follow. */
+/** Returns the id to read after in order to get the last `count` messages. */
 export function idBeforeLast(node: Node, lastId: number, count: number): number {
   let there = 0;
   for (let at = 0; at < lastId; ) {
@@ -50,5 +50,5 @@ export function idBeforeLast(node: Node, lastId: number, count: number): number 
     at = last;
   }
   const at = there === 0 ? lastId : idAhead(node, 0, Math.max(0, there - count));
-  return node.idsAfter(at).first - 1; // Who wants none of the last has missed nothing behind them.
+  return node.idsAfter(at).first - 1; // Skip a gap that starts here: the reader did not ask for those messages.
 }

@@ -1,12 +1,12 @@
-/** What `JSON.parse` does not tell: whether a text is worth its time, and where a text stops being JSON (RFC 8259). */
+/** What `JSON.parse` cannot tell us: whether a text is too costly to parse, and where it stops being JSON (RFC 8259). */
 
 const [quote, backslash] = [0x22, 0x5c];
 const marks = new Uint8Array(256);
 for (const mark of Buffer.from('[{,:\n')) marks[mark] = 1;
 
 /**
- * Whether there are more than `max` opening brackets, commas, colons and line breaks outside of strings. Each of them can
- * make a parser allocate, so that a few megabytes of nothing else would hold up the whole process for a second.
+ * Checks whether there are more than `max` opening brackets, commas, colons and line breaks outside of strings. Each of them can
+ * make the parser allocate, so a few megabytes of nothing else would block the whole process for a second.
  */
 export function hasMoreMarksThan(max: number, json: Buffer): boolean {
   if (json.length <= max) return false;
@@ -23,16 +23,16 @@ export function hasMoreMarksThan(max: number, json: Buffer): boolean {
   return count > max;
 }
 
-/** One token, with the space before it: a string, another scalar, or a mark. */
+/** Matches one token and the white space before it: a string, another scalar, or punctuation. */
 const token =
   /[ \t\n\r]*(?:("(?:[^"\\\p{Cc}]|\u007f|[\u0080-\u009f]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*")|(-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null)|([[\]{},:]))/uy;
 const space = /[ \t\n\r]*/y;
 
 type Wanted = 'value' | 'first value' | 'name' | 'first name' | 'colon' | 'rest';
 
-/** Runs only after `JSON.parse` has refused. Index of the first token that cannot stand there; the text's length when it ends too early. */
+/** For text that `JSON.parse` rejected: the index of the first invalid token, or the length if the text ends too early. */
 export function jsonFaultAt(text: string): number {
-  /** The closing marks that are still due, innermost last: no recursion, so depth costs one string each. */
+  /** The closing brackets still expected, innermost last. An explicit stack, so that deep nesting needs no recursion. */
   const due: string[] = [];
   let wanted: Wanted | undefined = 'value';
   for (let at = 0; ; at = token.lastIndex) {
@@ -48,7 +48,7 @@ export function jsonFaultAt(text: string): number {
   }
 }
 
-/** What may follow a token; undefined where it cannot stand. */
+/** Returns what may follow this token, or undefined if the token is not allowed here. */
 function step(wanted: Wanted, kind: string, due: string[]): Wanted | undefined {
   switch (wanted) {
     case 'first value':

@@ -1,12 +1,12 @@
 /**
- * Session tokens (PROTOCOL §8): an answer's `Lamport-Time` is the newest Lamport time its client has seen or made; sent
- * back, to any node, it makes sure that the client never sees less than that.
+ * Lamport tokens, which give session consistency (PROTOCOL §8). The `Lamport-Time` of a response is the highest Lamport time that
+ * the client has read or written. If the client sends it back, any node shows at least that much.
  *
- * Times and ids mean something in their own log only. `Log-Id` names that, and sent back it is a condition: a log that
- * began anew, as one in memory does when all nodes were stopped, has another.
+ * Times and ids apply only within one log, which `Log-Id` names. In a request, `Log-Id` is a precondition. A log that has
+ * started over, as an in-memory log does after all nodes were stopped, has a different id.
  *
- * T1. A node that is merely behind is never taken for another log: while it has no entry it says that it is behind, and
- *     whether the log ever had what the client has seen is asked of the leader.
+ * A node that is merely lagging is never mistaken for another log. While it has no entries, it reports that it has not caught up.
+ * Only the leader decides whether the log ever reached the client's time.
  */
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, Trouble } from '../../actors/facade.ts';
@@ -14,7 +14,7 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { Refusal } from '../answer/errors.ts';
 import { parseInteger } from '../door/query.ts';
 
-/** In the log that the client means. */
+/** Parses the request's `Lamport-Time`, after checking that its `Log-Id`, if any, names this log. */
 export function lamportTimeOf(node: NodeFacade, { headers }: IncomingMessage): Lamport | undefined | Refusal {
   const meant = headers['log-id'];
   if (meant !== undefined && meant !== node.logId())
@@ -28,17 +28,17 @@ export function lamportTimeOf(node: NodeFacade, { headers }: IncomingMessage): L
 export const nextToken = (asked: Lamport | undefined, newestShown: Lamport): Lamport =>
   asked === undefined || newestShown > asked ? newestShown : asked;
 
-/** For a client that has read or written in another log. */
+/** The error for a client that has read from or written to another log. */
 export function otherLog(node: NodeFacade, why: string): Refusal {
   const logId = node.logId();
   if (logId === null) return new Refusal('LOG_NOT_CAUGHT_UP', `${why}, this node has no entry yet`);
   return new Refusal('LOG_REPLACED', `${why}, this is ${logId}`, { log_id: logId });
 }
 
-/** How long the leader may take to say what its log has. */
+/** How long to wait for the leader to confirm where its log ends. */
 const judgementMs = 500;
 
-/** Why a call failed that may have waited until this node had reached `lamportTime` (T1). */
+/** Turns LOG_NOT_CAUGHT_UP into LOG_REPLACED if a linearizable read shows that the log never reached `lamportTime`. */
 export async function judged(node: NodeFacade, lamportTime: Lamport | undefined, trouble: Trouble): Promise<Trouble> {
   if (trouble.code !== 'LOG_NOT_CAUGHT_UP' || lamportTime === undefined) return trouble;
   const now = await node.readPoint({ linearizable: true, timeoutMs: judgementMs });

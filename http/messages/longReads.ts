@@ -1,10 +1,10 @@
 /**
- * Long reads: the log is read for a few long answers at a time. The threads that read it also write it, and read for peers;
- * and what they have read keeps the event loop, so the next one begins in a turn.
+ * Limits how many long reads of the log run at once. They share the thread pool with log writes and with reads for peers.
+ * Processing a result occupies the event loop, so the next read is started through the turn scheduler.
  */
 import type { Turns } from '../door/turns.ts';
 
-/** Node has four threads for files. */
+/** Node has four threads for file I/O, and this leaves one of them free. */
 const readsMax = 3;
 
 export class LongReads {

@@ -1,9 +1,10 @@
 /**
- * Where a read begins and ends, by its URL and, of a live tail, by what its client says when it comes back: a browser
- * repeats the URL with which it began, and says in `Last-Event-ID` what it heard last. Nothing is kept here about clients.
+ * Works out where a read starts and ends. The URL decides, except when a live tail reconnects: a browser repeats its original URL
+ * and sends the last id that it received in `Last-Event-ID`. The node keeps no state about clients.
  *
- * P1. `limit` counts from where the client began: where the URL says, or at a `Last-Event-ID` that no tail of this URL gives.
- * P2. An `EventSource` keeps for us in which log it has read, as `7@<Log-Id>`. It comes without data, so no program sees it.
+ * - `limit` counts from the client's original start. That is the URL's start, unless `Last-Event-ID` is outside the URL's range.
+ * - An `EventSource` remembers for us which log it has read, through a position marker with the id `7@<Log-Id>`. The marker has
+ *   no data, so applications never see it as an event.
  */
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, ReadPoint } from '../../actors/facade.ts';
@@ -14,16 +15,16 @@ import { idAhead, idBeforeLast } from './ids.ts';
 
 export interface TailPlace extends Range {
   readonly limit: number;
-  /** The log in which the client has read up to `afterId`, where it says that. */
+  /** The log in which the client has read up to `afterId`, if the client names one. */
   readonly logId: string | undefined;
-  /** Where the URL alone does not say where it began, any client must keep that. */
+  /** True for `?last=`. The URL then does not fix the start, so every client needs position markers to resume. */
   readonly isFromEnd: boolean;
 }
 
 const without = (names: string): Refusal => new Refusal('PARAMETER_INVALID', `${names} exclude each other`);
 const noLimit = Number.MAX_SAFE_INTEGER;
 
-/** Without `after` and `last` a read begins with the first message that there is. */
+/** Without `after` or `last`, a read starts at the oldest retained message. */
 export function rangeOf(
   node: NodeFacade,
   query: Query,
@@ -49,7 +50,7 @@ export function tailPlaceOf(
 ): TailPlace | Refusal {
   const range = rangeOf(node, query, point);
   if (range instanceof Refusal) return range;
-  // When it comes back, nobody knows any more where its last messages began.
+  // After a reconnect, we could not tell where the tail had started, so we could not count `limit` from there.
   if (query.has('last') && query.has('limit')) return without('last and limit of a live tail');
   const said = headers['last-event-id'];
   const isFromEnd = query.has('last');
@@ -58,9 +59,9 @@ export function tailPlaceOf(
   const afterId = parseInteger(id);
   if (afterId === undefined) return new Refusal('HEADER_INVALID', 'Last-Event-ID is the id of a message');
   const { limit } = range;
-  const isBack = afterId >= range.afterId && afterId <= range.upToId; // P1.
+  const isBack = afterId >= range.afterId && afterId <= range.upToId; // The client is resuming a tail of this URL.
   return { afterId, upToId: isBack ? range.upToId : idAhead(node, afterId, limit), limit, logId, isFromEnd };
 }
 
-/** P2. A line of an event that has no data. */
+/** The `id:` line of a position marker, which is an event without data. */
 export const markOf = (id: number, logId: string | null): string => `id: ${id}${logId === null ? '' : `@${logId}`}\n`;

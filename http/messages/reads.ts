@@ -1,4 +1,4 @@
-/** `GET /messages`, `/messages/:id` and `/messages/:a/relation/:b`: committed messages, in the one order. */
+/** `GET /messages`, `/messages/:id` and `/messages/:a/relation/:b`. They serve committed messages in log order. */
 import type { Context } from 'koa';
 import type { Message, NodeFacade, ReadPoint } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
@@ -19,7 +19,7 @@ const listTypes = ['application/json', 'application/x-ndjson', 'text/event-strea
 const readParameters = ['timeout', 'consistency'] as const;
 const listParameters = ['after', 'last', 'limit', ...readParameters] as const;
 
-/** A read whose conditions hold: up to where it may see, and what the client had seen before. */
+/** A read whose consistency conditions are met. `point` is how far it may read, and `tokenOf` makes its Lamport token. */
 interface Opened {
   readonly query: Query;
   readonly point: ReadPoint;
@@ -58,8 +58,8 @@ export async function getMessages(edge: Edge, ctx: Context): Promise<void> {
   if (type === 'text/event-stream') {
     const place = tailPlaceOf(node, query, point, ctx.req);
     if (place instanceof Refusal) return refuse(ctx, place);
-    if (place.afterId >= place.upToId) return sendNothing(ctx); // Its limit is reached: only this ends an `EventSource`.
-    // An `EventSource` takes an error for the end: it is told by an event (tail.ts L2).
+    if (place.afterId >= place.upToId) return sendNothing(ctx); // The limit is reached. A 204 stops an `EventSource` for good.
+    // An `EventSource` gives up on an error status, so tail.ts reports a gap to it as an event instead.
     const isOther = place.logId !== undefined && place.logId !== node.logId();
     const gone = isOther || isEventSource(ctx.req.headers) ? null : goneBehind(node, place.afterId);
     if (gone) return refuse(ctx, gone);
@@ -72,7 +72,7 @@ export async function getMessages(edge: Edge, ctx: Context): Promise<void> {
   const gone = goneBehind(node, range.afterId);
   if (gone) return refuse(ctx, gone);
   const form = type === 'application/json' ? jsonArray : ndjson;
-  // The snapshot: up to the read point as it was at the beginning.
+  // A list is a snapshot: it ends at the read point that was taken when the request began.
   return sendList(edge, ctx, {
     range: { afterId: range.afterId, upToId: Math.min(range.upToId, newestUpTo(node, point.lastId)) },
     form,
@@ -83,7 +83,7 @@ export async function getMessages(edge: Edge, ctx: Context): Promise<void> {
 
 interface Found {
   readonly message: Message;
-  /** The first id of its write: the same for messages that came in one request. */
+  /** The first id of the message's write. Messages that came in one request share it. */
   readonly writeId: number;
 }
 
@@ -101,7 +101,7 @@ async function find(node: NodeFacade, id: number): Promise<Found | undefined> {
         physicalSeconds: write.physicalSeconds,
         seen: write.seen,
       };
-      return { message, writeId: write.run ? id : firstId }; // A run is short for many writes (R10e).
+      return { message, writeId: write.run ? id : firstId }; // A run encodes many separate writes (R10e).
     }
   }
   return undefined;
@@ -110,7 +110,7 @@ async function find(node: NodeFacade, id: number): Promise<Found | undefined> {
 async function lookUp(edge: Edge, point: ReadPoint, text: string): Promise<Found | Refusal> {
   const id = parseInteger(text);
   if (id === undefined) return new Refusal('PARAMETER_INVALID', 'the id of a message is a whole number');
-  // What was removed may still be on the disk.
+  // Check for a gap first, because a trimmed message may still be on disk.
   const gone = id >= 1 && goneBehind(edge.node, id - 1);
   if (gone) return gone;
   const found = id >= 1 && id <= point.lastId ? await find(edge.node, id) : undefined;

@@ -1,10 +1,10 @@
 /**
- * Message bodies: from the bytes of a request to the messages in it. Pure.
+ * Parses request bodies into messages. Pure.
  *
- * M1. A message is valid UTF-8 of at most `maxMessageBytes`, and is kept byte for byte: a JSON string with all that is in it,
- *     any other text without a byte order mark in front (door/text.ts).
- * M2. A fault names the element or line, and the position in it if that is within the first MiB.
- * M3. No body holds up the process for long, whatever is in it: what is quick to send and slow to parse is refused unparsed.
+ * - A message is valid UTF-8 of at most `maxMessageBytes`, stored byte for byte. A JSON string is kept whole, and any other
+ *   text loses only a leading byte order mark (door/text.ts).
+ * - An error names the element or line, and also the position if the JSON text is no longer than 1 MiB.
+ * - No body can block the process for long: one that is cheap to send but slow to parse is refused without parsing.
  */
 import { maxKeyBytes } from '../../actors/protocol/keys.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/write.ts';
@@ -15,10 +15,10 @@ import { hasMoreMarksThan, jsonFaultAt } from './json.ts';
 
 export const maxMessageBytes = 1024 * 1024;
 export const maxBatchBodyBytes = 4 * 1024 * 1024;
-/** A message of 1 MiB may take more as JSON: "é" is two bytes, and six as "\u00e9". */
+/** A message of 1 MiB can be larger as JSON: "é" takes two bytes, but six as "\u00e9". */
 export const maxSingleBodyBytes = 3 * maxMessageBytes + 1024;
 
-/** Values in a body, roughly: 10,000 messages with a few other members each. */
+/** Roughly the number of JSON values allowed in a body. It is enough for 10,000 messages with a few extra members each. */
 const maxMarks = 100_000;
 const maxSearchedLength = 1024 * 1024;
 
@@ -43,7 +43,7 @@ export function bodyTypeOf(contentType: string | undefined): BodyType | Refusal 
   return new Refusal('MEDIA_TYPE_UNSUPPORTED', `${type} is not accepted`);
 }
 
-/** The one message of a `POST /`. */
+/** Parses the single message of a `POST /`. */
 export function parseMessage(type: BodyType, body: Buffer): Buffer | Refusal {
   const bytes = utf8Of(body);
   if (bytes instanceof Refusal) return bytes;
@@ -53,24 +53,24 @@ export function parseMessage(type: BodyType, body: Buffer): Buffer | Refusal {
   const plain = plainMessage(bytes);
   if (plain) return bounded(plain);
   const text = bytes.toString('utf8');
-  // `curl -d` says form whatever it sends; a text that begins with a brace can be no form of ours.
+  // `curl -d` labels every body as a form. A valid form never starts with a brace, so such a body is parsed as JSON.
   if (type === 'form' && !/^[ \t\r\n]*\{/.test(text)) return messageOfForm(text);
   if (hasMoreMarksThan(maxMarks, bytes)) return tooManyValues();
   const value = parseJson(text);
   return value instanceof Refusal ? value : messageOf(value);
 }
 
-/** Of UTF-8 that is read byte by byte: the one member, as libraries write it, and no escape in its text. */
+/** Matches `{"message":"…"}` as libraries write it, without escapes. It is applied to UTF-8 bytes decoded as Latin-1. */
 const plainObject = /^\{"message": ?"[ !#-[\]-\xff]*"\}$/;
 const plainHead = '{"message":'.length;
 
-/** Such a message stands in the body as it is. Else undefined: nothing is refused here. */
+/** A fast path that slices an unescaped message out of the body. For anything else it returns undefined, never an error. */
 function plainMessage(bytes: Buffer): Buffer | undefined {
   const text = bytes.toString('latin1');
   return plainObject.test(text) ? bytes.subarray(text.indexOf('"', plainHead) + 1, -2) : undefined;
 }
 
-/** A line end within a form is %0A: one behind it is the file's. */
+/** A form encodes a line break as %0A, so a literal one at the end comes from the file that was posted, and is dropped. */
 function messageOfForm(text: string): Buffer | Refusal {
   let end = text.length;
   while (text[end - 1] === '\n' || text[end - 1] === '\r') end--;
@@ -84,7 +84,7 @@ function messageOfForm(text: string): Buffer | Refusal {
   return new Refusal('UNKNOWN_PARAMETER', detail);
 }
 
-/** Of a form or a query: programs put whole files into one. */
+/** Takes a message from a form field or query parameter. Programs put whole files there, so it is decoded like a body. */
 export function messageOfField(text: string): Buffer | Refusal {
   const bytes = utf8Of(Buffer.from(text, 'utf8'));
   return bytes instanceof Refusal ? bytes : bounded(bytes);
@@ -93,7 +93,7 @@ export function messageOfField(text: string): Buffer | Refusal {
 const tooManyValues = (): Refusal =>
   new Refusal('BODY_TOO_LARGE', `more than ${maxMarks} brackets, commas, colons and lines beside its texts`);
 
-/** The messages of a `POST /messages`. */
+/** Parses the messages of a `POST /messages`. */
 export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | Refusal {
   const bytes = utf8Of(body);
   if (bytes instanceof Refusal) return bytes;
@@ -120,10 +120,10 @@ export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | Re
   return contents;
 }
 
-/** Of UTF-8 that is read byte by byte: a JSON string without an escape, and the end of its line. */
+/** Matches a line that is one JSON string without escapes. It is applied to UTF-8 bytes decoded as Latin-1. */
 const plainLine = /"[ !#-[\]-\xff]*"\n/y;
 
-/** Where all lines are such, the messages stand in the body as they are. Else undefined: nothing is refused here. */
+/** A fast path that slices the messages out of a body of such lines. For anything else it returns undefined, never an error. */
 function plainLines(bytes: Buffer): readonly Buffer[] | undefined {
   if (bytes[0] !== 0x22 || bytes.length > maxMessageBytes) return undefined;
   const text = bytes.toString('latin1');
@@ -136,7 +136,7 @@ function plainLines(bytes: Buffer): readonly Buffer[] | undefined {
   return contents;
 }
 
-/** One JSON value a line, counted from 1; empty lines are skipped. Where files were joined, a byte order mark begins a line. */
+/** Parses NDJSON, counting lines from 1. Skips blank lines, and the byte order marks that concatenating files leaves behind. */
 function parseLines(text: string): readonly Buffer[] | Refusal {
   const contents: Buffer[] = [];
   let line = 0;
@@ -159,7 +159,7 @@ function parseLines(text: string): readonly Buffer[] | Refusal {
 
 const byteOrderMark = 0xfeff;
 
-/** JSON's own white space and no other: a wide space is a fault. */
+/** Only JSON's own white space counts as blank. Other Unicode spaces are an error. */
 const isBlank = (line: string): boolean => line === '' || /^[ \t\r]*$/.test(line);
 
 const at = ({ code, detail, fields }: Refusal, place: string, where: ErrorFields): Refusal =>
@@ -184,7 +184,7 @@ function messageOf(value: unknown): Buffer | Refusal {
   }
   if (typeof message !== 'string') return new Refusal('MESSAGE_NOT_TEXT', `found ${kindOf(message)}`);
   const content = Buffer.from(message, 'utf8');
-  // Only what is longer as UTF-8 than as UTF-16 can hold a surrogate at all.
+  // Skip the check for ASCII: only a string that is longer in UTF-8 than in UTF-16 units can contain a surrogate.
   if (content.length > message.length && halfPair.test(message)) {
     return new Refusal('NOT_UTF8', 'it holds half of a surrogate pair');
   }
@@ -196,7 +196,7 @@ const kindOf = (value: unknown): string => (value === null ? 'null' : Array.isAr
 const bounded = (content: Buffer): Buffer | Refusal =>
   content.length <= maxMessageBytes ? content : new Refusal('MESSAGE_TOO_LARGE', `it has ${content.length} bytes`);
 
-/** Visible ASCII, so that its bytes are its characters. */
+/** A key must be printable ASCII, so its length in characters equals its length in bytes. */
 export function checkKey(key: string | string[]): string | Refusal {
   if (typeof key === 'string' && key.length >= 1 && key.length <= maxKeyBytes && /^[\x20-\x7e]+$/.test(key)) return key;
   return new Refusal('HEADER_INVALID', `Idempotency-Key is 1 to ${maxKeyBytes} characters of visible ASCII`);

@@ -1,12 +1,11 @@
 /**
- * Streams messages to a client as fast as it takes them.
+ * Streams messages to a client, with backpressure.
  *
- * S1. At most one block of the log and its piece of the answer are in memory for a stream, whatever is streamed: the
- *     next is made only when the socket has taken the last, and it is this stream's turn.
- * S2. A client that takes nothing for `stallMs` is cut off; so is one whose messages cannot be read on (never a clean
- *     end of a list that is not whole).
- *     Nor does it pass over messages that are trimmed while it is under way.
- * S3. A stream that ends, in whatever way, leaves nothing behind: no listener, timer or subscription.
+ * - A stream holds at most one block of the log and one encoded piece in memory. The next piece is encoded only when the socket
+ *   has accepted the previous one and it is this stream's turn.
+ * - A client that reads nothing for `stallMs` is disconnected. So is one whose next messages are unreadable or have been trimmed
+ *   meanwhile: an incomplete list never ends cleanly, and never skips trimmed messages.
+ * - However a stream ends, it leaves no listener, timer or subscription behind.
  */
 import type { Context } from 'koa';
 import type { ReadPoint } from '../../actors/facade.ts';
@@ -20,7 +19,7 @@ import { goneBehind } from './ids.ts';
 const blockBytes = 256 * 1024;
 const nothing = Buffer.alloc(0);
 
-/** One response under way. */
+/** A streaming response in progress. */
 export class Outlet {
   closed = false;
   readonly #edge: Edge;
@@ -36,7 +35,7 @@ export class Outlet {
       this.closed = true;
       this.wake();
     });
-    // Node counts progress of a pending write as activity, so this comes only after a whole pause.
+    // Node counts progress on a pending write as activity, so this fires only after `stallMs` without any progress.
     res.on('timeout', () => {
       if (res.writableLength > 0) res.destroy();
     });
@@ -48,7 +47,7 @@ export class Outlet {
     this.#wake = undefined;
     wake?.();
   }
-  /** Until the next `wake`: drained, closed, or whatever else calls it. */
+  /** Waits for the next `wake`, which is called on drain, on close, or by the owner. */
   sleep(): Promise<void> {
     return this.closed ? Promise.resolve() : new Promise((resolve) => (this.#wake = resolve));
   }
@@ -60,7 +59,7 @@ export class Outlet {
     this.#ctx.res.write(data);
     while (this.full) await this.sleep();
   }
-  /** What is left of it, piece by piece, each made and written in one turn. */
+  /** Writes the rest of a block. Each piece is encoded and written within one turn. */
   async writeBlock(block: Block): Promise<void> {
     const turns = turnsFor(this.#edge, block);
     while (block.at < block.lastId && !this.closed) {
@@ -71,7 +70,7 @@ export class Outlet {
       while (this.full) await this.sleep();
     }
   }
-  /** A sign of life; not needed where more waits already. */
+  /** Sends a heartbeat, unless data is already waiting to be sent. */
   beat(text: string): void {
     if (!this.closed && !this.full) this.#ctx.res.write(text);
   }
@@ -81,7 +80,7 @@ export class Outlet {
     this.#ctx.res.end(text);
     this.wake();
   }
-  /** Ends in a way that no client takes for the end of the list. */
+  /** Destroys the connection, so that the client does not mistake this for the end of the list. */
   fail(): void {
     this.#ctx.res.destroy();
   }
@@ -118,13 +117,13 @@ export async function sendList(
     first = block.next();
   });
   if (afterId >= upToId || first?.lastId === upToId) {
-    // One piece is the whole list: an answer like others, whose newest message is known.
+    // The whole list fits into one piece, so this is an ordinary response and its last message is known.
     const body = Buffer.concat([Buffer.from(form.open), first?.bytes ?? nothing, Buffer.from(form.close)]);
     send(ctx, 200, form.type, body, headersFor(first?.lastLamport ?? 0));
     return;
   }
-  // The header goes first, so the read point stands in for the newest message shown: a `limit` may show less, but the
-  // token asks no more of other nodes than what is committed.
+  // The headers go out before the last message is known, so the token uses the read point instead. With a `limit`, that may be
+  // more than the client sees, but it never demands more of other nodes than what is committed.
   begin(ctx, 200, form.type, headersFor(point.lastLamport));
   if (ctx.req.method === 'HEAD') {
     ctx.res.end();

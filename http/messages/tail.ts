@@ -1,10 +1,10 @@
 /**
- * Live tails (server-sent events): what is there, then what comes, until one side ends it or its limit is reached.
+ * Live tails (server-sent events). A tail sends the existing messages and then new ones, until it is closed or reaches its limit.
  *
- * L1. A tail that cannot keep up misses nothing: it reads on from where it is, when its client takes more.
- * L2. Who has read in another log is told so, and goes on at the beginning of this one. Who has read more than this node
- *     has may only have come to one that is behind: the leader knows. While nobody does, the tail waits.
- * L3. Where messages are missing a tail ends. Who comes back from there is told, and goes on behind them.
+ * - A slow client misses nothing: the tail continues from its own position whenever the client accepts more.
+ * - A client that has read another log gets a `replaced` event and continues at the start of this log. A client that is ahead of
+ *   this node may simply have reached a lagging node. Only the leader can tell, so the tail waits for its answer.
+ * - A tail ends at a gap in the ids. An `EventSource` that reconnects there gets a `gone` event and continues after the gap.
  */
 import type { Context } from 'koa';
 import type { NodeFacade, ReadPoint, Trouble } from '../../actors/facade.ts';
@@ -45,11 +45,11 @@ export async function sendTail(
   tails.add(end);
   try {
     await outlet.write(eventStream.open);
-    // What was committed between the read point and the subscription is not announced again.
+    // Commits between the read point and the subscription are not announced again, so take a fresh read point.
     const now = await node.readPoint({ timeoutMs: defaultTimeoutMs });
     if (now.kind === 'ready') known = Math.max(known, now.lastId);
     const log = await logOf(node, outlet, place, known);
-    if (log === 'unknown') return end(); // The client asks again, perhaps another node.
+    if (log === 'unknown') return end(); // The client will reconnect, perhaps to another node.
     if (log === 'other') {
       await outlet.write(`event: replaced\nid: 0\ndata: ${whatIsReplaced(node, place)}\n\n`);
       at = node.idsAfter(0).first - 1;
@@ -64,7 +64,7 @@ export async function sendTail(
     if (keepsMarks) await outlet.write(`${mark()}\n`);
     while (!outlet.closed && at < lastOfAll) {
       const { last, missing } = node.idsAfter(at);
-      if (missing) break; // L3.
+      if (missing) break; // End at a gap. The client learns of it when it reconnects.
       const upToId = Math.min(known, lastOfAll, last);
       if (at >= upToId) {
         await outlet.sleep();
@@ -84,7 +84,7 @@ export async function sendTail(
   }
 }
 
-/** L2. */
+/** Finds out whether the client's position belongs to this log. If this node cannot tell, it asks with a linearizable read. */
 async function logOf(
   node: NodeFacade,
   outlet: Outlet,

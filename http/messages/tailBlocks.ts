@@ -1,19 +1,19 @@
-/** Tails that stand at the same place share one reading and encoding; most stand at the end of the log. */
+/** Lets live tails at the same position share one read and one encoding. Most tails are at the end of the log. */
 import type { NodeFacade } from '../../actors/facade.ts';
 import { Block, readBlock, type Source } from './blocks.ts';
 import { eventStream, type Piece, type Range } from './encode.ts';
 import type { LongReads } from './longReads.ts';
 
-/** Smaller than a list's: this is what a thousand clients that stopped reading may each hold. */
+/** Smaller than the block of a list, because a thousand stalled clients may each hold one. */
 const blockBytes = 64 * 1024;
 
-/** A block, and those of its pieces that one of its tails has wanted already. */
+/** A block, and the pieces of it that have already been encoded for some tail. */
 interface Shared {
   readonly block: Block;
   readonly made: Piece[];
 }
 
-/** The block that was read last, for whoever asks for the same. */
+/** Caches the most recently read block for tails that ask for the same range. */
 export class TailBlocks {
   readonly #source: Source;
   #range: Range = { afterId: -1, upToId: -1 };
@@ -23,7 +23,7 @@ export class TailBlocks {
     this.#source = { node, longReads };
   }
 
-  /** Committed messages of a range from its beginning, as many as a block has. */
+  /** Reads one block of committed messages from the start of the range. */
   async read(range: Range): Promise<Block> {
     if (!this.#shared || range.afterId !== this.#range.afterId || range.upToId !== this.#range.upToId) {
       this.#range = range;

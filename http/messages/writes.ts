@@ -1,4 +1,4 @@
-/** `POST /` and `POST /messages`: from a request to one write of the node, and its outcome as an answer. */
+/** `POST /` and `POST /messages`. Each turns a request into one write, and the write's outcome into a response. */
 import type { IncomingMessage } from 'node:http';
 import type { Appended } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
@@ -22,7 +22,7 @@ import {
   parseMessage,
 } from './requests.ts';
 
-/** What a write says before its body; faults in it are answered before the body is read. */
+/** The query and headers of a write. Errors in them are reported before the body is read. */
 interface Head {
   readonly query: Query;
   readonly timeoutMs: number;
@@ -31,7 +31,7 @@ interface Head {
   readonly keySince: Lamport | undefined;
 }
 
-/** While the node takes no writes at all, a body is not even read: a client may still be sending megabytes of it. */
+/** If the node accepts no writes at all, the request is refused before its body is read, which could be megabytes. */
 function headOf({ node }: Edge, req: IncomingMessage, parameters: readonly string[]): Head | Refusal {
   const busy = node.writeRefusal();
   if (busy) return refusalOf(busy);
@@ -48,7 +48,7 @@ function headOf({ node }: Edge, req: IncomingMessage, parameters: readonly strin
   return { query, timeoutMs, lamportTime, key, keySince };
 }
 
-/** Node joins a header that is given twice; of two keys none is the right one. */
+/** Node joins repeated headers with a comma. A request with two keys is refused, because neither is clearly the right one. */
 function keyOf(req: IncomingMessage): string | undefined | Refusal {
   const header = req.headers['idempotency-key'];
   if (header === undefined) return undefined;
@@ -64,7 +64,7 @@ function keySinceOf({ headers }: IncomingMessage, key: string | undefined): Lamp
   return value ?? new Refusal('HEADER_INVALID', 'Key-Since is an integer, the Lamport-Time of an earlier answer');
 }
 
-/** `{"message": "…"}`, a text body, a form, or `?message=…`. */
+/** Accepts `{"message": "…"}`, a text body, a form, or `?message=…`. */
 export async function postMessage(edge: Edge, ctx: Exchange): Promise<void> {
   const head = headOf(edge, ctx.req, ['message', 'timeout']);
   if (head instanceof Refusal) return refuse(ctx, head);
@@ -75,7 +75,7 @@ export async function postMessage(edge: Edge, ctx: Exchange): Promise<void> {
   await append(edge, ctx, head, contents, encodeAppended);
 }
 
-/** A JSON array or NDJSON: one write, contiguous, all or none. */
+/** Accepts a JSON array or NDJSON, and appends it as one atomic write with consecutive ids. */
 export async function postMessages(edge: Edge, ctx: Exchange): Promise<void> {
   const head = headOf(edge, ctx.req, ['timeout']);
   if (head instanceof Refusal) return refuse(ctx, head);
@@ -95,10 +95,10 @@ function messageOfQuery(ctx: Exchange, query: Query): readonly Buffer[] | Refusa
   return content instanceof Refusal ? content : [content];
 }
 
-/** Undefined when the client has gone. */
+/** Undefined if the client has disconnected. */
 type Found = readonly Buffer[] | Refusal | undefined;
 
-/** A promise only where the body is still to come. */
+/** Returns a promise only if the body has not arrived yet. */
 function messageOfBody(edge: Edge, { req, res, whole }: Exchange): Found | Promise<Found> {
   const type = bodyTypeOf(req.headers['content-type']);
   if (type instanceof Refusal) return type;
@@ -137,7 +137,7 @@ async function append(
   const outcome = said.kind === 'trouble' ? await judged(node, lamportTime, said) : said;
   return edge.turns.run(() => {
     if (outcome.kind === 'trouble') {
-      // With a key all tries are one write, so that even an unknown outcome may be tried again.
+      // An idempotency key makes a retry safe even if the outcome is unknown.
       refuse(ctx, refusalOf(outcome), outcome.outcome === 'not_done' || key !== undefined);
     } else sendMessages(ctx, encode(outcome), nextToken(lamportTime, outcome.firstLamport + outcome.count - 1));
   });

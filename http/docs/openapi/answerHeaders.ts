@@ -1,4 +1,4 @@
-/** Headers of answers, each described once. */
+/** Response headers, each described once. */
 import type { Schema } from './jsonSchema.ts';
 
 export const answerHeaders = {

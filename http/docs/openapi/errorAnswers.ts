@@ -1,11 +1,11 @@
-/** Errors as answers, made from the one table in ../../answer/errors.ts: which calls can give which, by status. */
+/** Error responses, derived from the table in ../../answer/errors.ts: which operation can return which codes, by status. */
 import { type ErrorCode, errors, Refusal } from '../../answer/errors.ts';
 import { isOpen } from '../../door/access.ts';
 import { type Right, rights, rightsFor } from '../../door/rights.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import type { Operation } from './vocabulary.ts';
 
-/** Of limits and headers, before any route is asked. */
+/** Errors from limits and header checks, which apply before routing. */
 export const everyCall: readonly ErrorCode[] = [
   'MALFORMED_REQUEST',
   'HTTPS_REQUIRED',
@@ -20,18 +20,18 @@ export const everyCall: readonly ErrorCode[] = [
   'TOO_MANY_CONNECTIONS',
 ];
 export const everyWrite: readonly ErrorCode[] = ['FOREIGN_ORIGIN'];
-/** Whether there are nodes on which this call needs the token: with API_TOKEN_FOR=all nearly each does. */
+/** Whether some configuration requires a token for this operation. With API_TOKEN_FOR=all, nearly every operation needs one. */
 export const mayNeedToken = ({ path, writes }: Pick<Operation, 'path' | 'writes'>): boolean =>
   writes === true || !isOpen(path);
-/** Each of these is enough for the call; empty where any token will do. */
+/** Any one of these rights allows the operation. The list is empty if any token will do. */
 export function rightsOf({ method, path }: Pick<Operation, 'method' | 'path'>): readonly Right[] {
   const enough = rightsFor(method, path);
   return enough === rights ? [] : enough;
 }
 
-/** Of calls that take parameters and refuse those they do not know. */
+/** Errors of operations that take parameters and refuse unknown ones. */
 export const ofParameters: readonly ErrorCode[] = ['PARAMETER_INVALID', 'UNKNOWN_PARAMETER'];
-/** What a node may say to any call that reads or writes messages. */
+/** Errors that a node can return for any read or write of messages. */
 const ofNode: readonly ErrorCode[] = [
   'NO_LEADER',
   'LOG_NOT_CAUGHT_UP',
@@ -61,10 +61,10 @@ export const ofBodies: readonly ErrorCode[] = [
   'BODY_TOO_LARGE',
   'MEDIA_TYPE_UNSUPPORTED',
 ];
-/** Of paths and methods that are no call of this API. */
+/** Errors for paths and methods that are not part of the API. */
 export const ofNoCall: readonly ErrorCode[] = ['NOT_FOUND', 'METHOD_NOT_ALLOWED'];
 
-/** Every code that this call can give, by ascending status, each once. */
+/** Every code that this operation can return, by ascending status, without duplicates. */
 export function errorsOf(operation: Pick<Operation, 'errors' | 'method' | 'path' | 'writes'>): readonly ErrorCode[] {
   const { errors: own, writes } = operation;
   const codes = new Set([...own, ...everyCall, ...(writes ? everyWrite : [])]);
@@ -75,7 +75,7 @@ export function errorsOf(operation: Pick<Operation, 'errors' | 'method' | 'path'
   return allErrors.filter((code) => codes.has(code));
 }
 
-/** By ascending status, else as in the table. */
+/** All codes by ascending status. Codes with the same status keep the order of the table. */
 export const allErrors: readonly ErrorCode[] = (Object.keys(errors) as ErrorCode[]).sort(
   (a, b) => errors[a].status - errors[b].status,
 );
@@ -89,13 +89,13 @@ export function byStatus(codes: readonly ErrorCode[]): ReadonlyMap<number, reado
   return groups;
 }
 
-/** The body of an error, as a node sends it. */
+/** The body of an error response, as a node sends it. */
 export function errorValue(code: ErrorCode, detail?: string): Record<string, unknown> {
   const outcome = code === 'OUTCOME_UNKNOWN' ? ({ outcome: 'unknown' } as const) : undefined;
   return JSON.parse(new Refusal(code, detail, undefined, outcome).toJson(true)) as Record<string, unknown>;
 }
 
-/** Headers that come with an error of this status, some or always. */
+/** The headers that can accompany any of these errors. */
 export function headersOf(codes: readonly ErrorCode[]): readonly AnswerHeader[] {
   const headers: AnswerHeader[] = [];
   if (codes.some((code) => 'retryAfterMs' in errors[code])) headers.push('Retry-After');

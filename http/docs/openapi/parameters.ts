@@ -1,4 +1,4 @@
-/** Parameters and headers, each described once; their limits are those that the code checks. */
+/** Request parameters and headers, each described once, with the same limits that the code enforces. */
 import { maxKeyBytes } from '../../../actors/protocol/keys.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../../door/query.ts';
 import type { Schema } from './jsonSchema.ts';

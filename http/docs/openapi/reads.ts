@@ -1,4 +1,4 @@
-/** Calls that read the log. */
+/** The operations that read the log. */
 import { ofReads } from './errorAnswers.ts';
 import { after, idIn, last, lastEventId, limit, readParameters } from './parameters.ts';
 import { schema } from './schemas.ts';

@@ -1,4 +1,4 @@
-/** Calls that put messages into the log. */
+/** The operations that append to the log. */
 import { maxMessagesInWrite } from '../../../actors/protocol/write.ts';
 import { maxBatchBodyBytes } from '../../messages/requests.ts';
 import { ofBodies, ofParameters, ofWrites } from './errorAnswers.ts';
