@@ -1,4 +1,4 @@
-/** The client in a page of another site, while the node that it uses is killed, and while it is offline. */
+/** The client in a cross-origin page, while its node is killed and while the browser is offline. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
@@ -13,7 +13,7 @@ import { freePort, type RealCluster, until, untilTrue, withRunningCluster } from
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** What the page does: it follows the log, and writes when it is told to. */
+/** The page's script. It follows the log, and writes when the test asks it to. */
 const program = `
   import { connect } from './client/index.ts';
 
@@ -39,9 +39,9 @@ const program = `
 interface Visit {
   readonly page: Page;
   readonly cluster: RealCluster;
-  /** From the page to the nodes. */
+  /** The connections from the page to the nodes. */
   readonly cables: readonly Cable[];
-  /** Where the page followed, and follows: the node of each tail that it opened. */
+  /** The node of each live tail that the page has opened, in order. */
   readonly tails: readonly number[];
 }
 
@@ -89,7 +89,7 @@ const urlsOf = (cluster: RealCluster): string[] => cluster.targets.map(({ port }
 
 type Line = readonly [id: number, text: string];
 
-/** When the page has seen as much as the log holds: both. */
+/** Waits until the page has caught up, then returns what the page saw and what the log holds. */
 async function bothLogs(
   page: Page,
   cluster: RealCluster,
@@ -106,7 +106,7 @@ async function bothLogs(
 const InPage = suite('the client in a browser');
 const test = hasBrowser() ? InPage : InPage.skip;
 
-test('misses nothing and has nothing twice: its node is killed, it is offline, and comes back', async () => {
+test('neither misses nor duplicates messages when its node is killed, or when it goes offline and comes back', async () => {
   await withPage(async ({ page, cluster, cables, tails }) => {
     await page.evaluate('write(20)');
     const node = await until('the page to follow', () => cluster.nodes.find(({ id }) => id === tails.at(-1)));
@@ -120,7 +120,7 @@ test('misses nothing and has nothing twice: its node is killed, it is offline, a
     node.start();
 
     const opened = tails.length;
-    await page.context().setOffline(true); // Nothing new gets out; what is open ends here:
+    await page.context().setOffline(true); // This blocks new requests. The next line ends the open ones.
     for (const cable of cables) cable.reset();
     const late = page.evaluate('write(5)');
     const others = connect(urlsOf(cluster));

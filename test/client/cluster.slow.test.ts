@@ -1,15 +1,15 @@
-/** The client at real nodes, one of which is killed while it writes and reads. */
+/** The client against real nodes, which are killed while it writes and reads. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Message } from '../../client/node.ts';
 import { type RealCluster, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
-const Cluster = suite('client: at real nodes');
+const Cluster = suite('client: against real nodes');
 
 const urlsOf = ({ nodes }: RealCluster): string[] => nodes.map(({ port }) => `http://127.0.0.1:${port}`);
 const textsOf = (messages: readonly Message<string>[]): string[] => messages.map(({ text }) => text);
 
-Cluster('writes each message once and reads each once, while leaders are killed and come back', async () => {
+Cluster('writes and reads each message exactly once while leaders are killed and restarted', async () => {
   await withRunningCluster({}, async (cluster) => {
     const urls = urlsOf(cluster);
     const log = connect(urls, { timeoutMs: 60_000 });
@@ -50,12 +50,12 @@ Cluster('writes each message once and reads each once, while leaders are killed 
     );
     assert.is(followed.length, told.size + count + 1, 'nothing is there twice');
     for (const [text, id] of told) assert.is(followed[id - 1]?.text, text);
-    // What was sent behind a failed write may precede it.
+    // Frames sent after a failed write may end up before it, so the order is not compared.
     const ofStream = textsOf(followed).filter((text) => text.startsWith('stream'));
     const expected = Array.from({ length: count }, (_, n) => `stream ${n}`);
     assert.equal(ofStream.sort(), expected.sort());
 
-    // Whoever has written sees it at every node at once, and so does the holder of the bookmark.
+    // A client with the writer's bookmark sees the write at every node immediately.
     for (const url of urls) {
       const here = connect(url, { bookmark: log.bookmark });
       for await (const { text } of here.read({ last: 1 })) assert.is(text, 'end');

@@ -1,4 +1,4 @@
-/** Every call ends by its deadline or its signal, and then says what became of it. */
+/** Every call ends by its deadline or signal, and then reports its outcome. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { OpenSocket, Socket } from '../../client/appendSocket.ts';
@@ -19,7 +19,7 @@ async function endOf(call: Promise<unknown>): Promise<string> {
   }
 }
 
-Ends('while the nodes are met: what is "not done" then is never sent', async () => {
+Ends('during the initial health check: a write reported as not_done is never sent', async () => {
   const { fetch, asked } = falseNodes(takes());
   let greet: () => void = () => {};
   const greeting = new Promise<void>((resolve) => (greet = resolve));
@@ -42,7 +42,7 @@ Ends('while the nodes are met: what is "not done" then is never sent', async () 
   );
 });
 
-Ends('while others wait for the same request: what is "not done" is left out of the next try', async () => {
+Ends('while other appends share the request: a write reported as not_done is left out of the retry', async () => {
   const taking = takes();
   let isUp = false;
   const noLeader = (): Response => says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
@@ -70,7 +70,7 @@ Ends('in the middle of a list', async () => {
   assert.equal(seen, [1]);
 });
 
-/** Takes all frames, and answers those up to `n`. */
+/** A socket that accepts all frames but acknowledges only the first `n`. */
 const socketThatAnswers =
   (n: number): OpenSocket =>
   () => {
@@ -94,7 +94,7 @@ const socketThatAnswers =
     return socket satisfies Socket;
   };
 
-Ends('with a stream under way: what was sent and not answered is unknown', async () => {
+Ends('during a stream: the outcome of unacknowledged frames is unknown', async () => {
   const log = connectBy(socketThatAnswers(2))(a, { fetch: falseNodes(never).fetch });
   assert.is(await endOf(log.appendFrom(['1', '2', '3'], { session: 's', timeoutMs: 50 })), 'TIMEOUT unknown');
   const stop = new AbortController();
@@ -108,7 +108,7 @@ Ends('with a stream under way: what was sent and not answered is unknown', async
   }
 });
 
-Ends('with a stream whose source has nothing yet', async () => {
+Ends('during a stream whose source has not yielded anything yet', async () => {
   const log = connectBy(socketThatAnswers(1))(a, { fetch: falseNodes(never).fetch });
   const stop = new AbortController();
   const silent = { [Symbol.asyncIterator]: () => ({ next: never }) };
@@ -118,7 +118,7 @@ Ends('with a stream whose source has nothing yet', async () => {
   assert.is(await streaming, 'ABORTED not_done');
 });
 
-Ends('when the client closes: a stream is waited for, but not for ever', async () => {
+Ends('when the client closes: it waits for a stream, but not forever', async () => {
   const client = (answers: number) => connectBy(socketThatAnswers(answers))(a, { fetch: falseNodes(never).fetch });
   const [log, other] = [client(2), client(1)];
   let written = 0;

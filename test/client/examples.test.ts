@@ -1,4 +1,4 @@
-/** The TypeScript of the README and of docs/client.md: it compiles as a user's program, and does what it says. */
+/** The TypeScript examples in the README and docs/client.md compile as a user's program and do what they claim. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ const run = promisify(execFile);
 const codeIn = (page: string): string[] =>
   [...readFileSync(join(root, page), 'utf8').matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code = '']) => code);
 
-/** What each prints, at the addresses of a cluster that was just started. */
+/** What each example prints when it runs against a fresh cluster. */
 const expected: readonly (readonly [page: string, ...printed: readonly RegExp[]])[] = [
   ['README.md', /^1 hello from TypeScript\n$/],
   ['docs/client.md', /^2 tea\n$/, /^$/, /^[\da-f-]+@\d+\n$/],

@@ -1,4 +1,4 @@
-/** Nodes that say what a test tells them to, by a `fetch` of their own. */
+/** Fake nodes with scripted replies, implemented as a custom `fetch`. */
 export interface Asked {
   readonly host: string;
   readonly path: string;
@@ -8,7 +8,7 @@ export interface Asked {
 }
 export type Reply = (asked: Asked) => Response | Promise<Response>;
 
-/** An answer of log `log-1`. */
+/** A response from the log `log-1`. */
 export const says = (status: number, body: unknown, headers: Record<string, string> = {}): Response =>
   new Response(typeof body === 'string' ? body : JSON.stringify(body), {
     status,
@@ -21,16 +21,16 @@ export const refuses = (): never => {
 export const breaks = (): never => {
   throw new TypeError('fetch failed', { cause: Object.assign(new Error('reset'), { code: 'ECONNRESET' }) });
 };
-/** Until the client gives up. */
+/** Never replies, so the client has to give up. */
 export const never = (): Promise<never> => new Promise(() => {});
 
 export interface FalseNodes {
   readonly fetch: typeof fetch;
-  /** All but greetings. */
+  /** All requests except health checks. */
   readonly asked: Asked[];
 }
 
-/** Each request takes the next reply; the last one stays. */
+/** Each request gets the next reply, and the last reply repeats. */
 export function falseNodes(...replies: readonly Reply[]): FalseNodes {
   const asked: Asked[] = [];
   const speak = async (input: unknown, init: RequestInit = {}): Promise<Response> => {
@@ -46,7 +46,7 @@ export function falseNodes(...replies: readonly Reply[]): FalseNodes {
   return { fetch: speak as typeof fetch, asked };
 }
 
-/** Takes every write; ids go on from `firstId`. */
+/** Accepts every write, and assigns ids starting at `firstId`. */
 export function takes(firstId = 1): Reply {
   let id = firstId;
   return ({ body }) => {

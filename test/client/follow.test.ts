@@ -14,7 +14,7 @@ interface Scene {
   readonly notices: readonly string[];
   /** The id that the reader is waiting for. */
   readonly nextId: Promise<number>;
-  /** Waits until the reader has checked its node so many more times. */
+  /** Waits until the reader has checked its node `count` more times. */
   checks(count: number): Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** Live messages through proxies that compress: one that leaves alone what says `no-transform`, and one that does not care. */
+/** Live tails through compressing proxies: one that honours `no-transform`, and one that ignores it. */
 import { createServer, request, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { createGzip } from 'node:zlib';
@@ -9,7 +9,7 @@ import { patient, withRunningCluster } from '../support/realCluster.ts';
 
 const Proxies = suite('client: behind a proxy that compresses');
 
-/** Compresses as most do: what is small waits until there is more. */
+/** A proxy that, like most, buffers small chunks while it compresses. */
 async function compressing(
   port: number,
   isPolite: boolean,
@@ -34,7 +34,7 @@ async function compressing(
 }
 
 for (const isPolite of [true, false]) {
-  Proxies(`live messages come, also if it ${isPolite ? 'heeds' : 'ignores'} no-transform`, async () => {
+  Proxies(`live messages arrive when it ${isPolite ? 'honours' : 'ignores'} no-transform`, async () => {
     await withRunningCluster({ nodes: 1, env: patient }, async (cluster) => {
       const { url, server } = await compressing(cluster.node(1).port, isPolite);
       const notices: string[] = [];

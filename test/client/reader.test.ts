@@ -1,4 +1,4 @@
-/** Readers: each message once and in order, from nodes that stop, repeat themselves or leave something out. */
+/** Readers deliver each message once and in order, even if nodes stop, repeat messages or skip them. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, json, type Log, LogError, type Message, type ReadOptions } from '../../client/index.ts';
@@ -26,12 +26,12 @@ const streamed = (pieces: readonly Uint8Array[], end: (to: ReadableStreamDefault
   });
   return new Response(body, { headers: { 'Lamport-Time': '7', 'Log-Id': 'log-1' } });
 };
-/** What breaks behind its first part. */
+/** A response whose connection breaks after this text. */
 const cut =
   (text: string): Reply =>
   () =>
     streamed([new TextEncoder().encode(text)], (to) => to.error(new Error('reset')));
-/** Byte by byte. */
+/** A response that arrives one byte at a time. */
 const slow =
   (text: string): Reply =>
   () =>
@@ -51,7 +51,7 @@ const reading = (options: ReadOptions, ...replies: readonly Reply[]) => {
   return { log, ids: idsOf(log.read(options)), asked };
 };
 
-Readers('go on behind the last message, at another node', async () => {
+Readers('resume after the last message, at another node', async () => {
   const { ids, asked } = reading({ limit: 5 }, cut(raw(1) + raw(2) + raw(3).slice(0, 20)), breaks, list(3, 4, 5));
   assert.equal(await ids, [1, 2, 3, 4, 5]);
   assert.equal(
@@ -61,13 +61,13 @@ Readers('go on behind the last message, at another node', async () => {
   assert.is.not(asked[0]?.host, asked[1]?.host);
 });
 
-Readers('take the message that comes next, and no other', async () => {
+Readers('accept only the next message in sequence', async () => {
   const { ids, asked } = reading({ after: 1 }, list(1, 2, 2, 3, 5), list(3, 4, 5));
   assert.equal(await ids, [2, 3, 4, 5]);
   assert.is(asked.length, 2);
 });
 
-Readers('miss nothing before a line that was spoilt on the way, nor where pieces cut a character', async () => {
+Readers('miss nothing when a line is corrupt or a character is split across chunks', async () => {
   const texts = ['é€😀', 'two'];
   const [one, two] = texts.map((text, i) => raw(i + 1, text)) as [string, string];
   for (const [follows, spoilt, whole] of [
@@ -82,7 +82,7 @@ Readers('miss nothing before a line that was spoilt on the way, nor where pieces
   }
 });
 
-Readers('of the last messages know where they are from the first one on', async () => {
+Readers('that start with `last` resume by id once they have a message', async () => {
   const { ids, asked } = reading({ last: 3 }, cut(raw(8)), list(9, 10));
   assert.equal(await ids, [8, 9, 10]);
   assert.equal(
@@ -92,7 +92,7 @@ Readers('of the last messages know where they are from the first one on', async 
   assert.throws(() => reading({ last: 3, after: 1 }, list()), /begins at `after` or at `last`, not both/);
 });
 
-Readers('ask another node where one is of an earlier release, and say so where all are', async () => {
+Readers('try another node if one runs an older release, and fail if all do', async () => {
   const older = (): Response => says(400, { code: 'UNKNOWN_PARAMETER', error: 'Unknown parameter' });
   const { ids, asked } = reading({ last: 1 }, older, list(8));
   assert.equal(await ids, [8]);
@@ -102,15 +102,15 @@ Readers('ask another node where one is of an earlier release, and say so where a
   assert.equal([(error as LogError).code, none.asked.length], ['UNKNOWN_PARAMETER', urls.length]);
 });
 
-Readers('ask a node that is named twice once, before they pause', async () => {
+Readers('back off between attempts even if a node is listed twice', async () => {
   const busy = (): Response => says(503, { code: 'NO_LEADER', error: 'No leader' });
   const { fetch, asked } = falseNodes(busy);
   const log = connect(['http://a.test', 'http://a.test/'], { fetch });
   await idsOf(log.read({ timeoutMs: 300 })).catch(() => {});
-  assert.ok(asked.length > 0 && asked.length < 20, `${asked.length} requests`); // Each pause takes 25 ms at the least.
+  assert.ok(asked.length > 0 && asked.length < 20, `${asked.length} requests`); // Each pause is at least 25 ms.
 });
 
-Readers('that follow go on when a tail ends, also from a place without a message', async () => {
+Readers('that follow resume when a live tail ends, even if it sent only a position marker', async () => {
   const { fetch, asked } = falseNodes(tail('id: 4@log-1\n\n'), tail(event(5)), tail(': still here\n\n', event(6)));
   const log = connect(urls, { fetch });
   assert.equal(await idsOf(log.follow({ last: 0, limit: 2 })), [5, 6]);
@@ -121,7 +121,7 @@ Readers('that follow go on when a tail ends, also from a place without a message
   assert.ok(asked.every(({ headers }) => headers.get('accept') === 'text/event-stream'));
 });
 
-Readers('are told when the log began anew', async () => {
+Readers('fail with LOG_REPLACED when the log has started over', async () => {
   const replaced = JSON.stringify({ error: 'Log replaced', code: 'LOG_REPLACED', hint: 'Read it anew.' });
   const { fetch } = falseNodes(tail(event(1)), tail(`event: replaced\nid: 0\ndata: ${replaced}\n\n`, event(1)));
   const seen: number[] = [];
@@ -134,7 +134,7 @@ Readers('are told when the log began anew', async () => {
   assert.equal(seen, [1]);
 });
 
-Readers('end when their loop, their signal or their client does', async () => {
+Readers('end when the loop breaks, the signal aborts or the client closes', async () => {
   const { fetch } = falseNodes(tail(event(1), event(2), event(3)));
   const log = connect(urls, { fetch });
   for await (const { id } of log.follow()) if (id === 2) break;
@@ -154,7 +154,7 @@ Readers('end when their loop, their signal or their client does', async () => {
   for await (const { id } of log.follow()) if (id === 1) await log.close();
 });
 
-Readers('decode a message when it is looked at: a bad one throws in the loop, which goes on', async () => {
+Readers('decode a message on access, so a malformed one throws in the loop and the loop can continue', async () => {
   const { fetch } = falseNodes(() => says(200, raw(1, '{"n":1}') + raw(2, 'no JSON') + raw(3, '{"n":3}')));
   const values: unknown[] = [];
   for await (const message of connect(urls, { fetch, codec: json<{ n: number }>() }).read()) {
@@ -167,7 +167,7 @@ Readers('decode a message when it is looked at: a bad one throws in the loop, wh
   assert.equal(values, [1, 'no JSON', 3]);
 });
 
-Readers('may be asked for several messages at once', async () => {
+Readers('allow several concurrent calls of next()', async () => {
   const { fetch } = falseNodes(list(1, 2, 3));
   const messages = connect(urls, { fetch }).read()[Symbol.asyncIterator]();
   const found = await Promise.all([1, 2, 3, 4].map(() => messages.next()));
@@ -177,7 +177,7 @@ Readers('may be asked for several messages at once', async () => {
   );
 });
 
-Readers('of one message get it, or nothing', async () => {
+Readers('of a single message return it, or undefined if it does not exist', async () => {
   const missing = (): Response => says(404, { code: 'MESSAGE_NOT_FOUND', error: 'Message not found' });
   const { fetch } = falseNodes(() => says(200, raw(3)), missing, () => says(200, { relation: 'before' })); // biome-ignore format: one line
   const log = connect(urls, { fetch });

@@ -1,4 +1,4 @@
-/** Streams: each value once, whatever becomes of their connections. */
+/** Append streams write each value once, whatever happens to their connections. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Socket } from '../../client/appendSocket.ts';
@@ -7,7 +7,7 @@ import { falseNodes, never } from './falseNodes.ts';
 
 const Streams = suite('client: streams');
 
-/** Open at once; `on` hears of each frame, with its place on this connection. */
+/** A socket that is already open. `on` is called for each frame, with its number on this connection. */
 function aSocket(on: (frame: number, socket: { answer(n: number, count: number): void; end(): void }) => void): Socket {
   let sent = 0;
   const socket = {
@@ -28,7 +28,7 @@ function aSocket(on: (frame: number, socket: { answer(n: number, count: number):
   return socket;
 }
 
-Streams('count no answer that comes after the end of its connection', async () => {
+Streams('ignore an acknowledgement that arrives after its connection has ended', async () => {
   const opened: string[] = [];
   let answerLate: () => void = () => {};
   const connect = connectBy((url) => {

@@ -1,4 +1,4 @@
-/** Writes of a session: one after the other, each once, and what their callers hear. */
+/** A session's writes: their order, their deduplication, and what their callers get back. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, json, type LogError } from '../../client/index.ts';
@@ -15,7 +15,7 @@ const errorOf = (promise: Promise<unknown>): Promise<LogError> =>
 const is = ({ code, outcome }: LogError, ...expected: readonly string[]): void =>
   assert.equal([code, ...(outcome === undefined ? [] : [outcome])], expected);
 
-Writes('go one after the other: what comes meanwhile goes together, in its order', async () => {
+Writes('are sent one request at a time, and appends made meanwhile are batched in order', async () => {
   const { fetch, asked } = falseNodes(takes());
   const log = connect(a, { fetch });
   const first = log.append('1');
@@ -32,7 +32,7 @@ Writes('go one after the other: what comes meanwhile goes together, in its order
   assert.is.not(one, two);
 });
 
-Writes('keep their key through all tries, at whichever node', async () => {
+Writes('keep their idempotency key across retries and nodes', async () => {
   const { fetch, asked } = falseNodes(breaks, () => says(503, { code: 'NO_LEADER', error: 'No' }), takes());
   const notices: string[] = [];
   const log = connect([a, b], { fetch, notice: (text) => notices.push(text) });
@@ -42,7 +42,7 @@ Writes('keep their key through all tries, at whichever node', async () => {
   assert.is(notices.length, 2);
 });
 
-Writes('say what became of them, when no node takes them in time', async () => {
+Writes('report their outcome when no node accepts them in time', async () => {
   const unknown = (): Response => says(503, { code: 'OUTCOME_UNKNOWN', error: 'Unknown', outcome: 'unknown' });
   const noLeader = (): Response => says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
   const within = { timeoutMs: 400 };
@@ -55,7 +55,7 @@ Writes('say what became of them, when no node takes them in time', async () => {
 });
 
 Writes(
-  'without a leader are certainly not done: no node is asked to wait for longer than the caller does',
+  'are not_done without a leader, because no node is asked to wait longer than the caller',
   async () => {
     const { fetch, asked } = falseNodes(async ({ query }) => {
       await new Promise((resolve) => setTimeout(resolve, Number(query.get('timeout'))));
@@ -66,13 +66,13 @@ Writes(
   },
 );
 
-Writes('name each address with its reason', async () => {
+Writes('fail with an error that lists each address and its reason', async () => {
   const error = await errorOf(connect([a, b], { fetch: falseNodes(refuses).fetch }).append('x', { timeoutMs: 400 }));
   assert.match(error.message, /http:\/\/a\.test: refused/);
   assert.match(error.message, /http:\/\/b\.test: refused/);
 });
 
-Writes('with a key of the caller go alone', async () => {
+Writes('are sent alone if the caller supplies a key', async () => {
   const { fetch, asked } = falseNodes(takes());
   const log = connect(a, { fetch });
   await Promise.all([log.append('1'), log.append('2', { key: 'order-17' }), log.append('3'), log.append('4')]);
@@ -83,7 +83,7 @@ Writes('with a key of the caller go alone', async () => {
   assert.is(asked[1]?.headers.get('idempotency-key'), 'order-17');
 });
 
-Writes('are cut into requests that a node takes', async () => {
+Writes('are split into requests that a node accepts', async () => {
   const { fetch, asked } = falseNodes(takes());
   const log = connect(a, { fetch, bufferBytes: 2 ** 30 });
   const positions = await Promise.all(Array.from({ length: 10_001 }, (_, i) => log.append(`${i}`)));
@@ -106,7 +106,7 @@ Writes('are joined into bodies of at most 1,000,000 bytes, which nginx lets thro
   }
 });
 
-Writes('that no node would take are refused at once, and their neighbours go', async () => {
+Writes('that no node would accept are rejected immediately, without affecting the others', async () => {
   const { fetch, asked } = falseNodes(takes());
   const log = connect(a, { fetch });
   const good = log.append('good');
@@ -118,7 +118,7 @@ Writes('that no node would take are refused at once, and their neighbours go', a
   assert.is(asked.length, 1);
 });
 
-Writes('can be taken back until they are sent; then the others go on', async () => {
+Writes('can be withdrawn until they are sent, without affecting the others', async () => {
   const taking = takes();
   let answer: () => void = () => {};
   const { fetch, asked } = falseNodes(async (request) => {
@@ -141,7 +141,7 @@ Writes('can be taken back until they are sent; then the others go on', async () 
   assert.is((await log.append('4')).id, 3);
 });
 
-Writes('that the log does not take so fast are refused, not piled up', async () => {
+Writes('are rejected with BUFFER_FULL instead of piling up when the log is too slow', async () => {
   const log = connect(a, { fetch: falseNodes(never).fetch, bufferBytes: 100, timeoutMs: 50 });
   const waiting = errorOf(log.append('x'.repeat(90)));
   is(await errorOf(log.append('x'.repeat(90))), 'BUFFER_FULL', 'not_done');
@@ -149,7 +149,7 @@ Writes('that the log does not take so fast are refused, not piled up', async () 
   assert.is((await errorOf(log.append('x'.repeat(200)))).code, 'TIMEOUT', 'a single one always fits');
 });
 
-Writes('ask for a new token once when the old one is refused', async () => {
+Writes('ask for a new token once if the old one is rejected', async () => {
   const refused = (): Response => says(401, { code: 'TOKEN_REQUIRED', error: 'Token required', outcome: 'not_done' });
   const { fetch, asked } = falseNodes(refused, takes(), refused, refused);
   let tokens = 0;
@@ -165,7 +165,7 @@ Writes('ask for a new token once when the old one is refused', async () => {
   is(await errorOf(connect(a, { fetch: falseNodes(refused).fetch, auth: 'fixed' }).append('x')), 'TOKEN_REQUIRED', 'not_done'); // biome-ignore format: one line
 });
 
-Writes('are over before a client closes; later ones are refused', async () => {
+Writes('finish before the client closes, and later ones are rejected', async () => {
   const { fetch } = falseNodes(takes());
   const log = connect(a, { fetch });
   const last = log.append('last');
@@ -180,7 +180,7 @@ Writes('are over before a client closes; later ones are refused', async () => {
 
 const Sessions = suite('client: sessions');
 
-Sessions('send with each call what they have seen, and hand it on as a bookmark', async () => {
+Sessions('send their position with each call, and share it as a bookmark', async () => {
   const { fetch, asked } = falseNodes(takes());
   const log = connect(a, { fetch });
   assert.is(log.bookmark, '');
@@ -198,13 +198,13 @@ Sessions('send with each call what they have seen, and hand it on as a bookmark'
   assert.throws(() => log.session('nonsense'), /"nonsense" is no bookmark/);
 });
 
-Sessions('are told when the log began anew', async () => {
+Sessions('fail with LOG_REPLACED when the log has started over', async () => {
   const log = connect(a, { fetch: falseNodes(takes(), () => says(200, {}, { 'Log-Id': 'log-2' })).fetch });
   await log.append('x');
   assert.is((await errorOf(log.get(1))).code, 'LOG_REPLACED');
 });
 
-Sessions('need addresses that can be those of nodes', () => {
+Sessions('require valid node URLs', () => {
   const refusals: readonly (readonly [string | string[], RegExp])[] = [
     ['127.0.0.1:8001', /"127\.0\.0\.1:8001" is no URL of a node, such as http/],
     ['ws://a.test', /no URL of a node/],
@@ -214,7 +214,7 @@ Sessions('need addresses that can be those of nodes', () => {
   for (const [urls, words] of refusals) assert.throws(() => connect(urls), (error: Error) => words.test(error.message)); // biome-ignore format: one line
 });
 
-Sessions('leave an address alone that answers, and is no node', async () => {
+Sessions('reject a response from a server that is not a node', async () => {
   const page = (): Response => new Response('<h1>Welcome to the hotel</h1>', { status: 200 });
   const error = await errorOf(connect(a, { fetch: falseNodes(page).fetch }).append('x', { timeoutMs: 300 }));
   assert.match(error.message, /no node of a log/);
