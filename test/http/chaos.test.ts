@@ -1,4 +1,4 @@
-/** The calls of chaos: that they are not there, for whom they are there, and what they take. */
+/** The chaos (fault injection) routes: when they exist, who may call them, and what they accept. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Chaos, type ChaosOrder, faultMsMax } from '../../http/chaos.ts';
@@ -8,11 +8,11 @@ import { inWorld, until } from '../support/httpWorld.ts';
 import { LiveClient } from '../support/liveClient.ts';
 import { call } from '../support/realCluster.ts';
 
-const Chaotic = suite('calls of chaos');
-/** Where the dashboard sends its orders. */
+const Chaotic = suite('chaos routes');
+/** The paths that the dashboard calls. */
 const calls = Object.values(paths);
 
-/** Does nothing, and remembers what it was asked. */
+/** A fake that only records the requests it gets. */
 class NotedChaos implements Chaos {
   readonly supervised = true;
   readonly orders: ChaosOrder[] = [];
@@ -40,7 +40,7 @@ const post = (port: number, path: string, body: unknown, headers: Record<string,
   call(port, path, { method: 'POST', body: typeof body === 'string' ? body : JSON.stringify(body), headers });
 
 Chaotic(
-  'do not exist where chaos is off, not even for a chaos that is given',
+  'do not exist when chaos is off, even if a Chaos object is supplied',
   inWorld(
     async ({ port }) => {
       for (const path of calls) {
@@ -58,7 +58,7 @@ Chaotic(
 
 const chaos = new NotedChaos();
 Chaotic(
-  'exist for whoever sits at this machine, and for no page of another site',
+  'are available only to local clients, and never to cross-origin pages',
   inWorld(
     async ({ port, lines }) => {
       for (const path of calls) {
@@ -83,7 +83,7 @@ Chaotic(
   ),
 );
 Chaotic(
-  'take orders within bounds, fill in what is left out, and refuse all else',
+  'accept requests within bounds, fill in defaults, and refuse everything else',
   inWorld(
     async ({ port, node }) => {
       node.statusPatch = { voters: [8001, 8002, 8003] };
@@ -136,7 +136,7 @@ Chaotic(
   ),
 );
 Chaotic(
-  'need the token where one is set',
+  'require the token if one is set',
   inWorld(
     async ({ port }) => {
       for (const path of calls) assert.is((await post(port, path, { node: 8001 })).status, 401, path);
@@ -146,7 +146,7 @@ Chaotic(
   ),
 );
 Chaotic(
-  'are known to every page, from its beginning and whenever they change',
+  'report the active faults to every dashboard, on connect and on each change',
   inWorld(
     async ({ port, node }) => {
       const fault = { id: 'pause:8002', what: 'pause', node: 8002, healsAtWallMs: 1 } as const;

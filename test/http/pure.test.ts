@@ -1,4 +1,4 @@
-/** The pure parts of the edge: numbers, queries, Accept, positions in JSON, message bodies. */
+/** The pure parts of the HTTP layer: integers, queries, Accept, JSON error positions and message bodies. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bodyHashOf } from '../../actors/protocol/keys.ts';
@@ -38,7 +38,7 @@ Queries('refuse what cannot be decoded exactly', () => {
 Queries('refuse a parameter that is given twice', () => {
   assert.is(mapOf(parseForm('after=1&limit=2&after=1')), 'PARAMETER_INVALID');
 });
-Queries('refuse more parameters than anybody needs, before they are decoded', () => {
+Queries('refuse an excessive number of parameters before decoding them', () => {
   const names = Array.from({ length: 1001 }, (_, i) => `p${i}=1`);
   assert.is(mapOf(parseForm(names.join('&'))), 'PARAMETER_INVALID');
   assert.is(mapOf(parseForm('&'.repeat(2_000_000))), 'PARAMETER_INVALID');
@@ -52,18 +52,18 @@ Queries.run();
 const Accept = suite('http accept');
 const types = ['application/json', 'application/x-ndjson', 'text/event-stream'] as const;
 
-Accept('gives the first offered type to whoever accepts anything', () => {
+Accept('picks the first offered type if the client accepts anything', () => {
   for (const header of [undefined, '', '*/*', 'text/html,application/xhtml+xml,*/*;q=0.8']) {
     assert.is(negotiate(header, types), 'application/json');
   }
 });
-Accept('follows the quality, and the most specific range', () => {
+Accept('honours quality values and the most specific range', () => {
   assert.is(negotiate('application/json;q=0.5, application/x-ndjson', types), 'application/x-ndjson');
   assert.is(negotiate('text/*', types), 'text/event-stream');
   assert.is(negotiate('application/json;q=0, */*', types), 'application/x-ndjson');
   assert.is(negotiate('Application/X-NDJSON ; charset=utf-8', types), 'application/x-ndjson');
 });
-Accept('finds nothing for whoever accepts nothing of ours', () => {
+Accept('finds no match if the client accepts none of the offered types', () => {
   assert.is(negotiate('image/png', types), undefined);
   assert.is(negotiate('application/json;q=0', types), undefined);
 });
@@ -91,10 +91,10 @@ Positions('say where the text stops being JSON', () => {
     assert.is(jsonFaultAt(text), position, text);
   }
 });
-Positions('are found in any depth', () => {
+Positions('are found at any nesting depth', () => {
   assert.is(jsonFaultAt('['.repeat(100_000)), 100_000);
 });
-Positions('run through whatever is valid', () => {
+Positions('are at the end for valid JSON', () => {
   for (const text of ['[]', '{}', ' {"a":[{"b":null}],"\u0085":"\u007f"} ', '"\u2028"', '-0.0E-1']) {
     JSON.parse(text);
     assert.is(jsonFaultAt(text), text.length, text);
@@ -120,23 +120,23 @@ Bodies('hold one message, as JSON, form or text', () => {
   assert.is(oneOf('form', 'message=a+%E2%9C%93&'), 'a ✓');
   assert.is(oneOf('text', '{"message":"a"}'), '{"message":"a"}');
 });
-Bodies('are taken as JSON when curl calls them a form', () => {
+Bodies('are parsed as JSON even if curl labels them as a form', () => {
   assert.is(oneOf('form', '{"message":"a"}'), 'a');
   assert.is(oneOf('form', '\r\n {"message":"a"}'), 'a');
 });
-Bodies('that are forms have one field, and say how an ampersand gets into it', () => {
+Bodies('that are forms have one field, and the error explains how to escape an ampersand', () => {
   const refusal = parseMessage('form', Buffer.from('message=rock & roll'));
   assert.instance(refusal, Refusal);
   assert.equal(refusal, new Refusal('UNKNOWN_PARAMETER', (refusal as Refusal).detail));
   assert.match((refusal as Refusal).detail ?? '', /^" roll" is no field of this form, which takes message; .*%26/);
   assert.is(oneOf('form', 'message=rock+%26+roll'), 'rock & roll');
 });
-Bodies('that are files may end in empty lines, and a text keeps them', () => {
+Bodies('may end in blank lines, which only a text body keeps', () => {
   assert.is(oneOf('form', 'message=a%0A\r\n\n'), 'a\n');
   assert.is(oneOf('json', '{"message":"a"}\n\n'), 'a');
   assert.is(oneOf('text', '\n a \n\n'), '\n a \n\n');
 });
-Bodies('begin behind a byte order mark, and a JSON string keeps its own', () => {
+Bodies('lose a leading byte order mark, but a JSON string keeps its own', () => {
   for (const type of ['json', 'form', 'text'] as const) {
     const body = { json: '{"message":"é"}', form: 'message=é', text: 'é' }[type];
     assert.is(oneOf(type, `\ufeff${body}`), 'é', type);
@@ -151,16 +151,16 @@ Bodies('begin behind a byte order mark, and a JSON string keeps its own', () => 
   assert.equal(manyOf('json', '\ufeff["a"]'), ['a']);
   assert.equal(manyOf('ndjson', '\ufeff"a"\n\ufeff"\ufeffb"\n\ufeff\n'), ['a', '\ufeffb'], 'files may be joined');
 });
-Bodies('of UTF-16 are bounded by what they are as UTF-8', () => {
+Bodies('in UTF-16 are limited by their size as UTF-8', () => {
   const wide = Buffer.from(`\ufeff"${'中'.repeat(2 * 1024 * 1024 - 10)}"`, 'utf16le');
   assert.equal(manyOf('ndjson', wide), { code: 'BODY_TOO_LARGE' });
 });
-Bodies('keep names of the language as mere text', () => {
+Bodies('treat names such as __proto__ as ordinary text', () => {
   assert.is(oneOf('json', '{"__proto__":{"message":"x"}}'), 'MESSAGE_MISSING');
   assert.is(oneOf('json', '{"message":"__proto__","constructor":1}'), '__proto__');
   assert.is(oneOf('json', '{"toString":"x"}'), 'MESSAGE_MISSING');
 });
-Bodies('say what is wrong with them', () => {
+Bodies('that are invalid get a specific error code', () => {
   assert.is(oneOf('json', ''), 'MESSAGE_MISSING');
   assert.is(oneOf('form', 'mesage=a'), 'MESSAGE_MISSING');
   for (const body of ['{"message":5}', '{"message":null}', 'null', '5', '["a"]']) {
@@ -177,7 +177,7 @@ Bodies('are UTF-8, whole characters only', () => {
   assert.is(oneOf('json', '{"message":"\\ud83d"}'), 'NOT_UTF8');
   assert.is(oneOf('json', '{"message":"\\ud83d\\ude00"}'), '😀');
 });
-Bodies('hold at most 1 MiB a message, counted in bytes', () => {
+Bodies('hold at most 1 MiB per message, counted in bytes', () => {
   assert.is(oneOf('text', 'é'.repeat(512 * 1024)).length, 512 * 1024);
   assert.is(oneOf('json', JSON.stringify({ message: `${'é'.repeat(512 * 1024)}x` })), 'MESSAGE_TOO_LARGE');
 });
@@ -185,7 +185,7 @@ Bodies('hold many messages, as an array or as lines', () => {
   assert.equal(manyOf('json', '["a",{"message":"b"}]'), ['a', 'b']);
   assert.equal(manyOf('ndjson', '"a"\r\n\n{"message":"b\\n"}\n'), ['a', 'b\n']);
 });
-Bodies('name the element or line of a fault', () => {
+Bodies('name the element or line of an error', () => {
   assert.equal(manyOf('json', '["a",5]'), { code: 'MESSAGE_NOT_TEXT', element: 1 });
   assert.equal(manyOf('ndjson', '"a"\n\n{"message"}\n'), { code: 'MALFORMED_JSON', line: 3, position: 10 });
   assert.equal(manyOf('json', '{"message":"a"}'), { code: 'BATCH_MALFORMED' });
@@ -201,7 +201,7 @@ Bodies('hold at least one message and at most 10,000', () => {
     assert.is((manyOf(type, batch(10_001)) as { code: string }).code, 'BATCH_TOO_LARGE');
   }
 });
-Bodies('of millions of values are not parsed', () => {
+Bodies('with millions of values are refused without parsing', () => {
   const full = 4 * 1024 * 1024;
   for (const [type, piece] of [
     ['json', '['],
@@ -218,11 +218,11 @@ Bodies('of millions of values are not parsed', () => {
   assert.is(oneOf('json', JSON.stringify(','.repeat(500_000))).length, 500_000, 'what stands in a text does not count');
   assert.is(oneOf('json', JSON.stringify('\\"['.repeat(100_000))).length, 300_000);
 });
-Bodies('of more than 1 MiB are not searched for their fault', () => {
+Bodies('of more than 1 MiB get no error position', () => {
   assert.equal(manyOf('json', `["${'x'.repeat(2_000_000)}`), { code: 'MALFORMED_JSON' });
   assert.equal(manyOf('json', `["${'x'.repeat(1_000_000)}`), { code: 'MALFORMED_JSON', position: 1 });
 });
-Bodies('may have blanks around a line as JSON has them, and no others', () => {
+Bodies('may have only JSON white space around a line', () => {
   assert.equal(manyOf('ndjson', ' \t\r\n "a"\t\r\n{"message"}'), { code: 'MALFORMED_JSON', line: 3, position: 10 });
   assert.equal(manyOf('ndjson', '\t "a" 1'), { code: 'MALFORMED_JSON', line: 1, position: 6 });
   for (const stray of ['\u00a0', '\u2028', '\v', '\f']) {
@@ -234,7 +234,7 @@ Bodies('may have blanks around a line as JSON has them, and no others', () => {
     assert.equal(manyOf('json', `${stray}["a"]`), { code: 'MALFORMED_JSON', position: 0 });
   }
 });
-Bodies('are told apart by Content-Type, in UTF-8 alone', () => {
+Bodies('are distinguished by Content-Type, and must be UTF-8', () => {
   assert.is(bodyTypeOf(undefined), 'text');
   assert.is(bodyTypeOf('Application/JSON; charset="UTF-8"'), 'json');
   assert.is(bodyTypeOf('text/plain;charset=us-ascii'), 'text');
@@ -243,14 +243,14 @@ Bodies('are told apart by Content-Type, in UTF-8 alone', () => {
     assert.ok(refusal instanceof Refusal && refusal.code === 'MEDIA_TYPE_UNSUPPORTED', type);
   }
 });
-Bodies('have a digest of their messages, not of their spelling', () => {
+Bodies('are hashed by their messages, not by their formatting', () => {
   const hash = (type: 'json' | 'ndjson', body: string): string => {
     const contents = parseBatch(type, Buffer.from(body));
     return contents instanceof Refusal ? contents.code : bodyHashOf(contents).toString('hex');
   };
   assert.is(hash('json', '["ab", "c"]'), hash('ndjson', '{"message":"ab"}\n"c"'));
   assert.is.not(hash('json', '["ab","c"]'), hash('json', '["a","bc"]'));
-  // Half of the SHA-256 of lengths and bytes: what stands in a log was made so, and is compared for ever.
+  // The first half of the SHA-256 of the lengths and bytes. Existing logs store these hashes, so this must never change.
   assert.is(hash('json', '["a","bc"]'), 'b534ce16ac9c8b36823f39a395ce8e0e');
 });
 Bodies.run();
@@ -264,7 +264,7 @@ Keys.run();
 
 const Encoding = suite('http encoding of messages');
 
-/** All messages of one write, in pieces. */
+/** Encodes the messages of one write, and returns the pieces. */
 function piecesOf(contents: readonly (string | Buffer)[], range = { afterId: 0, upToId: contents.length }): string[] {
   const node = new MemoryFacade();
   node.fill(contents);
@@ -272,7 +272,7 @@ function piecesOf(contents: readonly (string | Buffer)[], range = { afterId: 0, 
   return [...pieces].map(({ bytes }) => bytes.toString('utf8'));
 }
 
-Encoding('spells every character as JSON.stringify does', () => {
+Encoding('escapes every character as JSON.stringify does', () => {
   const all = String.fromCodePoint(
     ...Array.from({ length: 0x500 }, (_, code) => code),
     0x2028,
@@ -287,7 +287,7 @@ Encoding('spells every character as JSON.stringify does', () => {
     [all, ''],
   );
 });
-Encoding('has room for the longest message of nothing but escapes', () => {
+Encoding('has room for the longest message even if every byte is escaped', () => {
   const worst = '\u0001'.repeat(1024 * 1024);
   const pieces = piecesOf(['a', worst, 'b']);
   assert.equal(
@@ -295,7 +295,7 @@ Encoding('has room for the longest message of nothing but escapes', () => {
     [1, worst.length, 1],
   );
 });
-Encoding('cuts a big batch into pieces, without a gap, and only what was asked for', () => {
+Encoding('splits a large batch into pieces that cover exactly the requested range', () => {
   const pieces = piecesOf(new Array(5000).fill('x'.repeat(100)), { afterId: 10, upToId: 4990 });
   assert.ok(pieces.length > 3);
   assert.ok(pieces.every(({ length }) => length <= 128 * 1024));

@@ -1,4 +1,4 @@
-/** Bad clients and an orderly end: what a socket may do to the server, and what that costs. */
+/** Misbehaving clients and graceful shutdown: what a socket can do to the server, and what that costs. */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
@@ -12,7 +12,7 @@ const Server = suite('http server');
 const host = 'Host: localhost\r\n';
 const mebibyte = 1024 * 1024;
 
-/** The server is well when it still answers. */
+/** Checks that the server still responds. */
 const isWell = async (url: string): Promise<boolean> => (await fetch(`${url}/health`)).status === 200;
 
 setFlagsFromString('--expose-gc');
@@ -23,18 +23,18 @@ function heapBytes(): number {
 }
 
 Server(
-  'gives up on headers that do not come',
+  'times out incomplete headers',
   inWorld(
     async ({ port, url }) => {
       const client = new RawClient(port).say('POST / HTTP/1.1\r\nHost: local');
       assert.match(await client.ends(), /^HTTP\/1.1 408 [\s\S]*"code":"REQUEST_TIMEOUT"/);
       assert.ok(await isWell(url));
     },
-    { limits: { headersTimeoutMs: 500 } }, // Those of the last question come within it.
+    { limits: { headersTimeoutMs: 500 } }, // Long enough for the health check's own headers.
   ),
 );
 Server(
-  'answers a write before it refuses what came behind it',
+  'answers a write before it refuses the malformed input that follows it',
   inWorld(async ({ port, node }) => {
     node.holding = true;
     const client = new RawClient(port).say(`POST / HTTP/1.1\r\n${host}Content-Length: 3\r\n\r\ntea no request\r\n\r\n`);
@@ -44,7 +44,7 @@ Server(
   }),
 );
 Server(
-  'gives up on a body that stops coming, and not on a slow one that goes on',
+  'times out a stalled body, but not a slow one that makes progress',
   inWorld(
     async ({ port, node }) => {
       const steady = await new RawClient(port).opened();
@@ -61,7 +61,7 @@ Server(
   ),
 );
 Server(
-  'refuses a body by its announced length, before it comes',
+  'refuses a body by its Content-Length before it arrives',
   inWorld(async ({ port }) => {
     for (const [path, length] of [
       ['/', 3 * mebibyte + 1025],
@@ -76,7 +76,7 @@ Server(
   }),
 );
 Server(
-  'refuses a body of unknown length when it has grown too long, and takes what is in bounds',
+  'refuses a chunked body once it exceeds the limit, and accepts one within it',
   inWorld(async ({ port, node }) => {
     const head = `POST / HTTP/1.1\r\n${host}Transfer-Encoding: chunked\r\n\r\n`;
     const chunk = `10000\r\n${'x'.repeat(0x10000)}\r\n`;
@@ -91,7 +91,7 @@ Server(
   }),
 );
 Server(
-  'pays a byte for a byte that comes alone',
+  'uses little memory for a body that arrives one byte at a time',
   inWorld(async ({ port, url, http }) => {
     const accepted = once(http.server, 'connection');
     const client = new RawClient(port).say(`POST / HTTP/1.1\r\n${host}Transfer-Encoding: chunked\r\n\r\n`);
@@ -108,7 +108,7 @@ Server(
   }),
 );
 Server(
-  'cuts off a client that goes on sending what was refused',
+  'disconnects a client that keeps sending a refused body',
   inWorld(async ({ port, http }) => {
     const accepted = once(http.server, 'connection');
     const client = await new RawClient(port).opened();
@@ -125,7 +125,7 @@ Server(
   }),
 );
 Server(
-  'tells a client that asks first to go on, or not to begin',
+  'answers Expect: 100-continue with 100 or with a refusal',
   inWorld(async ({ port, node }) => {
     const small = new RawClient(port).say(
       `POST / HTTP/1.1\r\n${host}Expect: 100-continue\r\nContent-Length: 5\r\n\r\n`,
@@ -146,7 +146,7 @@ Server(
   }),
 );
 Server(
-  'bounds the headers in bytes and number, and the URL',
+  'limits the size and number of headers, and the length of the URL',
   inWorld(async ({ port, url }) => {
     const long = new RawClient(port).say(`GET /leader HTTP/1.1\r\n${host}X: ${'x'.repeat(17_000)}\r\n\r\n`);
     assert.match(await long.ends(), /^HTTP\/1.1 431 [\s\S]*HEADERS_TOO_LARGE/);
@@ -158,7 +158,7 @@ Server(
   }),
 );
 Server(
-  'answers what is no HTTP with 400 and closes',
+  'answers input that is not HTTP with 400 and closes',
   inWorld(async ({ port, url }) => {
     for (const noise of ['\x16\x03\x01 hello\r\n\r\n', 'GET / HTTP/1.1\r\nHost\r\n\r\n', 'GET / HTTP/1.1\r\n\r\n']) {
       const client = new RawClient(port).say(noise);
@@ -172,7 +172,7 @@ Server(
       'as this Node has it',
     );
     typed.hangUp();
-    // Both lengths at once are how requests are smuggled.
+    // Sending both Content-Length and Transfer-Encoding is a request smuggling technique.
     const smuggler = new RawClient(port).say(
       `POST / HTTP/1.1\r\n${host}Content-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n`,
     );
@@ -181,7 +181,7 @@ Server(
   }),
 );
 Server(
-  'refuses what two servers on the way might read as two different requests',
+  'refuses ambiguous framing that could be used for request smuggling',
   inWorld(async ({ port, url, node }) => {
     const chunked = 'Transfer-Encoding: chunked\r\n';
     const chunk = '1\r\nx\r\n0\r\n\r\n';
@@ -219,7 +219,7 @@ Server(
   }),
 );
 Server(
-  'answers several requests of one connection in order',
+  'answers pipelined requests in order',
   inWorld(async ({ port }) => {
     const post = (text: string): string => `POST /?message=${text} HTTP/1.1\r\n${host}\r\n`;
     const client = new RawClient(port).say(post('a') + post('b') + post('c'));
@@ -229,7 +229,7 @@ Server(
   }),
 );
 Server(
-  'bounds what one connection may ask without reading an answer',
+  'limits how many requests one connection may pipeline',
   inWorld(
     async ({ port, url, node }) => {
       node.holding = true;
@@ -249,7 +249,7 @@ Server(
       assert.is(text.match(/HTTP\/1.1 200/g)?.length, 20);
       assert.match(text, /HTTP\/1.1 503 [\s\S]*"code":"OVERLOADED"/);
       assert.is(node.appends.length, 20);
-      // Whoever reads what it asked for may go on for ever.
+      // A client that reads its responses may continue indefinitely.
       const reader = new RawClient(port);
       for (let i = 0; i < 50; i++) {
         reader.received = '';
@@ -262,7 +262,7 @@ Server(
   ),
 );
 Server(
-  'refuses what is more than all clients together may ask at once, and serves on when there is room',
+  'refuses requests above its overall limit, and serves again when there is room',
   inWorld(
     async ({ port, url, node }) => {
       node.holding = true;
@@ -285,7 +285,7 @@ Server(
   ),
 );
 Server(
-  'takes no upgrades, whoever asks for one, and closes who then falls silent',
+  'ignores upgrade requests on other routes, and closes the connection once it is idle',
   inWorld(
     async ({ port, url }) => {
       const upgrade =
@@ -310,7 +310,7 @@ Server(
   ),
 );
 Server(
-  'unpacks nothing: what is small when it comes stays small',
+  'decompresses nothing, so a small body stays small',
   inWorld(async ({ port, node }) => {
     const bomb = gzipSync(Buffer.alloc(64 * mebibyte));
     for (const encoding of ['gzip', 'deflate', 'br', 'GZIP', 'x-gzip', 'identity, gzip', 'zstd']) {
@@ -324,7 +324,7 @@ Server(
   }),
 );
 Server(
-  'forgets a client that goes in the middle of its body',
+  'forgets a client that disconnects in the middle of its body',
   inWorld(async ({ port, url, node, lines }) => {
     const client = await new RawClient(port).opened();
     client.say(`POST / HTTP/1.1\r\n${host}Content-Length: 30\r\n\r\nabc`);
@@ -356,7 +356,7 @@ Server(
   }),
 );
 Server(
-  'keeps little for a reader that does not read, and cuts it off in the end',
+  'buffers little for a stalled reader, and eventually disconnects it',
   inWorld(
     async ({ port, url, node }) => {
       for (let i = 0; i < 100; i++) node.fill(new Array(100).fill('x'.repeat(10_000)));
@@ -384,7 +384,7 @@ Server(
   ),
 );
 Server(
-  'ends a list that the log cannot finish without an end, and says so in its log',
+  'aborts a list that cannot be read to its end, and logs an error',
   inWorld(async ({ port, node, lines }) => {
     for (let i = 0; i < 10; i++) node.fill(new Array(100).fill('x'.repeat(1000)));
     node.batches.length = 5;
@@ -394,7 +394,7 @@ Server(
   }),
 );
 Server(
-  'says 503 to connections beyond its number, and closes them',
+  'answers connections above its limit with 503, and closes them',
   inWorld(
     async ({ port }) => {
       const ask = `GET /leader HTTP/1.1\r\n${host}\r\n`;
@@ -416,7 +416,7 @@ Server(
   ),
 );
 Server(
-  'stops in order: answers under way are given, idle and silent connections end',
+  'stops gracefully: pending responses are sent, and idle and silent connections are closed',
   inWorld(async (world) => {
     const { port, node } = world;
     const idle = new RawClient(port).say(`GET /leader HTTP/1.1\r\n${host}\r\n`);
@@ -434,7 +434,7 @@ Server(
   }),
 );
 Server(
-  'leaves in order: the last answer of each connection says so, and nobody is cut off who was heard of just now',
+  "drains gracefully: each connection's last response says so, and no recently active client is cut off",
   inWorld(
     async ({ http, port, node }) => {
       const ask = `GET /leader HTTP/1.1\r\n${host}\r\n`;
@@ -466,7 +466,7 @@ Server(
   ),
 );
 Server(
-  'refuses what is half said when it stops',
+  'refuses a partly received request when it stops',
   inWorld(async (world) => {
     const client = new RawClient(world.port);
     client.say(
@@ -481,7 +481,7 @@ Server(
   }),
 );
 Server(
-  'does not wait for ever for answers under way when it stops',
+  'does not wait forever for pending responses when it stops',
   inWorld(
     async (world) => {
       world.node.holding = true;

@@ -1,4 +1,4 @@
-/** The description of the API: that it is one, that it is whole, and that what a node answers is in it. */
+/** The OpenAPI document is valid and complete, and describes what a node really returns. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type Router from '@koa/router';
@@ -26,14 +26,14 @@ const textOf = (path: string): string =>
 
 const Document = suite('openapi document');
 
-Document('is valid OpenAPI 3.1, with chaos and without', async () => {
+Document('is valid OpenAPI 3.1, with and without chaos', async () => {
   for (const chaos of [true, false]) {
     const { valid, errors: faults } = await new Validator().validate(JSON.parse(JSON.stringify(documentOf(chaos))));
     assert.ok(valid, JSON.stringify(faults, null, 1));
   }
 });
 
-Document('would not pass with a fault in it', async () => {
+Document('fails validation if an error is planted in it', async () => {
   const planted = JSON.parse(JSON.stringify(documentOf(true)));
   delete planted.paths['/leader'].get.responses['200'].description;
   assert.not((await new Validator().validate(planted)).valid);
@@ -46,7 +46,7 @@ Document('has only schemas that are valid JSON Schema 2020-12', () => {
   const look = (value: unknown, name: string): void => {
     if (typeof value !== 'object' || value === null) return;
     if (/^(schema|x-itemSchema|lineSchema)$/.test(name)) {
-      api.faultsOfValue(value as Record<string, unknown>, undefined); // Throws where it is none.
+      api.faultsOfValue(value as Record<string, unknown>, undefined); // Throws if the schema is invalid.
       count++;
     } else for (const [key, member] of Object.entries(value)) look(member, key);
   };
@@ -61,7 +61,7 @@ Document('has the version of package.json', () => {
   assert.is(version, (JSON.parse(textOf('package.json')) as { version: string }).version);
 });
 
-Document('has every error code, each at a call that can give it, or with those of no call', () => {
+Document('lists every error code, under an operation or among the general responses', () => {
   const text =
     JSON.stringify(documentOf(true).paths) +
     JSON.stringify(
@@ -72,7 +72,7 @@ Document('has every error code, each at a call that can give it, or with those o
   }
 });
 
-Document('names each operation once, and each parameter of its path', () => {
+Document('has unique operation ids, and declares every path parameter', () => {
   const ids = operationsOf(true).map(({ id }) => id);
   assert.equal([...new Set(ids)], ids);
   for (const { id, path, parameters = [] } of operationsOf(true)) {
@@ -85,7 +85,7 @@ Document('names each operation once, and each parameter of its path', () => {
   }
 });
 
-Document('has request examples and answers that its own schemas accept', () => {
+Document('has example requests and responses that match its own schemas', () => {
   const api = new DescribedApi(documentOf(true));
   for (const operation of operationsOf(true)) {
     const described = api.operation(operation.method, templateOf(operation.path));
@@ -125,9 +125,9 @@ Document.run();
 
 const Routes = suite('openapi routes');
 
-/** `GET /messages/:id`, as the router of the application has them. */
+/** The routes registered in the application's router, in the form `GET /messages/:id`. */
 function routesOf(kill: Edge['kill']): readonly string[] {
-  // As much of it as is looked at before the first request.
+  // Only the parts of the HTTP layer that are used before the first request.
   const edge = { kill, log: { write: () => {} }, limits: defaultLimits, apiToken: undefined, allowedOrigins: [] };
   const app = createApp(edge as unknown as Edge);
   const routers = app.middleware.flatMap((one) => ('router' in one ? [one.router as Router] : []));
@@ -140,7 +140,7 @@ function routesOf(kill: Edge['kill']): readonly string[] {
 const callsOf = (operations: readonly Operation[]): readonly string[] =>
   operations.map(({ method, path }) => `${method} ${path}`);
 
-/** Sentences that say what to do. */
+/** Returns one sentence per mismatch, saying how to fix it. */
 function differences(routes: readonly string[], described: readonly string[]): readonly string[] {
   return [
     ...routes
@@ -156,7 +156,7 @@ function differences(routes: readonly string[], described: readonly string[]): r
   ];
 }
 
-Routes('are described, all of them and no others, with chaos and without', () => {
+Routes('match the described operations exactly, with and without chaos', () => {
   assert.equal(
     differences(
       routesOf(() => {}),
@@ -168,7 +168,7 @@ Routes('are described, all of them and no others, with chaos and without', () =>
   assert.ok(routesOf(() => {}).length > routesOf(undefined).length);
 });
 
-Routes('that are missing on one side are told in words', () => {
+Routes('that are missing on one side are reported in a sentence', () => {
   const [missing = '', surplus = '', twice = ''] = differences(
     ['GET /new', 'GET /a'],
     ['GET /old', 'GET /a', 'GET /a'],
@@ -178,7 +178,7 @@ Routes('that are missing on one side are told in words', () => {
   assert.is(twice, 'GET /a is described twice');
 });
 
-Routes('stand in docs/api.md too', () => {
+Routes('are also listed in docs/api.md', () => {
   const rows = [...textOf('docs/api.md').matchAll(/^\| `((?:GET|POST|PATCH) \/[^` ]*)` \|/gm)].map(
     ([, route = '']) => route,
   );
@@ -191,7 +191,7 @@ Routes.run();
 const Served = suite('openapi served');
 
 Served(
-  'is the document of this very node, kept by its tag',
+  "is this node's own document, cacheable by ETag",
   inWorld(async ({ url, port }) => {
     const answer = await fetch(`${url}/openapi.json`);
     const text = await answer.text();
@@ -211,7 +211,7 @@ Served(
   }),
 );
 Served(
-  'has the calls of chaos where that is switched on, and marks them',
+  'includes and marks the chaos routes when chaos is on',
   inWorld(
     async ({ url }) => {
       const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as {
@@ -232,13 +232,13 @@ Served(
 );
 Served.run();
 
-// --------------------------------------------------------------------------------------- what is answered, and when
+// ------------------------------------------------------------------------------------------------------ responses
 
-const Answers = suite('openapi answers');
+const Answers = suite('openapi responses');
 
 const api = new DescribedApi(documentOf(true));
 
-/** The call of the first example, with more in it. */
+/** The request of the operation's first example, with additions. */
 function requestOf({ method, examples }: Operation, more: HttpCall & { readonly query?: string }): [string, HttpCall] {
   const [example] = examples;
   if (!example) throw new Error('an operation without an example');
@@ -274,7 +274,7 @@ const odd: readonly Parameters<typeof requestOf>[1][] = [
   { headers: { Origin: 'https://evil.example' } },
   { headers: Object.fromEntries(Array.from({ length: 101 }, (_, i) => [`x-${i}`, '1'])) },
 ];
-/** A real one does not come back either. */
+/** A stand-in for `kill`. The real one does not return either. */
 const endsHere = (): never => {
   throw new Error('planted');
 };
@@ -293,7 +293,7 @@ const oddBodies: readonly Parameters<typeof requestOf>[1][] = [
 ];
 
 Answers(
-  'to odd requests are all described',
+  'to unusual requests are all described',
   inWorld(
     async (world) => {
       world.node.fill(['one', 'two', 'three']);
@@ -322,7 +322,7 @@ const ofWrites: readonly TroubleCode[] = [
   'DISK_FULL',
 ];
 
-Answers('of a node in trouble, full, guarded or with a bug are all described', async () => {
+Answers('of a node that is failing, full, token-protected or buggy are all described', async () => {
   const faults: string[] = [];
   const tell = async (world: HttpWorld): Promise<void> => {
     for (const operation of operationsOf(false)) faults.push(...(await faultsOf(world, operation, {})));
@@ -356,7 +356,7 @@ Answers('of a node in trouble, full, guarded or with a bug are all described', a
   assert.equal(faults, []);
 });
 
-Answers('that are not described are found', () => {
+Answers('that are not described are detected', () => {
   const given = { method: 'GET', template: '/leader', headers: { 'content-type': 'application/json' }, body: '8001' };
   assert.equal(api.faultsOf({ ...given, status: 200 }), []);
   assert.match(api.faultsOf({ ...given, status: 418 })[0] ?? '', /GET \/leader does not say that it may answer 418/);

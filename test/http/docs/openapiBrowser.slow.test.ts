@@ -1,4 +1,4 @@
-/** The page at /docs in a real browser: whole, readable and accessible, narrow and wide, light and dark. */
+/** The /docs page in a real browser. It must be complete, readable and accessible at every width and in both themes. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { accessFaults, clippedTexts, hasBrowser, inBrowser, visitOf } from '../../support/browser.ts';
@@ -8,7 +8,7 @@ import { untilTrue } from '../../support/waiting.ts';
 const Browser = suite('docs in a browser');
 const test = hasBrowser() ? Browser : Browser.skip;
 
-/** Each width with each theme and each language, in pairs; for axe, which takes long, two are enough for each. */
+/** Pairs each width with each theme and language. axe is slow, so it runs on only two that cover every value. */
 const readers = [
   { width: 390, colorScheme: 'light', locale: 'en-GB', axe: false },
   { width: 390, colorScheme: 'dark', locale: 'es-MX', axe: true },
@@ -16,7 +16,7 @@ const readers = [
   { width: 1280, colorScheme: 'light', locale: 'en-GB', axe: true },
 ] as const;
 
-test('is accessible and whole for readers of both languages, on phones and wide screens, by day and night', async () => {
+test('is accessible and unclipped in both languages, on phones and wide screens, in light and dark themes', async () => {
   const world = await anHttpWorld({ kill: () => {} });
   try {
     await inBrowser(async (browser) => {
@@ -50,7 +50,7 @@ test('is accessible and whole for readers of both languages, on phones and wide 
   }
 });
 
-test('is walked by keyboard: the first stop leads past the contents, links lead to their places', async () => {
+test('works by keyboard: the first tab stop skips the table of contents, and links reach their targets', async () => {
   const world = await anHttpWorld();
   try {
     await inBrowser(async (browser) => {
@@ -77,7 +77,7 @@ test('is walked by keyboard: the first stop leads past the contents, links lead 
   }
 });
 
-test('that is broken is found: clipped and overflowing text, foreign requests, errors of scripts', async () => {
+test('has checks that detect clipped and overflowing text, foreign requests and script errors', async () => {
   const world = await anHttpWorld();
   try {
     await inBrowser(async (browser) => {

@@ -1,4 +1,4 @@
-/** The page at /docs as text: what is on it, in which language, and that its commands are the described requests. */
+/** The HTML of the /docs page: its content, its languages, and whether its commands send the described requests. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -33,7 +33,7 @@ const commandsOn = (page: string): readonly string[] =>
 
 const Page = suite('docs page');
 
-Page('has every call, error and schema, in every language', () => {
+Page('lists every operation, error and schema in every language', () => {
   for (const language of languages) {
     const page = pageOf(language, { chaos: true, base });
     const ids = [...page.matchAll(/ id="([^"]*)"/g)].map(([, id = '']) => id);
@@ -49,12 +49,12 @@ Page('has every call, error and schema, in every language', () => {
   }
 });
 
-Page('has the calls of chaos only where that is switched on', () => {
+Page('shows the chaos routes only when chaos is on', () => {
   assert.match(pageOf('en', { chaos: true, base }), /id="killNode"/);
   assert.not.match(pageOf('en', { chaos: false, base }), /killNode|metrics\/reset|id="chaos"/);
 });
 
-Page('asks nothing of others and runs nothing', () => {
+Page('loads nothing from other sites and runs no scripts', () => {
   for (const language of languages) {
     const page = pageOf(language, { chaos: true, base });
     assert.not.match(page, /<script|javascript:|\son\w+=|@import|url\(|<iframe|<img|\sstyle="/i);
@@ -66,7 +66,7 @@ Page('asks nothing of others and runs nothing', () => {
   }
 });
 
-Page('escapes what is put into it', () => {
+Page('escapes interpolated values', () => {
   const evil = `<b a="1">&'`;
   assert.is(
     html`<p title="${evil}">${[evil, html`<i>${evil}</i>`, undefined]}</p>`.text,
@@ -78,7 +78,7 @@ Page('escapes what is put into it', () => {
   assert.is(html`${prose('a `<b>` c')}`.text, 'a <code>&lt;b&gt;</code> c');
 });
 
-Page('comes in the language that its reader likes best', () => {
+Page("is served in the reader's preferred language", () => {
   const offered = ['en', 'es'] as const;
   for (const [accept, expected] of [
     [undefined, 'en'],
@@ -97,7 +97,7 @@ Page('comes in the language that its reader likes best', () => {
 });
 
 Page(
-  'is served in both languages, with a policy that allows its style alone, and kept by its tag',
+  'is served in both languages, with an ETag and a policy that allows only its own style',
   inWorld(async ({ port, lines }) => {
     const get = async (path: string, headers: Record<string, string> = {}) => {
       const { status, headers: said, body } = await call(port, path, { headers });
@@ -132,7 +132,7 @@ Page(
   }),
 );
 Page(
-  'tells caches of all that it depends on, and answers HEAD',
+  'lists everything it depends on in Vary, and answers HEAD',
   inWorld(
     async ({ port }) => {
       const page = await call(port, '/docs', { headers: { Origin: 'https://log.example' } });
@@ -159,7 +159,7 @@ interface Recorded {
   readonly body: string;
 }
 
-/** A server that keeps what it is sent. */
+/** A server that records the requests it receives. */
 async function aRecorder(): Promise<{ url: string; requests: Recorded[]; stop(): void }> {
   const requests: Recorded[] = [];
   const server = createServer(async (req, res) => {
@@ -174,7 +174,7 @@ async function aRecorder(): Promise<{ url: string; requests: Recorded[]; stop():
   return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, stop: () => server.close() };
 }
 
-/** What the command says on its standard output. */
+/** Runs a command and returns its standard output. */
 async function shell(command: string): Promise<string> {
   const child = spawn('sh', ['-c', command], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
   let [said, complaint] = ['', ''];
@@ -185,7 +185,7 @@ async function shell(command: string): Promise<string> {
   return said;
 }
 
-Commands('stand on the page, one for each example and in its order', () => {
+Commands('appear on the page, one per example, in order', () => {
   const expected = operationsOf(true).flatMap((operation) => [
     ...(operation.webSocket ? [streamCommandOf(operation.webSocket, base)] : []),
     ...operation.examples.map((example) => curlOf(operation, example, base)),
@@ -195,7 +195,7 @@ Commands('stand on the page, one for each example and in its order', () => {
 
 const withCurl = needs('curl') ? Commands : Commands.skip;
 
-withCurl('of curl send the requests that are described', async () => {
+withCurl('that use curl send the described requests', async () => {
   const recorder = await aRecorder();
   try {
     const page = pageOf('en', { chaos: true, base: recorder.url });
@@ -206,7 +206,7 @@ withCurl('of curl send the requests that are described', async () => {
     assert.is(recorder.requests.length, described.length);
     for (const [place, { method, path, body, headers }] of described.entries()) {
       const sent = recorder.requests[place] as Recorded;
-      // Without a body curl still sends a length: a POST has one, or some load balancers refuse it.
+      // curl must send Content-Length even without a body, because some load balancers refuse a POST that lacks it.
       const type = body?.type ?? (method === 'POST' ? form : undefined);
       assert.equal([sent.method, sent.url, sent.type, sent.body], [method, path, type, body?.text ?? '']);
       if (method === 'POST') assert.is(sent.headers['content-length'], `${Buffer.byteLength(sent.body)}`);
@@ -218,7 +218,7 @@ withCurl('of curl send the requests that are described', async () => {
 });
 
 Commands(
-  'for streams put their messages into the log',
+  'for streams append their messages to the log',
   inWorld(async ({ url, node }) => {
     const operation = operationsOf(false).find(({ webSocket }) => webSocket);
     assert.ok(operation?.webSocket);

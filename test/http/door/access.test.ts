@@ -1,4 +1,4 @@
-/** The API token for all calls, and the cookie of a browser that has shown it. */
+/** Requiring the API token for all calls, and the session cookie that a browser gets in exchange for it. */
 import type { IncomingMessage } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -22,7 +22,7 @@ async function signIn({ port }: HttpWorld): Promise<string> {
 const All = suite('a token for all calls');
 
 All(
-  'is asked of everything but health, the session and the files of the dashboard',
+  "is required everywhere except for health checks, the session and the dashboard's files",
   inWorld(async (world) => {
     const reads = [
       '/messages',
@@ -46,13 +46,13 @@ All(
   }, closed),
 );
 All(
-  'is asked before a path goes up out of the open ones',
+  'is required for a path that climbs out of a public one',
   inWorld(async (world) => {
     for (const path of ['/health/../messages', '/dashboard/../messages', '/dashboard/%2e%2e/messages'])
       assert.is.not(await statusOf(world, path), 200, path);
   }, closed),
 );
-All('is asked of the WebSockets of the dashboard too', () => {
+All("is required for the dashboard's WebSockets too", () => {
   const guard = createGuard({ access: new Access(closed), allowedOrigins: [], maxUrlBytes: 100, maxHeaderCount: 10 });
   const open = (headers: object): unknown =>
     guard({ url: '/live', method: 'GET', rawHeaders: [], headers, socket: {} } as never, {} as never);
@@ -60,7 +60,7 @@ All('is asked of the WebSockets of the dashboard too', () => {
   assert.is(open({ authorization: `Bearer ${token}` }), undefined);
 });
 All(
-  'leaves reads alone where it is for writes',
+  'is not required for reads if it is configured for writes only',
   inWorld(
     async (world) => {
       assert.is(await statusOf(world, '/messages'), 200);
@@ -71,10 +71,10 @@ All(
 );
 All.run();
 
-const Cookie = suite('the cookie of a browser');
+const Cookie = suite('the session cookie');
 
 Cookie(
-  'stands for the token, and is not it',
+  'substitutes for the token without containing it',
   inWorld(async (world) => {
     const cookie = await signIn(world);
     assert.match(cookie, /^dlog_session=\d+\.[\w-]{43}$/);
@@ -84,7 +84,7 @@ Cookie(
   }, closed),
 );
 Cookie(
-  'is not to be read by scripts nor sent by other sites, and only over TLS where that is in front',
+  'is HttpOnly and SameSite, and Secure behind a TLS proxy',
   inWorld(async ({ port }) => {
     const said = async (more: Record<string, string>): Promise<string> =>
       String((await call(port, '/session', { method: 'POST', headers: { ...bearer, ...more } })).headers['set-cookie']);
@@ -93,7 +93,7 @@ Cookie(
   }, closed),
 );
 Cookie(
-  'is made of the token alone: neither without it nor from another cookie',
+  'is issued only in exchange for the token, not for another cookie',
   inWorld(async (world) => {
     assert.is(await statusOf(world, '/session', { method: 'POST' }), 401);
     const cookie = await signIn(world);
@@ -102,7 +102,7 @@ Cookie(
     assert.is(await statusOf(world, '/session', { method: 'POST', headers: foreign }), 403);
   }, closed),
 );
-Cookie('is known until it expires, and with another token no more', () => {
+Cookie('is valid until it expires or the token changes', () => {
   let now = 1_000_000;
   const at = (access: Access, cookie: string): boolean =>
     access.callerOf({ headers: { cookie } } as IncomingMessage) !== undefined;
@@ -125,7 +125,7 @@ Cookie('is known until it expires, and with another token no more', () => {
   assert.not.ok(at(access, cookie));
 });
 Cookie(
-  'is told of by GET /session, and taken back at the end',
+  'is reported by GET /session, and cleared by POST /session/end',
   inWorld(async (world) => {
     const { port } = world;
     assert.equal(JSON.parse(String((await call(port, '/session')).body)), { token_for: 'all', signed_in: false });
@@ -138,7 +138,7 @@ Cookie(
   }, closed),
 );
 Cookie(
-  'is not needed where there is no token',
+  'is not needed if no token is configured',
   inWorld(async ({ port }) => {
     assert.equal(JSON.parse(String((await call(port, '/session')).body)), { token_for: 'nothing', signed_in: true });
     const { status, headers } = await call(port, '/session', { method: 'POST' });
@@ -146,7 +146,7 @@ Cookie(
   }),
 );
 Cookie(
-  'and the token are in no log line',
+  'and the token never appear in the log',
   inWorld(async (world) => {
     const cookie = await signIn(world);
     for (let i = 0; i < 3; i++) await statusOf(world, '/nothing', { headers: { ...bearer, Cookie: cookie } });

@@ -1,4 +1,4 @@
-/** Bodies that come slowly: bounded by whether they go on, not by how long they take. */
+/** Slow request bodies are limited by their progress, not by their total time. */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { suite } from 'uvu';
@@ -11,7 +11,7 @@ const head = (length: number, method = 'POST', path = '/'): string =>
   `${method} ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${length}\r\n\r\n`;
 
 Bodies(
-  'may take as long as they go on, and end when they only trickle',
+  'may take any time while they make progress, but time out if they only trickle',
   inWorld(
     async ({ port, node }) => {
       const steady = new RawClient(port).say(head(1_000_000));
@@ -22,12 +22,12 @@ Bodies(
         if (upTo > sent) steady.say('x'.repeat(upTo - sent));
         sent = Math.max(sent, upTo);
       };
-      // Ten kilobytes a second, also where this process is slow.
+      // Send 10 kB per second, even if this process is slow.
       const drip = setInterval(() => {
         send(Math.min(900_000, Math.ceil(10 * (performance.now() - began))));
         trickling.say('x');
       }, 20).unref();
-      // Ten times the longest pause is when the rate is looked at for the first time.
+      // The rate is first checked after ten times `stallMs`.
       const text = await trickling.ends();
       assert.match(text, /^HTTP\/1.1 408 [\s\S]*Connection: close[\s\S]*less than 1024 bytes a second/);
       assert.is(steady.received, '');
@@ -40,11 +40,11 @@ Bodies(
         [1_000_000],
       );
     },
-    { limits: { stallMs: 250, headersTimeoutMs: 1_500 } }, // Neither is a limit for the whole.
+    { limits: { stallMs: 250, headersTimeoutMs: 1_500 } }, // Neither limits the total time.
   ),
 );
 Bodies(
-  'that came while the process stood still are not taken for ones that did not',
+  'do not time out if they arrived while the process was paused',
   inWorld(
     async ({ port, http }) => {
       const accepted = once(http.server, 'connection');
@@ -60,7 +60,7 @@ Bodies(
   ),
 );
 Bodies(
-  'that no call wants are not waited for',
+  'are not waited for if the route does not read them',
   inWorld(async ({ port }) => {
     const client = new RawClient(port).say(head(1_000_000_000, 'GET', '/leader'));
     await client.hears(/^HTTP\/1.1 200 /);
@@ -73,7 +73,7 @@ Bodies(
   }),
 );
 Bodies(
-  'that come at once share a bound, and give back what they held',
+  'share one memory limit, and release their part when they end',
   inWorld(
     async ({ port, node, http, lines }) => {
       const half = 'x'.repeat(60_000);

@@ -1,4 +1,4 @@
-/** The log tells who changed the cluster or broke something, whatever came of it; and nothing that is private. */
+/** The audit log records who changed the cluster or injected a fault, whatever the outcome. It records nothing private. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeToken, tokensIn } from '../../../http/door/tokenFile.ts';
@@ -16,10 +16,10 @@ const deedsOf = ({ lines }: HttpWorld): unknown[][] =>
     .filter(({ event }) => event === 'deed')
     .map(({ fields }) => [fields.by, fields.address, fields.what, fields.outcome]);
 
-const Deeds = suite('deeds in the log');
+const Deeds = suite('audit log entries');
 const here = '127.0.0.1';
 
-Deeds('have who, from where, what, and what came of it', async () => {
+Deeds('record the caller, the address, the request and the outcome', async () => {
   let killedWith: unknown[][] = [];
   let world: HttpWorld | undefined;
   const kill = (): void => {
@@ -45,7 +45,7 @@ Deeds('have who, from where, what, and what came of it', async () => {
       assert.is(given.lines.filter(({ fields }) => fields.forwarded_for === '192.0.2.7').length, 1);
       await call(port, '/kill', { method: 'POST', headers: by(anna) });
       assert.equal(killedWith.at(-1), ['anna', here, 'POST /kill', 'begun'], 'before it ends');
-      // Whoever writes and reads does nothing of that kind.
+      // Ordinary writes and reads are not audited.
       const count = deedsOf(given).length;
       await call(port, '/', { headers: by(ben), body: '{"message":"a private one"}' });
       await call(port, '/messages', { headers: by(ben) });
@@ -57,7 +57,7 @@ Deeds('have who, from where, what, and what came of it', async () => {
 });
 
 Deeds(
-  'have nobody where there is no token',
+  'name no caller if no token is configured',
   inWorld(async (world) => {
     await call(world.port, '/cluster', { method: 'PATCH', body: '{"format":3}' });
     assert.equal(deedsOf(world), [[null, here, 'PATCH /cluster {"format":3}', 'done']]);

@@ -1,4 +1,4 @@
-/** Who may call, what there is, and the errors of everything else. */
+/** Who may make requests, which routes exist, and the errors for everything else. */
 import { request } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -40,7 +40,7 @@ const ask = (
 const Origins = suite('http origins');
 
 Origins(
-  'of other sites may not write, in whatever way their browser says so',
+  'of other sites may not write, whichever header the browser identifies them by',
   inWorld(async (world) => {
     const host = `127.0.0.1:${world.port}`;
     for (const headers of [
@@ -62,7 +62,7 @@ Origins(
   }),
 );
 Origins(
-  'that are allowed may write, and read the answers',
+  'that are allowed may write and read the responses',
   inWorld(
     async (world) => {
       const origin = 'https://log.example';
@@ -92,7 +92,7 @@ Origins(
   ),
 );
 Origins(
-  'cannot be faked by a name that was pointed at this machine',
+  'cannot be faked by DNS rebinding',
   inWorld(
     async (world) => {
       const evil = { host: `evil.example:${world.port}`, origin: `http://evil.example:${world.port}` };
@@ -107,7 +107,7 @@ Origins(
     { allowedOrigins: ['https://log.example'] },
   ),
 );
-Origins('are looked at by host name only on loopback: elsewhere a name is as good as an address', () => {
+Origins('are checked by host name only on loopback, and any name is accepted elsewhere', () => {
   const guard = createGuard({ access: new Access({}), allowedOrigins: [], maxUrlBytes: 100, maxHeaderCount: 10 });
   const from = (localAddress: string): unknown =>
     guard(
@@ -123,7 +123,7 @@ Origins.run();
 const Tokens = suite('http tokens');
 
 Tokens(
-  'are needed by every write and by no read',
+  'are required for every write, but for no read',
   inWorld(
     async (world) => {
       const { node } = world;
@@ -147,7 +147,7 @@ Tokens.run();
 const Calls = suite('http calls');
 
 Calls(
-  'that do not exist are 404, as JSON, with no word of the inside',
+  'to unknown paths get a JSON 404 that reveals no internals',
   inWorld(async (world) => {
     for (const path of ['/nothing', '/dashboards', '/messages/1/2', '/__proto__', '/message_received']) {
       const { status, code, headers } = await ask(world, 'GET', path);
@@ -158,7 +158,7 @@ Calls(
   }),
 );
 Calls(
-  'may name the host too, as to a proxy, where that can be read',
+  'may use an absolute URL, as for a proxy, if it is well-formed',
   inWorld(async (world) => {
     world.node.fill(['a']);
     assert.is((await ask(world, 'GET', 'http://localhost/messages/1')).status, 200);
@@ -169,7 +169,7 @@ Calls(
   }),
 );
 Calls(
-  'with another method are 405 and say which there are',
+  'with the wrong method get a 405 that lists the allowed ones',
   inWorld(async (world) => {
     for (const [method, path, allow] of [
       ['GET', '/', 'POST'],
@@ -184,7 +184,7 @@ Calls(
   }),
 );
 Calls(
-  'in types or encodings that nobody reads here are 415',
+  'with an unsupported media type or encoding get a 415',
   inWorld(async (world) => {
     for (const [path, headers] of [
       ['/', { 'content-type': 'application/xml' }],
@@ -201,7 +201,7 @@ Calls(
   }),
 );
 Calls(
-  'that fail leave a line in the log, louder when it is the server that failed, without the query',
+  'that fail are logged without their query, at a higher level for server errors',
   inWorld(async (world) => {
     await ask(world, 'GET', '/messages?after=private');
     world.node.writeTrouble = trouble('NO_LEADER');
@@ -221,7 +221,7 @@ Calls(
     assert.not.match(JSON.stringify(world.lines), /private/);
   }),
 );
-Calls('that fail by the hundred leave only so many lines, and their number', () => {
+Calls('that fail by the hundreds are logged at a limited rate, with a count of the omitted lines', () => {
   const lines: unknown[] = [];
   const log = new FailureLog({ write: (_level, _event, _message, fields) => lines.push(fields?.left_out) });
   const ctx = { state: {}, req: { method: 'POST', url: '/' } } as never;
@@ -238,14 +238,14 @@ Calls.run();
 const Chaos = suite('http chaos');
 
 Chaos(
-  'does not exist where it is not switched on',
+  'does not exist unless it is switched on',
   inWorld(async (world) => {
     for (const path of ['/kill', '/metrics/reset']) {
       for (const method of ['GET', 'POST']) assert.is((await ask(world, method, path)).status, 404, path);
     }
   }),
 );
-Chaos('kills and resets by POST from this machine, and not from behind a proxy', async () => {
+Chaos('kills and resets on a local POST, but not through a proxy', async () => {
   let kills = 0;
   await inWorld(
     async (world) => {
@@ -265,7 +265,7 @@ Chaos.run();
 
 const Errors = suite('http errors');
 
-Errors('have for every code a status, words and a hint, and a retry only where it can help', () => {
+Errors('have a status, a message and a hint for every code, and a retry delay only where a retry can help', () => {
   for (const [code, entry] of Object.entries(errors)) {
     assert.match(code, /^[A-Z0-9_]+$/);
     assert.ok(entry.status >= 400 && entry.status < 600, code);
@@ -274,7 +274,7 @@ Errors('have for every code a status, words and a hint, and a retry only where i
   }
 });
 Errors(
-  'that never became a request are JSON too',
+  'for input that is not even a request are JSON too',
   inWorld(async ({ port }) => {
     const text = await new RawClient(port).say('nonsense\r\n\r\n').ends();
     const [head = '', body = ''] = text.split('\r\n\r\n');

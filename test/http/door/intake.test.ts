@@ -1,16 +1,16 @@
-/** How much a node takes in at a time: who is read no further, who goes on, and who is turned away. */
+/** Admission control: which connections a node pauses, which it resumes, and which it turns away. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
 import { pause } from '../../support/waiting.ts';
 
-const Intake = suite('intake');
+const Intake = suite('admission control');
 const host = 'Host: localhost\r\n';
 const write = (name: string): string => `POST /?message=${name} HTTP/1.1\r\n${host}\r\n`;
 const read = `GET /leader HTTP/1.1\r\n${host}\r\n`;
 
-/** So many clients, each with one write that the node does not answer yet. */
+/** Opens `count` clients, each with one write that the node leaves unanswered. */
 async function busy({ port, node }: HttpWorld, count: number): Promise<RawClient[]> {
   node.holding = true;
   const clients = Array.from({ length: count }, (_, i) => new RawClient(port).say(write(`busy${i}`)));
@@ -19,13 +19,13 @@ async function busy({ port, node }: HttpWorld, count: number): Promise<RawClient
 }
 const contents = ({ node }: HttpWorld): string[] => node.appends.map((each) => String(each.contents[0]));
 const answers = ({ received }: RawClient): number => received.split('HTTP/1.1 200').length - 1;
-/** A turn and more of the event loop, in which what came is read. */
+/** Waits long enough for the server to read whatever has arrived. */
 const aWhile = (): Promise<void> => pause(150);
-/** So long that nobody goes on by K3, twenty times in every `holdMs`, while a test lasts. */
+/** Paused connections are resumed twenty times per `holdMs` regardless of load. With this value, that never happens in a test. */
 const patientMs = 20 * 60_000;
 
 Intake(
-  'reads no further on a connection while the node has enough to do, and goes on in the order in which they stopped',
+  'pauses connections while the node is busy, and resumes them in the order in which they were paused',
   inWorld(
     async (world) => {
       const { port, node } = world;
@@ -48,7 +48,7 @@ Intake(
   ),
 );
 Intake(
-  'lets those go on first whose client waits for each answer',
+  'resumes clients that wait for each response before those that pipeline',
   inWorld(
     async (world) => {
       const { port, node } = world;
@@ -71,7 +71,7 @@ Intake(
   ),
 );
 Intake(
-  'stops a connection behind a body and never within it',
+  'pauses a connection after a body, never in the middle of it',
   inWorld(
     async (world) => {
       const { port, node } = world;
@@ -110,7 +110,7 @@ Intake(
   ),
 );
 Intake(
-  'does not stop for bodies that are still coming, nor for live tails',
+  'does not count incomplete bodies or live tails as load',
   inWorld(
     async (world) => {
       const { port, node } = world;
@@ -134,13 +134,13 @@ Intake(
   ),
 );
 Intake(
-  'turns a connection away that has waited too long, with what it has sent unread',
+  'turns away a connection that has waited too long, without reading what it has sent',
   inWorld(
     async (world) => {
       const { port, node, url } = world;
       const clients = await busy(world, 5);
       const late = new RawClient(port);
-      // It may be read on in time, now and then.
+      // Now and then the connection is resumed in time, so keep trying.
       await until(() => {
         late.say(read);
         return late.closed;
@@ -166,7 +166,7 @@ Intake(
   ),
 );
 Intake(
-  'does not take a connection for one that is behind because it has brought much before',
+  'does not mistake a connection for a backlogged one because of its earlier traffic',
   inWorld(
     async (world) => {
       const old = new RawClient(world.port);
@@ -186,13 +186,13 @@ Intake(
   ),
 );
 Intake(
-  'leaves a connection alone that node itself reads no further, since its client takes no answers',
+  'leaves a connection alone that Node itself has paused because the client reads no responses',
   inWorld(
     async (world) => {
       const clients = await busy(world, 5);
       const slow = await new RawClient(world.port).opened();
       slow.socket.pause();
-      const asked = 300; // More than what the kernels hold.
+      const asked = 300; // More than the kernel buffers hold.
       for (let i = 0; i < asked; i++) {
         slow.say(`GET /openapi.json HTTP/1.1\r\n${host}\r\n`);
         if (i % 20 === 0) await pause(5);
@@ -207,7 +207,7 @@ Intake(
   ),
 );
 Intake(
-  'begins what comes at once in turns, between which the loop goes round',
+  'spreads a burst of requests over several turns of the event loop',
   inWorld(async ({ port, node }) => {
     let turns = 0;
     const count = (): void => {
@@ -227,7 +227,7 @@ Intake(
   }),
 );
 Intake(
-  'begins a part of what a client sends at once, and the rest only while it takes its answers',
+  'starts only part of a pipelined burst, and the rest only while the client takes its responses',
   inWorld(async ({ port, node }) => {
     node.holding = true;
     const client = new RawClient(port).say(write('burst').repeat(100));
@@ -249,7 +249,7 @@ Intake(
   }),
 );
 Intake(
-  'forgets the requests of clients that have gone, also those behind other ones',
+  'forgets the requests of disconnected clients, including pipelined ones',
   inWorld(
     async ({ port, node }) => {
       for (let round = 0; round < 4; round++) {
@@ -270,7 +270,7 @@ Intake(
   ),
 );
 Intake(
-  'counts an open WebSocket as no request',
+  'does not count an open WebSocket as a request',
   inWorld(
     async ({ port }) => {
       const sockets = Array.from({ length: 8 }, () => new WebSocket(`ws://127.0.0.1:${port}/append`));

@@ -1,4 +1,4 @@
-/** F2 of plainFrames.ts: two WebSockets get the same pieces, and one of them reads by the library alone. */
+/** A differential test of plainFrames.ts: two WebSockets get the same chunks, and one of them is read by `ws` alone. */
 import type { IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -37,7 +37,7 @@ async function heardOf(pieces: readonly Buffer[], isPlain: boolean): Promise<str
 
 function aFrame(dice: SeededDice, first: number, length: number, mask = 0x80): Buffer {
   const head = length < 126 ? [mask | length] : [mask | 126, length >> 8, length & 0xff];
-  // Much of it looks like the beginning of a frame.
+  // Much of the payload looks like the start of a frame.
   const rest = Array.from({ length: length + (mask ? 4 : 0) }, () => dice.pick([0x81, 0x82, dice.int(256)]));
   return Buffer.from([first, ...head, ...rest]);
 }
@@ -54,7 +54,7 @@ function someFrames(dice: SeededDice): Buffer[] {
   ]);
 }
 
-Frames('whole, in fragments, broken or behind the last one, and however they are cut, they mean the same', async () => {
+Frames('give the same result as ws when whole, fragmented, invalid or sent after close, however they are split', async () => {
   let count = 0;
   for (let seed = 0; seed < 300; seed++) {
     const dice = new SeededDice(`frames ${seed}`);

@@ -1,4 +1,4 @@
-/** A post that is read off the socket is answered as by node's server, and whatever is unusual goes there. */
+/** The fast path that parses a POST directly off the socket responds as Node's server does, and leaves anything unusual to it. */
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -14,13 +14,13 @@ const post = (body: string, headers = json): string =>
   `POST / HTTP/1.1\r\n${host}${headers}Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
 const health = `GET /health HTTP/1.1\r\n${host}\r\n`;
 
-/** How many requests node's server has read. */
+/** Counts the requests that reach Node's HTTP server. */
 function countAtNode({ http }: HttpWorld): () => number {
   let count = 0;
   http.server.on('request', () => count++);
   return () => count;
 }
-/** Head and body of each, without what differs from one to the next. */
+/** Splits the text into responses, and removes the parts that vary between them. */
 const answersIn = (received: string): readonly string[] =>
   received
     .split(/(?=HTTP\/1\.1 )/)
@@ -30,7 +30,7 @@ const answersIn = (received: string): readonly string[] =>
 const hearsAnswers = (client: RawClient, count: number): Promise<void> =>
   until(() => answersIn(client.received).filter((answer) => answer.includes('\r\n\r\n{')).length >= count, 'answers');
 
-/** One after the other, each behind the answer to the one before. */
+/** Sends the requests one at a time, each after the response to the previous one. */
 async function heard({ port }: HttpWorld, said: readonly string[]): Promise<readonly string[]> {
   const client = new RawClient(port);
   for (const [i, text] of said.entries()) await hearsAnswers(client.say(text), i + 1);
@@ -39,7 +39,7 @@ async function heard({ port }: HttpWorld, said: readonly string[]): Promise<read
 }
 
 Plain(
-  'never come to node, whatever a common client adds',
+  "bypass Node's server, with any headers that common clients add",
   inWorld(async (world) => {
     const atNode = countAtNode(world);
     const headers = ['User-Agent: test\r\n', 'accept: */*\r\nconnection: keep-alive\r\n', 'Idempotency-Key: k\r\n'];
@@ -59,7 +59,7 @@ Plain(
 );
 
 Plain(
-  'are refused in the same words and headers',
+  'are refused with the same body and headers as on the normal path',
   inWorld(
     async (world) => {
       const faults = [
@@ -94,14 +94,14 @@ Plain(
   }),
 );
 
-Plain('mean the same as to node, however they are damaged', async () => {
+Plain("give the same result as Node's server, however they are corrupted", async () => {
   const [here, there] = [await anHttpWorld(), await anHttpWorld()];
   const quiet = `GET /end HTTP/1.1\r\n${host}Connection: close\r\n\r\n`;
   const outcome = async (world: HttpWorld, first: string, said: Buffer): Promise<readonly string[]> => {
     const client = new RawClient(world.port);
     if (first !== '') await hearsAnswers(client.say(first), 1);
     const { length } = client.received;
-    // Behind it comes something that ends the connection, unless the damage swallows it.
+    // Append a request that closes the connection, unless the corruption swallows it.
     client.say(Buffer.concat([said, Buffer.from(quiet)]));
     client.socket.end();
     return [
@@ -134,7 +134,7 @@ Plain('mean the same as to node, however they are damaged', async () => {
 });
 
 Plain(
-  'that come behind each other, or in pieces, are answered in their order',
+  'are answered in order when they are pipelined or split',
   inWorld(async (world) => {
     world.node.holding = true;
     const client = new RawClient(world.port).say(post('one', ''));
@@ -158,7 +158,7 @@ Plain(
 );
 
 Plain(
-  'leave connections that end when nothing more is due',
+  'leave connections that close once no response is pending',
   inWorld(
     async (world) => {
       const idle = new RawClient(world.port).say(post('idle', ''));

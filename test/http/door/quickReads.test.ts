@@ -19,7 +19,7 @@ async function aPair(): Promise<{ readonly client: Socket; readonly socket: Sock
   return { client, socket };
 }
 
-Reads('give each socket its own bytes in order, and the end, however it is paused (Q1)', async () => {
+Reads("deliver each socket's own bytes in order, and its end, however it is paused", async () => {
   const passes = async (seed: number): Promise<void> => {
     const dice = new SeededDice(`reads ${seed}`);
     const { client, socket } = await aPair();
@@ -40,7 +40,7 @@ Reads('give each socket its own bytes in order, and the end, however it is pause
   await Promise.all([1, 2, 3, 4].map(passes));
 });
 
-Reads('stop while nobody takes them (Q1)', async () => {
+Reads('stop while the socket is paused', async () => {
   const { client, socket } = await aPair();
   const bytes = 4 * 1024 * 1024;
   socket.pause();
@@ -54,7 +54,7 @@ Reads('stop while nobody takes them (Q1)', async () => {
   assert.is(socket.bytesRead, bytes);
 });
 
-Reads('hold no memory of others while they wait (Q3)', async () => {
+Reads('do not hold on to a shared buffer while they wait', async () => {
   const { client, socket } = await aPair();
   socket.pause();
   client.end('a');
@@ -62,6 +62,6 @@ Reads('hold no memory of others while they wait (Q3)', async () => {
   assert.is(socket.read().buffer.byteLength, 1);
 });
 
-Reads('leave a socket alone that is not open', () => assert.not.ok(readQuickly(new Socket())));
+Reads('leave a socket alone if it is not open', () => assert.not.ok(readQuickly(new Socket())));
 
 Reads.run();

@@ -1,4 +1,4 @@
-/** Named tokens: what each may do, what a refusal says, and how one ends. */
+/** Named tokens: what each may do, what a refusal says, and how a token is revoked. */
 import { once } from 'node:events';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -17,9 +17,9 @@ const bearer = (right: Right): { readonly Authorization: string } => ({
 const without = (right: Right): readonly NamedToken[] => tokens.filter(({ may }) => !may.includes(right));
 const closed = { tokens, tokenFor: 'all', kill: () => {} } as const;
 
-const Rights = suite('rights of tokens');
+const Rights = suite('token rights');
 
-/** Each call with who may make it, by the letters of `metrics`, `read`, `write` and `admin`. */
+/** Each call, with the initials of the rights that allow it: `metrics`, `read`, `write` and `admin`. */
 const table = [
   ['GET /messages', 'r'],
   ['HEAD /messages', 'r'],
@@ -48,7 +48,7 @@ const table = [
 ] as const;
 
 Rights(
-  'open the calls that they name, and no other',
+  'allow the calls that they cover, and no others',
   inWorld(async ({ port, node }) => {
     node.fill(['one', 'two']);
     for (const [asked, who] of table) {
@@ -67,7 +67,7 @@ Rights(
 );
 
 Rights(
-  'that are missing are named',
+  'that are missing are named in the error',
   inWorld(async ({ port }) => {
     const { status, json } = await call(port, '/', { headers: bearer('read'), body: '{"message":"a"}' });
     assert.equal([status, json.detail], [403, 'this needs write; may-read may read']);
@@ -78,7 +78,7 @@ Rights(
 );
 
 Rights(
-  'to read are asked of nobody where tokens are for writes',
+  'are not required for reads if tokens are configured for writes only',
   inWorld(
     async ({ port }) => {
       for (const headers of [{}, bearer('write')]) assert.is((await call(port, '/messages', { headers })).status, 200);
@@ -90,7 +90,7 @@ Rights(
 );
 
 Rights(
-  'are all with the API token, beside others',
+  'are all granted to the API token, even alongside named tokens',
   inWorld(
     async ({ port }) => {
       const headers = { Authorization: 'Bearer of-old' };
@@ -106,7 +106,7 @@ Rights(
 );
 Rights.run();
 
-const Ends = suite('the end of a token');
+const Ends = suite('revoking a token');
 
 const signIn = async ({ port }: HttpWorld, right: Right): Promise<HttpAnswer & { readonly cookie: string }> => {
   const answer = await call(port, '/session', { method: 'POST', headers: bearer(right) });
@@ -114,7 +114,7 @@ const signIn = async ({ port }: HttpWorld, right: Right): Promise<HttpAnswer & {
 };
 
 Ends(
-  'is that of its cookies, which have its rights and no more',
+  "invalidates its cookies, which have only the token's rights",
   inWorld(
     async (world) => {
       const { port, http } = world;
@@ -124,7 +124,7 @@ Ends(
       assert.equal([await statusOf('/messages'), await statusOf('/?message=a', 'POST')], [200, 403]);
       const session = await call(port, '/session', { headers: { Cookie } });
       assert.equal(session.json, { token_for: 'all', signed_in: true, name: 'may-read', may: ['read'] });
-      // Another node, and one that does not know the secret of the nodes: who has seen the file cannot make a cookie.
+      // The cookie works at another node only if that has the same secret, so the token file alone is not enough to forge one.
       const at = (sessionSecret: string): (() => Promise<void>) =>
         inWorld(
           async (other) => {
@@ -143,7 +143,7 @@ Ends(
 );
 
 Ends(
-  'is that of its tails and WebSockets, and of nobody else',
+  'closes its live tails and WebSockets, and no others',
   inWorld(async ({ port, http }) => {
     const open = async (path: string, right: Right): Promise<WebSocket> => {
       const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`, { headers: bearer(right) });
@@ -163,7 +163,7 @@ Ends(
     await viewerEnds;
     writer.send('still here');
     assert.match(String((await once(writer, 'message'))[0]), '"n":1');
-    // Its right may go while the token stays.
+    // A token can also lose a right without being removed.
     const writerEnds = once(writer, 'close');
     assert.is(http.useTokens(tokens.map((token) => ({ ...token, may: ['metrics'] }))), 1);
     await writerEnds;
@@ -171,12 +171,12 @@ Ends(
 );
 Ends.run();
 
-const File = suite('the file of tokens');
+const File = suite('the token file');
 
 const digest = `sha256:${'0f'.repeat(32)}`;
 const another = `sha256:${'1F'.repeat(32)}`;
 
-File('is read as people save it', () => {
+File('tolerates comments, CRLF and extra white space', () => {
   const text = `# who\r\n\r\n  anna\tread, write   ${digest} # until May\r\nci@build.example metrics ${another}`;
   assert.equal(tokensIn(text), [
     { name: 'anna', may: ['read', 'write'], digest: '0f'.repeat(32) },
@@ -185,7 +185,7 @@ File('is read as people save it', () => {
   assert.equal(tokensIn('\n# nobody yet\n'), []);
 });
 
-File('names each broken line, and repeats nothing of it', () => {
+File('reports each invalid line by number, without repeating its content', () => {
   const secret = 'dlog_somebody-put-the-token-here';
   const lines = ['anna read', `anna fly ${digest}`, `anna read ${digest}`, `bob read ${digest}`, `anna read ${secret}`];
   try {
@@ -199,7 +199,7 @@ File('names each broken line, and repeats nothing of it', () => {
   }
 });
 
-File('knows a new token by its digest alone', () => {
+File('stores only the digest of a new token', () => {
   const { token, line } = makeToken('anna', ['read']);
   assert.match(token, /^dlog_[\w-]{43}$/);
   assert.not.match(line, token.slice(5));

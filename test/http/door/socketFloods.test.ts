@@ -1,4 +1,4 @@
-/** What bad clients do to a WebSocket, on each path that opens one: it is ended with a reason, and others are served on. */
+/** Misbehaving clients on each WebSocket route. The socket is closed with a reason, and other clients are still served. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type HttpWorld, inWorld, RawClient } from '../../support/httpWorld.ts';
@@ -13,7 +13,7 @@ async function opened(port: number, path: string): Promise<RawClient> {
   await client.hears(/^HTTP\/1.1 101 [\s\S]*\r\n\r\n/);
   return client;
 }
-/** The code of the close frame among what came; frames of the server are not masked. */
+/** Finds the code of the close frame in the received bytes. Server frames are not masked. */
 function closeCodeIn(received: string): number | undefined {
   const bytes = Buffer.from(received, 'latin1');
   for (let at = bytes.indexOf('\r\n\r\n') + 4; at + 4 <= bytes.length; ) {
@@ -33,7 +33,7 @@ const Floods = suite('floods on a WebSocket');
 
 for (const path of paths) {
   Floods(
-    `of ${path}: a message in ever more fragments is given up`,
+    `on ${path}: a message with too many fragments closes the connection`,
     inWorld(
       async (world) => {
         const client = await opened(world.port, path);
@@ -51,7 +51,7 @@ for (const path of paths) {
     ),
   );
   Floods(
-    `of ${path}: a frame that announces more than is allowed is refused before it comes`,
+    `on ${path}: a frame that announces an excessive length is refused before its payload arrives`,
     inWorld(
       async (world) => {
         const client = await opened(world.port, path);
@@ -63,10 +63,10 @@ for (const path of paths) {
     ),
   );
   Floods(
-    `of ${path}: who opens it and is silent from then on is let go`,
+    `on ${path}: a client that stays silent after the handshake is disconnected`,
     inWorld(
       async (world) => {
-        const client = await opened(world.port, path); // It answers no ping.
+        const client = await opened(world.port, path); // This client answers no pings.
         await client.ends();
         await servesOn(world);
       },

@@ -1,4 +1,4 @@
-/** What bytes are: whatever a person's editor, shell or spreadsheet made of a text. */
+/** Decoding text in whatever encoding an editor, shell or spreadsheet has saved it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Refusal } from '../../../http/answer/errors.ts';
@@ -25,7 +25,7 @@ const texts = [
   ' \n a \n',
 ];
 
-Text('is the same with and without a byte order mark, and with one in UTF-16', () => {
+Text('decodes the same from UTF-8 with or without a byte order mark, and from UTF-16 with one', () => {
   for (const text of texts) {
     assert.is(read(Buffer.from(text)), text);
     const marked = `\ufeff${text}`;
@@ -33,25 +33,25 @@ Text('is the same with and without a byte order mark, and with one in UTF-16', (
       assert.is(read(bytes), text, bytes.toString('hex'));
   }
 });
-Text('keeps every character behind one mark', () => {
+Text('keeps every character after the first byte order mark', () => {
   for (const text of ['\ufeffa', 'a\0b\0', '\0', '\ufffd']) assert.is(read(Buffer.from(`\ufeff${text}`)), text);
 });
-Text('may hold control characters, as long as it does not look like UTF-16', () => {
+Text('may contain control characters, as long as it does not look like UTF-16', () => {
   for (const text of ['\0', 'a\0', 'key\0value\0', '\0\0\0\0', '8=FIX.4.2\u00019=12\u0001', '\u0001'.repeat(100)])
     assert.is(read(Buffer.from(text)), text, JSON.stringify(text));
 });
-Text('is not UTF-16 or UTF-32 without a mark', () => {
+Text('is refused if it is UTF-32, or UTF-16 without a byte order mark', () => {
   for (const text of ['hi', 'hello', '“Hi” – it’s me', 'привет', 'مرحبا', 'café'])
     for (const bytes of [Buffer.from(text, 'utf16le'), bigEndian(text)])
       assert.match(read(bytes), /^NOT_UTF8: it looks like UTF-16 without/, text);
   assert.match(read(Buffer.from('h\0\0\0i\0\0\0')), /^NOT_UTF8/);
   assert.is(read(Buffer.from('fffe00006800000069000000', 'hex')), 'NOT_UTF8: it is UTF-32');
 });
-Text('is not what `curl --data @file` leaves of UTF-16: without NULs it would be Chinese', () => {
+Text('is refused if it is UTF-16 whose NULs `curl --data @file` has stripped, which would decode as Chinese', () => {
   for (const rest of ['one', 'test', 'onetwo', 'Hello there 2'])
     assert.match(read(Buffer.from(`\xff\xfe${rest}`, 'latin1')), /^NOT_UTF8: .*--data-binary/, rest);
 });
-Text('that is something else is refused with its place', () => {
+Text('in any other encoding is refused with the position of the error', () => {
   for (const [bytes, place] of [
     ['caf\xe9 \x805', 'byte 4 of line 1'],
     ['one\r\n\xef\xbf', 'byte 1 of line 2'],

@@ -1,4 +1,4 @@
-/** Clients by HTTPS and `wss`: all that there is by plain HTTP, certificates that change, and who comes by the wrong way. */
+/** Clients over HTTPS and `wss`: the same features as plain HTTP, certificate rotation, and clients that use the wrong scheme. */
 import { once } from 'node:events';
 import { connect, type TLSSocket } from 'node:tls';
 import { suite } from 'uvu';
@@ -16,7 +16,7 @@ const bearer = { Authorization: `Bearer ${apiToken}` };
 const Tls = suite('https');
 
 Tls(
-  'has every call, and a cookie that goes no other way',
+  'serves the API, and marks the cookie as Secure',
   inWorld(
     async ({ port, node }) => {
       assert.is((await call(port, '/', { ca, headers: bearer, body: '{"message":"a"}' })).status, 200);
@@ -48,9 +48,9 @@ Tls(
   ),
 );
 
-/** Connections that are read no further for a while go on, as plain ones do. */
+/** Admission control pauses and resumes TLS connections just like plain ones. */
 Tls(
-  'answers more than it takes at a time, in order',
+  'answers more requests than it admits at once, in order',
   inWorld(
     async ({ port }) => {
       const socket = connect({ port, host: '127.0.0.1', ca });
@@ -72,7 +72,7 @@ Tls(
 );
 
 Tls(
-  'tells who speaks plain HTTP what to do',
+  'tells a plain HTTP client what to do',
   inWorld(
     async ({ port }) => {
       const answer = await new RawClient(port).say('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n').ends();
@@ -94,7 +94,7 @@ const shownTo = async ({ port }: HttpWorld): Promise<string> => {
   return String(subject.CN);
 };
 Tls(
-  'shows a new certificate to new connections, and keeps those that are open',
+  'presents a new certificate to new connections, and keeps existing ones open',
   inWorld(
     async (world) => {
       const open = connect({ port: world.port, host: '127.0.0.1', ca });
@@ -110,7 +110,7 @@ Tls(
   ),
 );
 
-Tls('ends with the server, also where nobody has greeted', async () => {
+Tls('closes connections when the server stops, even before their handshake is complete', async () => {
   let silent: RawClient | undefined;
   let half: RawClient | undefined;
   await inWorld(

@@ -13,13 +13,13 @@ import { waitsOf } from '../../../http/incidents/tally.ts';
 import { DiaryInFolder } from '../../../scripts/node/diaryFile.ts';
 import { aLog } from '../../support/actorWorld.ts';
 
-const Kept = suite('diary');
+const Kept = suite('incident history');
 
 const nothing: LogLines = { write: () => {} };
 const hourMs = 3_600_000;
 
 const open: DiaryInFolder[] = [];
-/** A node's folder, and its lives in it. */
+/** Runs a test in a temporary data directory, in which it can start a node several times. */
 async function inFolder(test: (folder: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'diary-'));
   try {
@@ -39,7 +39,7 @@ function aLife(folder: string, clock: { at: number }, release = '0.6.0') {
 }
 const all = (diary: Diary, at: number): KeptPast => diary.past(0, at);
 
-Kept('outlives its node, and says when that was away and how it went', () =>
+Kept('survives restarts, and records when the node was down and whether it crashed or stopped', () =>
   inFolder(async (folder) => {
     const clock = { at: 1_000_000 };
     const first = aLife(folder, clock);
@@ -79,7 +79,7 @@ Kept('outlives its node, and says when that was away and how it went', () =>
   }),
 );
 
-Kept('leaves out what is torn, and puts aside what is none of its own', () =>
+Kept('skips torn lines, and sets aside a file that is not its own', () =>
   inFolder(async (folder) => {
     const clock = { at: 1_000_000 };
     const path = join(folder, 'diary');
@@ -104,7 +104,7 @@ Kept('leaves out what is torn, and puts aside what is none of its own', () =>
   }),
 );
 
-Kept('keeps nobody from anything where it cannot be written, and says so once', async () => {
+Kept('blocks nothing if it cannot be written, and logs that once', async () => {
   const clock = { at: 1_000_000 };
   const { diary, file, log, says } = aLife('/dev/null/nowhere', clock);
   says('node_started', { voters: [8001] });
@@ -120,7 +120,7 @@ Kept('keeps nobody from anything where it cannot be written, and says so once', 
   assert.is(all(diary, clock.at).events.length, 2);
 });
 
-Kept('is bounded, and never forgets how things stand', () =>
+Kept('is bounded, but never forgets the current leader and voters', () =>
   inFolder(async (folder) => {
     const clock = { at: 1_000_000 };
     const { diary, file, says } = aLife(folder, clock);
@@ -146,7 +146,7 @@ Kept('is bounded, and never forgets how things stand', () =>
   }),
 );
 
-Kept('takes what its own process slept for no slow disk', () =>
+Kept('does not mistake a pause of its own process for a slow disk', () =>
   inFolder(async (folder) => {
     const clock = { at: 1_000_000 };
     const { diary, says } = aLife(folder, clock);
@@ -167,9 +167,9 @@ Kept('takes what its own process slept for no slow disk', () =>
   }),
 );
 
-// --------------------------------------------------------------------------------------------------- what clients wait
+// ----------------------------------------------------------------------------------------------------- client latency
 
-Kept('counts what took how long, and who waits still', () => {
+Kept('records request latencies, and counts requests that are still waiting', () => {
   const waits = new ClientWaits();
   for (let i = 0; i < 98; i++) {
     waits.begin(i);
@@ -179,7 +179,7 @@ Kept('counts what took how long, and who waits still', () => {
   waits.end(0, 300, false);
   waits.begin(0);
   waits.begin(0);
-  waits.end(0, 500, null); // Its client's own fault.
+  waits.end(0, 500, null); // A client error, which is not counted.
   const tally = waits.take(1500);
   const { done, failed, waiting, p50_ms, p99_ms, max_ms } = waitsOf(tally);
   assert.equal([done, failed, waiting], [98, 1, 1]);
@@ -192,7 +192,7 @@ Kept('counts what took how long, and who waits still', () => {
   assert.equal(waitsOf(waits.take(16_000)).max_ms, null);
 });
 
-Kept('gets coarser as it gets older, and loses no request', () => {
+Kept('gets coarser with age without losing any request', () => {
   const tally = { done: 1, failed: 0, maxMs: 3, ended: [20, 1], waiting: [] };
   const none = { done: 0, failed: 0, maxMs: 0, ended: [], waiting: [] };
   const day = Array.from(

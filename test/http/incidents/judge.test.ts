@@ -6,14 +6,14 @@ import type { Absence, NodePast, PastEvent } from '../../../http/incidents/view.
 import { sentence } from '../../../http/incidents/words.ts';
 import { exampleIncidents, threeOClock } from '../../support/incidents.ts';
 
-const Judge = suite('incidents: judge');
+const Judge = suite('incidents: analysis');
 
-Judge('finds in what the nodes kept who led, what happened and why', () => {
+Judge('derives the leaders, incidents and causes from the histories of the nodes', () => {
   const { nodes, from, known_until, leaders, incidents } = exampleIncidents;
   assert.equal(judge(nodes, from, known_until), { known_until, leaders, incidents });
 });
 
-Judge('explains one wait, and says where nothing does', () => {
+Judge('explains a single slow request, or says that the cause is unknown', () => {
   const at = (seconds: number): number => threeOClock + seconds * 1000;
   const because = { kind: 'paused', node: 8003, ms: 2000 } as const;
   assert.equal(explain(exampleIncidents, 8001, at(30.5))?.cause, { kind: 'no_leader', ms: 263, because });
@@ -22,7 +22,7 @@ Judge('explains one wait, and says where nothing does', () => {
   assert.is(explain(exampleIncidents, 8002, at(75), 'reads'), null);
 });
 
-Judge('has a sentence for each', () => {
+Judge('describes each incident in a sentence', () => {
   assert.equal(
     exampleIncidents.incidents.slice(0, 3).map((one) => sentence(one)),
     [
@@ -35,7 +35,7 @@ Judge('has a sentence for each', () => {
   );
 });
 
-// ------------------------------------------------------------------------------------------------- small stories
+// ----------------------------------------------------------------------------------------------- small scenarios
 
 const epoch = (round: number, leader: NodeId): number => round * 65_536 + leader;
 const past = (id: NodeId, events: readonly PastEvent[], absences: readonly Absence[] = []): NodePast => ({
@@ -69,7 +69,7 @@ const lost = (at: number, round: number, by: NodeId, why: PastEvent['why'], ms =
 const reigns = (nodes: readonly NodePast[], until = 10_000) =>
   judge(nodes, 1000, until).leaders.map(({ from, to, leader }) => [from, to, leader]);
 
-Judge('takes one follower that misses its leader for no end of its reign', () => {
+Judge("does not end a leader's term because one follower lost contact with it", () => {
   const nodes = [
     past(1, [led(1, 500, 1, 3), lost(3250, 1, 3, 'silent', 250), led(1, 6000, 1, 3)]),
     past(2, [led(2, 500, 1, 3)]),
@@ -78,7 +78,7 @@ Judge('takes one follower that misses its leader for no end of its reign', () =>
   assert.equal(reigns(nodes), [[1000, 10_000, 3]]);
 });
 
-Judge('says nothing where those who could tell are away', () => {
+Judge('draws no conclusion if the nodes that would know are unreachable', () => {
   const nodes = [past(1, [led(1, 500, 1, 3), lost(3250, 1, 3, 'silent', 250)]), away(2), away(3)];
   assert.equal(reigns(nodes), [[1000, 3000, 3]]);
   const { incidents } = judge(nodes, 1000, 10_000);
@@ -88,7 +88,7 @@ Judge('says nothing where those who could tell are away', () => {
   );
 });
 
-Judge('does not let a leader that died and came back paint over the gap', () => {
+Judge('still shows the leaderless gap after the crashed leader has come back', () => {
   const nodes = [
     past(1, [led(1, 500, 1, 3), lost(3001, 1, 3, 'closed', 1), led(1, 3020, 2, 2), led(1, 7000, 3, 3)]),
     past(2, [led(2, 500, 1, 3), lost(3001, 1, 3, 'closed', 1), led(2, 3019, 2, 2), led(2, 7001, 3, 3)]),
@@ -107,7 +107,7 @@ Judge('does not let a leader that died and came back paint over the gap', () => 
   assert.equal(incidents.find(({ kind }) => kind === 'no_leader')?.cause, { kind: 'died', node: 3 });
 });
 
-Judge('does not claim to know more of one that nobody hears than that', () => {
+Judge('says of an unreachable node only that it was not heard from', () => {
   const cut: PastEvent = { at: 3001, kind: 'link_down', peer: 3, ms: 1 };
   const nodes = [
     past(1, [led(1, 500, 1, 3), cut, lost(3001, 1, 3, 'closed', 1), led(1, 3020, 2, 2)]),
@@ -125,7 +125,7 @@ Judge('does not claim to know more of one that nobody hears than that', () => {
   );
 });
 
-Judge('tells a leader that lost its links from one that stood still', () => {
+Judge('distinguishes a leader that lost its links from one that was paused', () => {
   const nodes = [
     past(1, [
       led(1, 500, 1, 3),
@@ -157,7 +157,7 @@ Judge('tells a leader that lost its links from one that stood still', () => {
   );
 });
 
-Judge('does not call it a lost link when one end had no record yet, or both were busy for a moment', () => {
+Judge('reports no lost link if one end had no history yet, or both were briefly busy', () => {
   const down = (at: number, peer: NodeId): PastEvent => ({ at, kind: 'link_down', peer, ms: 0 });
   const up = (at: number, peer: NodeId): PastEvent => ({ at, kind: 'link_up', peer });
   const first = { ...past(1, [up(5000, 2), up(5000, 3), led(1, 5010, 1, 3)]), since: 4900 };
@@ -169,7 +169,7 @@ Judge('does not call it a lost link when one end had no record yet, or both were
   assert.equal(judge(nodes, 1000, 10_000).incidents, []);
 });
 
-Judge('takes nodes that are restarted one after the other for no lost link', () => {
+Judge('does not mistake a rolling restart for a lost link', () => {
   const down = (at: number, peer: NodeId): PastEvent => ({ at, kind: 'link_down', peer, ms: 0 });
   const up = (at: number, peer: NodeId): PastEvent => ({ at, kind: 'link_up', peer });
   const nodes = [
@@ -188,7 +188,7 @@ Judge('takes nodes that are restarted one after the other for no lost link', () 
   assert.equal(new Set(judge(nodes, 1000, 10_000).incidents.map(({ kind }) => kind)), new Set(['node_away']));
 });
 
-Judge('explains a hand-over by no stop that is over', () => {
+Judge('does not blame a leadership transfer on an earlier shutdown', () => {
   const end: PastEvent = { at: 5000, kind: 'steps_down', epoch: epoch(2, 2), why: 'handed_over' };
   const nodes = [
     past(1, [led(1, 500, 1, 1), led(1, 4000, 2, 2), led(1, 5020, 3, 3)]),
@@ -199,7 +199,7 @@ Judge('explains a hand-over by no stop that is over', () => {
   assert.equal(found, [{ kind: 'handed_over', node: 2, to: 3 }]);
 });
 
-/** What is said of writes at node 1, which took so long in the second from 3000 on. */
+/** The sentences about writes at node 1 that took `ms` during the second that starts at 3000. */
 function ofWrites(ms: number, events: readonly PastEvent[], waiting = 0): readonly string[] {
   const reads = { done: 0, failed: 0, waiting: 0, p50_ms: null, p99_ms: null, max_ms: null };
   const writes = { done: 1, failed: 0, waiting, p50_ms: ms, p99_ms: ms, max_ms: ms };
@@ -208,19 +208,19 @@ function ofWrites(ms: number, events: readonly PastEvent[], waiting = 0): readon
   return incidents.filter(({ kind }) => kind === 'writes').map((one) => sentence(one));
 }
 
-Judge('names slow writes though all of a short time was slow, where something explains them', () => {
+Judge('reports slow writes even if the whole short period was slow, provided that something explains them', () => {
   assert.equal(ofWrites(310, [{ at: 2000, until: 5000, kind: 'link_slow', peer: 3, ms: 300 }]), [
     'writes at 1 took up to 310 ms: answers between 1 and 3 took up to 300 ms',
   ]);
   assert.equal(ofWrites(310, []), [], 'as across an ocean');
 });
 
-Judge('explains a wait behind a restart by the start, not by the stop', () => {
+Judge('blames a wait after a restart on the start, not on the shutdown', () => {
   const restart: PastEvent[] = [{ at: 2000, kind: 'stopping' }, { at: 2900, kind: 'started' }, led(1, 3400, 1, 3)];
   assert.equal(ofWrites(500, restart), ['writes at 1 took up to 500 ms: 1 had only just started']);
 });
 
-Judge('does not give a wait that goes on for the whole one', () => {
+Judge('marks the duration of an ongoing wait as incomplete', () => {
   assert.match(ofWrites(2000, [], 1)[0] ?? '', 'took up to 2.0 s so far');
 });
 

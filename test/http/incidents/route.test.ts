@@ -1,4 +1,4 @@
-/** `GET /incidents`: what clients waited, what peers tell, and what cannot be asked. */
+/** `GET /incidents`: client latencies, the histories of peers, and invalid queries. */
 import { deflateRawSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -28,7 +28,7 @@ const told = (peer: number, text: string): PastOfPeer => ({
 
 const diary = aDiary();
 Route(
-  'says what clients had, failures too, and not what was their own fault',
+  'reports successful and failed requests, but not client errors',
   inWorld(
     async ({ port, node }) => {
       await call(port, '/', { body: '{"message":"tea"}' });
@@ -42,7 +42,7 @@ Route(
       const sum = (calls: 'writes' | 'reads', what: 'done' | 'failed'): number =>
         (own?.slices ?? []).reduce((total, slice) => total + slice[calls][what], 0);
       assert.equal([sum('writes', 'done'), sum('writes', 'failed'), sum('reads', 'done')], [1, 1, 1]);
-      // A moment later it is judged, too.
+      // A moment later, the failed write shows up as an incident too.
       const wait = await until('the failed write', async () =>
         (await asked(port)).incidents.find(({ kind }) => kind === 'writes'),
       );
@@ -53,7 +53,7 @@ Route(
 );
 
 Route(
-  "puts what peers tell on its own clock, and calls nonsense none of this release's",
+  'converts peer histories to its own clock, and treats an unreadable one as coming from an older release',
   inWorld(async ({ port, node }) => {
     const at = Date.now();
     const past = {
@@ -80,7 +80,7 @@ Route(
 );
 
 Route(
-  'names what is wrong with a time',
+  'explains what is wrong with an invalid time',
   inWorld(async ({ port }) => {
     const { from, to } = await asked(port, '?since=3h');
     assert.is(to - from, 3 * 3_600_000);
@@ -103,7 +103,7 @@ Route(
 );
 
 Route(
-  'is protected like all that shows anything of the log',
+  'requires the token, like everything else that reveals anything about the log',
   inWorld(
     async ({ port }) => {
       assert.is((await call(port, '/incidents')).status, 401);

@@ -1,4 +1,4 @@
-/** The page at /dashboard: where it is, what it may do, and how long it is kept. */
+/** The /dashboard page: its paths, its security policy, and its caching. */
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const Dashboard = suite('dashboard');
 const page =
   '<!doctype html><title>built</title><script type="module" src="/dashboard/assets/main-ABCD2345.js"></script>';
 
-/** Of an open file of this process; none, when it has been closed meanwhile. */
+/** The path behind one of this process's file descriptors, or undefined if it has been closed meanwhile. */
 function fileOf(descriptor: string): string | undefined {
   try {
     return readlinkSync(`/proc/self/fd/${descriptor}`);
@@ -20,7 +20,7 @@ function fileOf(descriptor: string): string | undefined {
   }
 }
 
-/** A server of a built page, as the build leaves it. */
+/** Runs a server on a directory that looks like the output of the dashboard's build. */
 async function withPage(body: (world: HttpWorld, folder: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'dashboard-'));
   mkdirSync(join(folder, 'ui', 'assets'), { recursive: true });
@@ -40,7 +40,7 @@ async function withPage(body: (world: HttpWorld, folder: string) => Promise<void
   }
 }
 
-Dashboard('is the page, with a slash at the end and without, and is asked about each time', () =>
+Dashboard('is served with or without a trailing slash, and is revalidated each time', () =>
   withPage(async ({ port }, folder) => {
     for (const path of ['/dashboard', '/dashboard/', '/dashboard?lang=es']) {
       const { status, headers, body } = await call(port, path);
@@ -57,7 +57,7 @@ Dashboard('is the page, with a slash at the end and without, and is asked about 
     assert.equal([head.status, head.body.length], [200, 0]);
   }),
 );
-Dashboard('may load and speak with its own node alone', () =>
+Dashboard('may load from and connect to its own node only', () =>
   withPage(async ({ port }) => {
     for (const path of ['/dashboard', '/dashboard/assets/main-ABCD2345.js', '/dashboard/icon.svg']) {
       const { status, headers } = await call(port, path);
@@ -78,7 +78,7 @@ Dashboard('may load and speak with its own node alone', () =>
     assert.not.match(String(odd.headers['content-security-policy']), /script-src/);
   }),
 );
-Dashboard('holds no file open for those who take it slowly, and reads it again when it has changed', () =>
+Dashboard('keeps no file open for slow clients, and rereads a file that has changed', () =>
   withPage(async ({ port }, folder) => {
     const path = join(folder, 'icon.svg');
     writeFileSync(path, 'x'.repeat(20_000_000));
@@ -95,7 +95,7 @@ Dashboard('holds no file open for those who take it slowly, and reads it again w
     assert.is(String((await call(port, '/dashboard/icon.svg')).body), 'short');
   }),
 );
-Dashboard('keeps files with a digest in their names for ever, and no others', () =>
+Dashboard('lets clients cache a file forever only if its name contains a digest', () =>
   withPage(async ({ port }) => {
     const main = await call(port, '/dashboard/assets/main-ABCD2345.js');
     assert.equal(
@@ -109,7 +109,7 @@ Dashboard('keeps files with a digest in their names for ever, and no others', ()
     assert.equal([again.status, again.body.length], [304, 0]);
   }),
 );
-Dashboard('gives nothing away but its files', () =>
+Dashboard('serves nothing but its own files', () =>
   withPage(async ({ port }) => {
     for (const path of [
       '/dashboard/nothing.js',
@@ -136,7 +136,7 @@ Dashboard('gives nothing away but its files', () =>
     assert.is((await call(port, '/dashboard', { method: 'POST', body: '{}' })).status, 404);
   }),
 );
-Dashboard('is where a browser that asks for / is led, and nobody else', () =>
+Dashboard('is where browsers, and no other clients, are redirected from /', () =>
   withPage(async ({ port }) => {
     const browser = await call(port, '/?lang=es', {
       headers: { Accept: 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8' },
@@ -149,7 +149,7 @@ Dashboard('is where a browser that asks for / is led, and nobody else', () =>
   }),
 );
 Dashboard(
-  'says how to build it where it was not built',
+  'explains how to build it if it has not been built',
   inWorld(
     async ({ port }) => {
       const browser = { headers: { Accept: 'text/html,*/*;q=0.8' } };
@@ -163,7 +163,7 @@ Dashboard(
     { dashboardFolder: '/nonexistent/ui' },
   ),
 );
-Dashboard('is counted by a bounded name', () =>
+Dashboard('is counted in the metrics under one route label', () =>
   withPage(async ({ port }) => {
     for (const path of ['/dashboard', '/dashboard/icon.svg', '/dashboard/x1', '/dashboard/x2']) await call(port, path);
     const text = String((await call(port, '/metrics', { headers: { Accept: 'text/plain' } })).body);

@@ -1,4 +1,4 @@
-/** Many viewers, and some that never read: what they may cost. */
+/** The cost of many viewers, some of which never read. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { inWorld, RawClient, until } from '../../support/httpWorld.ts';
@@ -16,7 +16,7 @@ const aStory = (lamport: number) => ({
   epoch: 1,
   leader: 8001,
 });
-/** About 128 KiB, and nothing of it was said before. */
+/** A view of about 128 KiB whose content is all new. */
 const bigView = (seq: number) => ({
   ageMs: 0,
   view: aView({
@@ -27,7 +27,7 @@ const bigView = (seq: number) => ({
 });
 
 Flood(
-  'skips a viewer that never reads, tells it what it missed, and serves the others all the while',
+  'skips ticks for a viewer that does not read, tells it how many it missed, and keeps serving the others',
   inWorld(
     async ({ port, node, url }) => {
       const good = (await new LiveClient(port).opened()).want();
@@ -55,7 +55,7 @@ Flood(
   ),
 );
 Flood(
-  'drops a viewer that takes nothing for long',
+  'drops a viewer that reads nothing for a long time',
   inWorld(
     async ({ port, node, lines }) => {
       const client = await new RawClient(port).opened();
@@ -90,7 +90,7 @@ Flood(
     let writes = 0;
     const begun = performance.now();
     const lasted = (ms: number): boolean => performance.now() - begun >= ms;
-    // As long as it takes for both: ticks without end, and writes between them.
+    // Run long enough to see both a steady stream of ticks and writes between them.
     while (!lasted(30_000) && !(lasted(2_500) && writes > 20)) {
       const { status } = await fetch(`${url}/?message=x`, { method: 'POST' });
       assert.is(status, 200);
@@ -100,7 +100,7 @@ Flood(
     clearInterval(showing);
     const grownMib = (process.memoryUsage().rss - before) / 1024 / 1024;
     assert.ok(writes > 20, `${writes} writes`);
-    // Both ends are in this process. Ten that take nothing may have a megabyte each, and kernels their buffers.
+    // Both ends are in this process. Each of the ten stalled viewers may hold a megabyte, plus the kernel's buffers.
     assert.ok(grownMib < 250, `${Math.round(grownMib)} MiB more`);
     for (const viewer of viewers) viewer.hangUp();
     await until(() => node.watchers.size === 0, 'the end of the watch');

@@ -1,4 +1,4 @@
-/** The stream of inspection: whom it is for, what it costs when nobody listens, and what it drops. */
+/** The inspection stream: who may open it, what it costs without listeners, and what it drops. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
@@ -23,7 +23,7 @@ function aListener(port: number, headers: Record<string, string> = {}) {
   return { socket, said, ended: () => ended };
 }
 
-/** Actors that do something when they are told to. */
+/** Fake actors that emit an event when the test asks them to. */
 class ByHand {
   readonly takers = new Set<(make: () => object) => void>();
   made = 0;
@@ -42,7 +42,7 @@ class ByHand {
 }
 
 Inspect(
-  'is not there where it is not switched on',
+  'does not exist unless it is switched on',
   inWorld(async ({ port }) => {
     const listener = aListener(port);
     await until(() => listener.ended() !== undefined, 'a refusal');
@@ -52,7 +52,7 @@ Inspect(
 
 const actors = new ByHand();
 Inspect(
-  'is for this machine and no page of another site; attached only while somebody listens',
+  'is only for local, same-origin clients, and is attached only while one listens',
   inWorld(
     async ({ port, url }) => {
       for (const [headers, status] of [
@@ -86,7 +86,7 @@ Inspect(
 );
 
 Inspect(
-  'drops what is too much unmade, and says how many',
+  'drops excess events without building them, and reports how many',
   inWorld(
     async ({ port }) => {
       const listener = aListener(port);
@@ -96,7 +96,7 @@ Inspect(
       assert.ok(actors.made <= 3000, `${actors.made} were made`);
       const told = (): number => listener.said.reduce((sum, { dropped }) => sum + Number(dropped ?? 0), 0);
       await until(() => {
-        actors.happen(); // The next one that is made says it.
+        actors.happen(); // The next event that is sent carries the count.
         return told() > 40_000;
       }, 'how many');
       listener.socket.pause();
@@ -110,7 +110,7 @@ Inspect(
   ),
 );
 
-Inspect('lets few in, and ends with the node', async () => {
+Inspect('admits only a few listeners, and closes when the node stops', async () => {
   const { anHttpWorld } = await import('../../support/httpWorld.ts');
   const world = await anHttpWorld({ inspect: actors.inspect });
   const all = Array.from({ length: 4 }, () => aListener(world.port));

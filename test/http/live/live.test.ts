@@ -1,4 +1,4 @@
-/** The feed of the dashboard: what a viewer gets, and what is refused at its door. */
+/** The dashboard's live feed: what a viewer receives, and which connections are refused. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeView } from '../../../actors/observation.ts';
@@ -12,7 +12,7 @@ const seen = (view: NodeView, ageMs = 0) => ({ ageMs, view });
 const Live = suite('live feed');
 
 Live(
-  'says hello, then ticks with what is new, and nothing before it is asked',
+  'sends a hello, then ticks with what is new, but only once the viewer has subscribed',
   inWorld(async ({ port, node, http }) => {
     const client = await new LiveClient(port).opened();
     const { hello } = client;
@@ -40,7 +40,7 @@ Live(
   }),
 );
 Live(
-  'passes on each view once, however often the node shows it',
+  'forwards each view once, however often the node reports it',
   inWorld(async ({ port, node }) => {
     const client = (await new LiveClient(port).opened()).want();
     await until(() => node.watchers.size === 1, 'a watch');
@@ -57,7 +57,7 @@ Live(
   }),
 );
 Live(
-  'ticks at most ten times a second, and rarer where that is wanted',
+  'ticks at most ten times a second, and less often on request',
   inWorld(async ({ port, node }) => {
     const quick = (await new LiveClient(port).opened()).want();
     const slow = (await new LiveClient(port).opened()).want({ everyMs: 1000 });
@@ -82,7 +82,7 @@ Live(
   }),
 );
 Live(
-  'asks for what somebody wants, and gives it to nobody else',
+  'collects what any viewer wants, and sends it only to those viewers',
   inWorld(
     async ({ port, node }) => {
       const one = (await new LiveClient(port).opened()).want();
@@ -112,7 +112,7 @@ Live(
   ),
 );
 Live(
-  'says where people reach the nodes, as far as it was told',
+  'sends the public URLs of the nodes, where it knows them',
   inWorld(
     async ({ port }) => {
       const client = await new LiveClient(port).opened();
@@ -123,7 +123,7 @@ Live(
   ),
 );
 Live(
-  'tells each story once; who was away, or looked at something else, gets all of them',
+  'sends each event once, and the full list to a viewer that is new or was paused',
   inWorld(async ({ port, node }) => {
     const story = (...times: readonly number[]) =>
       times.map((wallMs) => ({ wallMs, lamport: wallMs, event: 'leads', words: 'it leads', epoch: 1, leader: 8001 }));
@@ -157,7 +157,7 @@ Live(
   }),
 );
 Live(
-  'sends messages only to whoever shows them; violations to everybody',
+  'sends messages only to viewers that show them, but violations to all',
   inWorld(async ({ port, node }) => {
     const one = (await new LiveClient(port).opened()).want();
     const other = (await new LiveClient(port).opened()).want({ messages: false });
@@ -174,7 +174,7 @@ Live(
   }),
 );
 Live(
-  'sends of the messages of a peer only those that its own node has not reached, and violations',
+  "sends a peer's messages only if its own node does not have them yet, or if they are violations",
   inWorld(async ({ port, node, url }) => {
     for (let i = 0; i < 3; i++) await fetch(`${url}/?message=x`, { method: 'POST' });
     const client = (await new LiveClient(port).opened()).want();
@@ -188,7 +188,7 @@ Live(
   }),
 );
 Live(
-  'shows the inside of the actors only where that is switched on',
+  'exposes actor internals only if that is switched on',
   inWorld(async ({ port, node }) => {
     const client = (await new LiveClient(port).opened()).want({ actors: true });
     await until(() => node.watchers.size === 1, 'a watch');
@@ -199,12 +199,12 @@ Live(
 );
 Live.run();
 
-// -------------------------------------------------------------------------------------------------------- the door
+// ----------------------------------------------------------------------------------------------------- connections
 
-const Door = suite('door of the feed');
+const Door = suite('live feed server');
 
 Door(
-  'is closed, with a reason, for whoever says something else',
+  'closes the connection with a reason after an invalid message',
   inWorld(async ({ port, node }) => {
     for (const [said, code, reason] of [
       ['{"type":"send"}', 1008, 'unknown type "send"'],
@@ -227,7 +227,7 @@ Door(
   }),
 );
 Door(
-  'is closed for pages of other sites, unless they are allowed, and for foreign names',
+  'refuses foreign hosts, and pages of other sites unless they are allowed',
   inWorld(
     async ({ port }) => {
       const refused = async (headers: Record<string, string>): Promise<number | undefined> => {
@@ -245,7 +245,7 @@ Door(
   ),
 );
 Door(
-  'lets so many in, and says to a plain request what it is',
+  'limits the number of viewers, and answers a plain request with 426',
   inWorld(
     async ({ port, url }) => {
       const both = await Promise.all([new LiveClient(port).opened(), new LiveClient(port).opened()]);
@@ -269,7 +269,7 @@ Door(
     { limits: { maxViewers: 2 } },
   ),
 );
-Door('says 1001 when the node stops, and keeps points while nobody looks', async () => {
+Door('closes with 1001 when the node stops, and records chart points even without viewers', async () => {
   const { anHttpWorld } = await import('../../support/httpWorld.ts');
   const world = await anHttpWorld();
   const client = await new LiveClient(world.port).opened();
@@ -282,12 +282,12 @@ Door('says 1001 when the node stops, and keeps points while nobody looks', async
   await later.ends();
   await stopped;
 });
-Door('keeps no latency that nobody measured: the leader measures it, and says it while somebody looks', async () => {
+Door('records only measured latencies: the leader measures them, and shares them while a viewer is watching', async () => {
   const { anHttpWorld } = await import('../../support/httpWorld.ts');
   const world = await anHttpWorld();
   const { node } = world;
   node.metricsPatch = { averageLatencyMs: 0, p95LatencyMs: 0 };
-  /** Asks until there are more than so many. */
+  /** Polls until the history has more than `count` points. */
   const pointsBehind = async (count: number) => {
     for (;;) {
       const client = await new LiveClient(world.port).opened();
@@ -307,7 +307,7 @@ Door('keeps no latency that nobody measured: the leader measures it, and says it
   const metrics = { ...aView().metrics, averageMs: 1.25, p95Ms: 4 };
   let seq = 0;
   const showing = setInterval(() => node.show(seen(aView({ node: 8002, seq: ++seq, metrics }))), 50);
-  // To open and show may have taken a second or two: of the points since then the second is surely of a time that was shown.
+  // Connecting and showing may have taken a second or two. The second point after this one surely covers a watched period.
   const since = await pointsBehind(0);
   const watched = await pointsBehind(since.length + 1);
   clearInterval(showing);

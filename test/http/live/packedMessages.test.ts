@@ -1,4 +1,4 @@
-/** Messages on their way to a page: nothing is lost, and little is said twice. */
+/** Packing messages for the dashboard loses nothing and repeats little. */
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -12,7 +12,7 @@ const wire = (messages: readonly MessageView[]): string => JSON.stringify(packed
 const arrived = (messages: readonly MessageView[]) => unpackedMessages(JSON.parse(wire(messages)));
 
 const whole = fc.maxSafeNat();
-/** As nodes say them, with a finer clock than ours, and whatever else is a number. */
+/** Timestamps as nodes produce them, timestamps from a finer clock, and arbitrary numbers. */
 const seconds = fc.oneof(
   fc.nat(4_000_000_000_000).map((ms) => ms / 1000),
   fc.nat(4_000_000_000_000_000).map((us) => us / 1_000_000),
@@ -34,11 +34,11 @@ const aMessage = fc
   )
   .map(([rest, text, cutFrom]): MessageView => ({ ...rest, content: text, bytes: cutFrom ?? Buffer.byteLength(text) }));
 
-Packed('arrive as they were, in any order and whatever is in them (P1)', () => {
+Packed('survive a round trip in any order and with any content', () => {
   holds(fc.property(fc.array(aMessage), (messages) => assert.equal(arrived(messages), messages)));
 });
 
-Packed('arrive as they were beside one whose time is finer than a millisecond (P1)', () => {
+Packed('survive a round trip next to one whose timestamp is finer than a millisecond', () => {
   const rest = { origin: 1, content: 'größer', bytes: 8, violation: false };
   const times = [
     1_795_478_263.081, -0.003, 9_007_199_254_740.99, 1_795_478_263.081_25, 1_795_478_263.082, 5e-324, 1e300, 0.001,
@@ -53,7 +53,7 @@ Packed('arrive as they were beside one whose time is finer than a millisecond (P
   assert.equal(arrived(messages), messages);
 });
 
-Packed('of a log under load cost little more than their contents (P2)', () => {
+Packed('from a log under load take little more space than their contents', () => {
   const text = '.'.repeat(100);
   const messages = Array.from({ length: 50 }, (_, i) => ({
     id: 5319 + 2 * i,

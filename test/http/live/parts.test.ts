@@ -1,4 +1,4 @@
-/** The parts of the live feed: history, merging, what is wanted. */
+/** The parts of the live feed: history, merging of views, and subscriptions. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeView, TraceEvent } from '../../../actors/observation.ts';
@@ -12,7 +12,7 @@ import { aMessage, anEvent, aTrace, aView, idsOf } from '../../support/liveClien
 
 const Parts = suite('parts of the feed');
 
-Parts('a want is bounded in every member', () => {
+Parts('every member of a subscription is validated', () => {
   const good = { type: 'want', everyMs: 100, trace: true, actors: false, oneOf: 7 };
   assert.equal(parseWant(JSON.stringify(good)), { ...good, messages: true });
   assert.equal(parseWant(JSON.stringify({ ...good, messages: false })), { ...good, messages: false });
@@ -35,10 +35,10 @@ Parts('a want is bounded in every member', () => {
   const long = parseWant(JSON.stringify({ type: 'x'.repeat(900) }));
   assert.ok(typeof long === 'string' && long.length < 100, 'it fits into a close frame');
 });
-Parts('a pace is one of few, and never quicker than asked', () => {
+Parts('the tick interval is one of a few values, and never shorter than requested', () => {
   assert.equal([0, 100, 101, 999, 10_000].map(paceOf), [0, 100, 200, 1000, 10_000]);
 });
-Parts('views that are put together lose no number, and say what they left out', () => {
+Parts('merged views keep their counts, and report what they dropped', () => {
   const first = aView({ messages: { count: 60, shown: [aMessage(1), aMessage(2)] }, trace: aTrace(1, 2) });
   const second = aView({ seq: 2, messages: { count: 1, shown: [aMessage(61)] }, trace: aTrace(3) });
   const both = mergeViews(first, second);
@@ -51,7 +51,7 @@ Parts('views that are put together lose no number, and say what they left out', 
   assert.equal([cut.trace?.events.length, cut.trace?.dropped], [200, 100]);
   assert.equal(mergeViews(first, aView({ boot: 2 })).messages.count, 0);
 });
-Parts('violations come through: two full views as one, and the history, leave out others first', () => {
+Parts('merged views and the history drop other messages before they drop violations', () => {
   const wrong = new Set([3, 7, 60]);
   const shown = (from: number, isWrong = (id: number) => wrong.has(id)) =>
     Array.from({ length: 50 }, (_, i) => ({ ...aMessage(from + i), violation: isWrong(from + i) }));
@@ -68,7 +68,7 @@ Parts('violations come through: two full views as one, and the history, leave ou
   const half = unpackedMessages(history.read().messages).filter(({ violation }) => !violation);
   assert.is(half.length, historyMessages / 2, 'however many are wrong, others have half of the room');
 });
-Parts('history is bounded, and takes the messages of its own node alone', () => {
+Parts('the history is bounded, and keeps only the messages of its own node', () => {
   const history = new History(8001);
   for (let i = 1; i <= historyPoints + 5; i++) history.addPoint([i, 0, 0, 0]);
   for (let i = 1; i <= historyMessages + 5; i++) {
@@ -81,7 +81,7 @@ Parts('history is bounded, and takes the messages of its own node alone', () => 
   assert.equal(trace.map(([node, { events }]) => [node, events.length]), [[8001, historyTraceEvents]]); // biome-ignore format: one line
 });
 const tracedIn = (history: History) => history.read().trace.flatMap(([node, trace]) => unpacked(node, trace));
-Parts('a trace is packed without losing anything, in a fifth of the bytes', () => {
+Parts('a trace is packed losslessly into a fifth of its size', () => {
   const epoch = 65_536 * 3 + 8003;
   const startMs = 1_795_418_878_123;
   const frames = Array.from({ length: 100 }, (_, i): TraceEvent => {
@@ -123,7 +123,7 @@ Parts('a trace is packed without losing anything, in a fifth of the bytes', () =
   const { frame: _frame, ...nameless } = strange;
   assert.equal(unpacked(8003, packed(8003, [strange])), [nameless], 'what a peer makes up is no frame');
 });
-Parts('elections and faults outlive thousands of frames about messages, in a tick and in the history', () => {
+Parts('elections and faults survive thousands of replication frames, in a tick and in the history', () => {
   const frame = { kind: 'send' as const, what: 'append', group: 'replication' as const };
   const flood = (from: number, count: number) => {
     const events = Array.from({ length: count }, (_, i) => ({ ...anEvent(from + i), ...frame }));
@@ -142,7 +142,7 @@ Parts('elections and faults outlive thousands of frames about messages, in a tic
   assert.is(history.read().trace[0]?.[1].boot, 2, 'a page would take another life for a restart');
   assert.is(tracedIn(history).length, 3, 'numbers begin anew with each life');
 });
-Parts('the stories of a node go on over its restarts', () => {
+Parts("a node's events are kept across its restarts", () => {
   const history = new History(8001);
   const story = (event: string, wallMs = 1): NodeView['story'] => [
     { wallMs, lamport: 1, event, words: event, epoch: 1, leader: null } as NodeView['story'][number],

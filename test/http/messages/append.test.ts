@@ -1,4 +1,4 @@
-/** Append streams: what is written, and what is answered. */
+/** Append streams: what they write, and what they acknowledge. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
@@ -25,7 +25,7 @@ const textsOf = (contents: readonly Buffer[]): string[] => contents.map(String);
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 Streams(
-  'write frames in their order, joined, and answer each once, in that order',
+  'batch frames into writes, and acknowledge each frame once, in order',
   inWorld(async (world) => {
     const client = await open(world);
     const sent = numbers(3000);
@@ -49,7 +49,7 @@ Streams(
   }),
 );
 Streams(
-  'take text and binary frames, fragments and the empty message',
+  'accept text, binary and fragmented frames, and the empty message',
   inWorld(async (world) => {
     const client = await open(world);
     client.send('grüße', Buffer.from('as bytes €'), '');
@@ -62,7 +62,7 @@ Streams(
 Streams(
   'join no more than 48 KiB and 10,000 messages into a write',
   inWorld(async (world) => {
-    world.node.refusing = trouble('OVERLOADED'); // So that all that comes waits for one turn.
+    world.node.refusing = trouble('OVERLOADED'); // This makes all frames wait for the same turn.
     const client = await open(world);
     client.send(...new Array<string>(8).fill('x'.repeat(20_000)));
     client.send(...new Array<string>(12_000).fill(''));
@@ -77,7 +77,7 @@ Streams(
   }),
 );
 Streams(
-  'take batches: each frame one write, answered together where they follow on each other',
+  'accept batches as one write per frame, and acknowledge consecutive ones together',
   inWorld(async (world) => {
     const client = await open(world, '?format=ndjson');
     client.send('"a"\n{"message":"b"}\n', '"c"', '"d"\n\n"e"\n"f"');
@@ -92,7 +92,7 @@ Streams(
   }),
 );
 Streams(
-  'say in a line of its own what does not follow on what is before it',
+  'start a new acknowledgement line where ids are not consecutive',
   inWorld(async (world) => {
     const { node } = world;
     node.judge = ({ key }) => {
@@ -113,7 +113,7 @@ Streams(
   }),
 );
 Streams(
-  'wait for a slow one before they answer those behind it',
+  'wait for a slow write before they acknowledge later ones',
   inWorld(async (world) => {
     const { node } = world;
     await (await open(world, '?session=s&from=2')).send('two').finish();
@@ -133,7 +133,7 @@ Streams(
   }),
 );
 Streams(
-  'with a session make each frame a write with its own key, and double nothing when they go on',
+  'with a session give each frame its own key, and duplicate nothing when they resume',
   inWorld(async (world) => {
     const first = await open(world, '?session=order%3A7');
     await first.send(...numbers(5)).finish();
@@ -148,7 +148,7 @@ Streams(
   }),
 );
 Streams(
-  'say since when the keys of their frames are used, up to the last one that was sent before',
+  'pass `since` on for resent frames only',
   inWorld(async (world) => {
     await (await open(world, '?session=s&from=2&since=7&sent=3')).send('2', '3', '4').finish();
     await (await open(world, '?session=t&since=7')).send('1').finish();
@@ -159,7 +159,7 @@ Streams(
   }),
 );
 Streams(
-  'number their frames from where they are told',
+  'number their frames starting at `from`',
   inWorld(async (world) => {
     const { lines } = await (await open(world, '?from=1000')).send('a', 'b').finish();
     assert.is(lines[0]?.first_id, 1);
@@ -167,7 +167,7 @@ Streams(
   }),
 );
 Streams(
-  'pass the time that a write may take, and the token until it is reached',
+  'pass on the timeout, and the Lamport token until the node has reached it',
   inWorld(async (world) => {
     world.node.fill(numbers(5));
     const client = await open(world, '?timeout=25000&session=s', { 'Lamport-Time': '6' });
@@ -185,7 +185,7 @@ Streams(
   }),
 );
 Streams(
-  'are counted, with their frames, and leave nothing open behind them',
+  'and their frames are counted in the metrics, and leave nothing open',
   inWorld(async (world) => {
     const metric = async (name: string): Promise<number> => {
       const text = await (await fetch(`${world.url}/metrics`, { headers: { accept: 'text/plain' } })).text();
@@ -211,7 +211,7 @@ Streams(
 // -------------------------------------------------------------------------------------------------------- failures
 
 Failures(
-  'answer what came before the first failure, say what it was, and end',
+  'acknowledge the frames before the first failure, report it, and close',
   inWorld(async (world) => {
     const { node } = world;
     node.judge = ({ key }) => (key?.key === 's:3' ? trouble('DISK_FULL') : undefined);
@@ -231,12 +231,12 @@ Failures(
   }),
 );
 Failures(
-  'call the outcome unknown where something behind the failure may have been done',
+  'report an unknown outcome if a frame after the failure may have been committed',
   inWorld(async (world) => {
     const { node } = world;
     node.judge = ({ key, lane }) => {
       if (key?.key !== 's:1') return undefined;
-      Object.assign(node.appends[1] as object, { lane: undefined }); // It was on its way before its lane failed.
+      Object.assign(node.appends[1] as object, { lane: undefined }); // It was already in flight when its lane failed.
       assert.type(lane, 'object');
       return trouble('KEY_REUSED');
     };
@@ -252,7 +252,7 @@ Failures(
   }),
 );
 Failures(
-  'say so when a session is used for other messages',
+  'report KEY_REUSED if a session is reused for other messages',
   inWorld(async (world) => {
     await (await open(world, '?session=s')).send('one').finish();
     const { code, failure } = await (await open(world, '?session=s')).send('another').closed;
@@ -260,7 +260,7 @@ Failures(
   }),
 );
 Failures(
-  'refuse what is no message, behind what came before it',
+  'refuse an invalid frame after acknowledging the earlier ones',
   inWorld(async (world) => {
     for (const [query, frame, code, name] of [
       ['', Buffer.from([0xff, 0xff]), 1008, 'NOT_UTF8'],
@@ -291,7 +291,7 @@ Failures(
   }),
 );
 Failures(
-  'end behind what came well when a frame breaks the rules of WebSockets',
+  'close after acknowledging the valid frames if one violates the WebSocket protocol',
   inWorld(async ({ port, node }) => {
     const bare = Buffer.from([0x81, 0x01, 0x61]); // Not masked.
     for (const bytes of [bare, frameOf('x', { opcode: 3 }), frameOf('x', { opcode: 0 })]) {
@@ -305,7 +305,7 @@ Failures(
   }),
 );
 Failures(
-  'refuse a token that nobody can have seen',
+  'refuse a Lamport token that no node can have issued',
   inWorld(async (world) => {
     const client = await open(world, '', { 'Lamport-Time': '9007199254740991' });
     const { code, failure } = await client.send('a').closed;
@@ -313,7 +313,7 @@ Failures(
   }),
 );
 Failures(
-  'tell a bug as one, and in the log what it was',
+  'report a bug as INTERNAL, and log its details',
   inWorld(async (world) => {
     world.node.bug = new Error('by order of the test');
     const { code, failure } = await (await open(world)).send('a').closed;
@@ -322,7 +322,7 @@ Failures(
   }),
 );
 Failures(
-  'write what a client sent that then goes without a word',
+  'still write the frames of a client that disconnects abruptly',
   inWorld(async (world) => {
     const client = await open(world);
     client.send('a', 'b');

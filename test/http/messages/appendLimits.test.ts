@@ -1,4 +1,4 @@
-/** Append streams under pressure: what a client, a node or a stop may do to them, and what that costs. */
+/** Append streams under pressure: backpressure, timeouts and shutdown. */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { suite } from 'uvu';
@@ -9,15 +9,15 @@ import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts'
 import { pause, standStill } from '../../support/waiting.ts';
 
 const Pressure = suite('append streams under pressure');
-const Patience = suite('append streams and patience');
-const Stop = suite('append streams at the stop');
+const Patience = suite('append streams with slow clients');
+const Stop = suite('append streams at shutdown');
 const mebibyte = 1024 * 1024;
 
 const turns = async (count: number): Promise<void> => {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setImmediate(resolve));
 };
 
-/** A client, and its socket at the server. */
+/** Opens a client, and also returns the server's end of its socket. */
 async function open(world: HttpWorld, query = ''): Promise<{ client: StreamClient; socket: Socket }> {
   const accepted = once(world.http.server, 'connection');
   const client = await new StreamClient(world.port, query).opened();
@@ -25,7 +25,7 @@ async function open(world: HttpWorld, query = ''): Promise<{ client: StreamClien
   return { client, socket };
 }
 
-/** Until nothing more has been read for a while. */
+/** Waits until the server has read nothing for a while. */
 async function readingStopped(socket: Socket): Promise<number> {
   for (let read = -1; read !== socket.bytesRead; ) {
     read = socket.bytesRead;
@@ -66,7 +66,7 @@ Pressure(
       const { client, socket } = await open(world, '?session=s');
       for (let i = 0; i < 30_000; i++) client.send('a');
       await readingStopped(socket);
-      // What one read brings is taken as a whole: 64 KiB of frames of 7 bytes.
+      // One socket read is always processed whole, and that is up to 64 KiB of 7-byte frames.
       assert.ok(framesAsked(world) >= 100 && framesAsked(world) < 100 + 10_000, `${framesAsked(world)} frames`);
       world.node.release();
       assert.is((await client.finish()).lines.at(-1)?.n, 30_000);
@@ -75,7 +75,7 @@ Pressure(
   ),
 );
 Pressure(
-  'let one frame through, however large and however tight their limits',
+  'let one frame through, however large it is and however tight the limits are',
   inWorld(
     async (world) => {
       const { client } = await open(world, '?format=ndjson');
@@ -89,7 +89,7 @@ Pressure(
   ),
 );
 Pressure(
-  'wait while the node is overloaded, and read no more meanwhile',
+  'stop reading and wait while the node is overloaded',
   inWorld(async (world) => {
     world.node.refusing = trouble('OVERLOADED');
     const { client, socket } = await open(world);
@@ -102,7 +102,7 @@ Pressure(
   }),
 );
 Pressure(
-  'give up when an overload lasts as long as a write may take',
+  'give up if an overload outlasts the write timeout',
   inWorld(async (world) => {
     world.node.refusing = trouble('OVERLOADED');
     world.node.writeTrouble = trouble('OVERLOADED');
@@ -115,10 +115,10 @@ Pressure(
   }),
 );
 Pressure(
-  'stop reading from a client that does not read its answers, and cut it off in the end',
+  'stop reading from a client that does not read its acknowledgements, and eventually disconnect it',
   inWorld(
     async (world) => {
-      // So that no two answers are one line.
+      // Insert other messages, so that no two acknowledgements share a line.
       world.node.judge = () => {
         world.node.fill(['between']);
         return undefined;
@@ -127,7 +127,7 @@ Pressure(
       const client = new RawClient(world.port).say(handshake('/append?session=s'));
       const [socket] = (await accepted) as [Socket];
       await client.hears(/101 Switching/);
-      socket.cork(); // As if the client had taken all that the system holds for it: that is megabytes.
+      socket.cork(); // Simulates full kernel buffers, which would take megabytes to fill.
       const block = Buffer.concat(Array.from({ length: 1000 }, () => frameOf('m')));
       for (let sent = 0; sent < 100; sent++) client.say(block);
       let waiting = 0;
@@ -144,10 +144,10 @@ Pressure(
   ),
 );
 
-// -------------------------------------------------------------------------------------------------------- patience
+// ---------------------------------------------------------------------------------------------------- slow clients
 
 Patience(
-  'keep a silent client that lives, for as long as it likes, and end one that died',
+  'keep an idle client for as long as it answers pings, and disconnect a dead one',
   inWorld(
     async (world) => {
       const { client: alive } = await open(world);
@@ -158,11 +158,11 @@ Patience(
       assert.is(alive.isClosed, false);
       assert.is((await alive.send('still here').finish()).lines[0]?.n, 1);
     },
-    { limits: { heartbeatMs: 400 } }, // The client that lives is in this process: it answers only when the loop comes round.
+    { limits: { heartbeatMs: 400 } }, // The live client shares our event loop, so its pongs can be late.
   ),
 );
 Patience(
-  'do not take a client for dead that they do not read from',
+  'do not consider a client dead while they are not reading from it',
   inWorld(
     async (world) => {
       world.node.holding = true;
@@ -177,7 +177,7 @@ Patience(
   ),
 );
 Patience(
-  'do not take a client for dead that has sent its close frame and waits for its answers',
+  'do not consider a client dead that has sent its close frame and awaits acknowledgements',
   inWorld(
     async (world) => {
       world.node.holding = true;
@@ -193,7 +193,7 @@ Patience(
   ),
 );
 Patience(
-  'give up on a frame that gets no further, answering what came before it',
+  'time out a stalled frame after acknowledging the earlier ones',
   inWorld(
     async ({ port }) => {
       const client = new RawClient(port).say(handshake());
@@ -208,7 +208,7 @@ Patience(
   ),
 );
 Patience(
-  'do not give up on a frame that went on while they stood still themselves',
+  'do not time out a frame that arrived while the process was paused',
   inWorld(
     async ({ port }) => {
       const client = new RawClient(port).say(handshake());
@@ -227,7 +227,7 @@ Patience(
   ),
 );
 Patience(
-  'give up on a message that gets no further between its fragments, though its client answers pings',
+  'time out a message that stalls between fragments, even if the client answers pings',
   inWorld(
     async ({ port }) => {
       const client = new RawClient(port).say(handshake());
@@ -241,7 +241,7 @@ Patience(
   ),
 );
 Patience(
-  'wait for a long frame that goes on, and not for ever for one that trickles',
+  'wait for a long frame that makes progress, but time out one that only trickles',
   inWorld(
     async ({ port, node }) => {
       const steady = new RawClient(port).say(handshake());
@@ -249,13 +249,13 @@ Patience(
       await Promise.all([steady.hears(/101 Switching/), trickling.hears(/101 Switching/)]);
       const frame = frameOf('x'.repeat(1_000_000));
       const began = performance.now();
-      let [sent, trickled] = [0, 14]; // The head of the frame, whose bytes are not the message's, comes at once.
+      let [sent, trickled] = [0, 14]; // The frame header does not count as message bytes, so send it whole.
       trickling.say(frame.subarray(0, trickled));
       const send = (upTo: number): void => {
         if (upTo > sent) steady.say(frame.subarray(sent, upTo));
         sent = Math.max(sent, upTo);
       };
-      // Ten kilobytes a second, also where this process is slow.
+      // Send 10 kB per second, even if this process is slow.
       const drip = setInterval(() => {
         send(Math.min(900_000, Math.ceil(10 * (performance.now() - began))));
         trickling.say(frame.subarray(trickled, ++trickled));
@@ -274,7 +274,7 @@ Patience(
 
 // ------------------------------------------------------------------------------------------------------------ stop
 
-Stop('answer what they took, say why they end, and keep the server no longer', async () => {
+Stop('acknowledge submitted frames, say why they close, and do not delay the server', async () => {
   const world = await anHttpWorld();
   world.node.holding = true;
   const { client } = await open(world, '?session=s');
@@ -291,7 +291,7 @@ Stop('answer what they took, say why they end, and keep the server no longer', a
   assert.equal([failure?.n, failure?.code, failure?.outcome], [3, 'STOPPING', 'not_done']);
   assert.is(world.node.appends.length, 2);
 });
-Stop('say that they do not know, when the node does not answer in time', async () => {
+Stop('report an unknown outcome if the node does not answer in time', async () => {
   const world = await anHttpWorld({ limits: { stopGraceMs: 200 } });
   world.node.holding = true;
   const { client } = await open(world);

@@ -1,4 +1,4 @@
-/** Who may open an append stream, and that nothing else is taken for one. */
+/** Who may open an append stream, and which upgrade requests must not be mistaken for one. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { inWorld, RawClient, until } from '../../support/httpWorld.ts';
@@ -9,7 +9,7 @@ import { pause } from '../../support/waiting.ts';
 const Opening = suite('opening an append stream');
 const host = 'Host: localhost\r\n';
 
-/** The whole answer to a handshake that must be refused. */
+/** Returns the full response to a handshake that is expected to be refused. */
 async function refusal(port: number, request: string): Promise<string> {
   const client = new RawClient(port).say(request);
   const text = await client.hears(/\r\n\r\n\{.*\}\n$|^HTTP\/1.1 101/);
@@ -18,7 +18,7 @@ async function refusal(port: number, request: string): Promise<string> {
 }
 
 Opening(
-  'is guarded as a write is, and refused like any request',
+  'is authorized like a write, and refused like any other request',
   inWorld(
     async ({ port, lines }) => {
       const token = 'Authorization: Bearer secret\r\n';
@@ -51,7 +51,7 @@ Opening(
   ),
 );
 Opening(
-  'refuses what it does not understand',
+  'fails for invalid parameters',
   inWorld(async ({ port, node }) => {
     for (const [query, code] of [
       ['form=text', 'UNKNOWN_PARAMETER'],
@@ -80,7 +80,7 @@ Opening(
   }),
 );
 Opening(
-  'waits for no node that takes no writes, but for one that is overloaded',
+  'fails if the node accepts no writes, unless it is merely overloaded',
   inWorld(async ({ port, node }) => {
     node.refusing = trouble('DISK_FULL');
     assert.match(await refusal(port, handshake()), /^HTTP\/1.1 507 [\s\S]*Retry-After: 10\r\n[\s\S]*DISK_FULL/);
@@ -89,7 +89,7 @@ Opening(
   }),
 );
 Opening(
-  'is bounded in number, and among the connections',
+  'is subject to both the stream limit and the connection limit',
   inWorld(
     async ({ port }) => {
       const first = await new StreamClient(port).opened();
@@ -107,7 +107,7 @@ Opening(
   ),
 );
 Opening(
-  'says what it is to whoever comes with a plain request or another version',
+  'with a plain request or another WebSocket version gets a 426',
   inWorld(async ({ port, url }) => {
     const plain = await fetch(`${url}/append`);
     assert.equal([plain.status, plain.headers.get('upgrade')], [426, 'websocket']);
@@ -124,14 +124,14 @@ Opening(
     for (const path of ['/alive', '/appendix', '/append/more', '/peer']) {
       assert.match(await refusal(port, handshake(path)), /^HTTP\/1.1 404 [\s\S]*NOT_FOUND/, path);
     }
-    // Names of the path that only the router would take for it.
+    // Spellings of the path that only the router would accept.
     for (const path of ['/append/', '/APPEND', 'http://localhost/append']) {
       assert.match(await refusal(port, handshake(path)), /^HTTP\/1.1 (?:426|404) /, path);
     }
   }),
 );
 Opening(
-  'leaves requests that ask for other protocols what they are, with their bodies',
+  'is not triggered by other upgrade requests, which are served normally with their bodies',
   inWorld(async ({ port, node }) => {
     const h2c = 'Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAARAAAAAAAIAAAAA\r\n';
     const get = new RawClient(port).say(`GET /leader HTTP/1.1\r\n${host}${h2c}\r\n`);
@@ -149,13 +149,13 @@ Opening(
       `POST / HTTP/1.1\r\n${host}Connection: Upgrade\r\nUpgrade: websocket\r\nContent-Length: 2\r\n\r\nhi`,
     );
     await webSocket.hears(/^HTTP\/1.1 200 OK[\s\S]*"id":4/);
-    // The connection goes on as it was.
+    // The connection remains usable.
     await post.say(`GET /messages/1 HTTP/1.1\r\n${host}\r\n`).hears(/"content":"hello"/);
     for (const client of [get, post, chunked, webSocket]) client.hangUp();
   }),
 );
 Opening(
-  'does not cut in on answers that are still due',
+  'does not overtake responses that are still pending',
   inWorld(async ({ port, node }) => {
     node.holding = true;
     const client = new RawClient(port).say(`POST /?message=a HTTP/1.1\r\n${host}\r\n${handshake()}`);
@@ -164,7 +164,7 @@ Opening(
     const text = await client.hears(/UPGRADE_REQUIRED/);
     assert.match(text, /^HTTP\/1.1 200 OK[\s\S]*"id":1[\s\S]*HTTP\/1.1 426 /);
     client.hangUp();
-    // After an answer it may follow on the same connection, with its first frames in one piece.
+    // After a response, a handshake may follow on the same connection, even in one chunk with its first frames.
     const next = new RawClient(port).say(`GET /leader HTTP/1.1\r\n${host}\r\n`);
     await next.hears(/8001\n$/);
     next.say(Buffer.concat([Buffer.from(handshake()), frameOf('at once'), frameOf('', { opcode: 8 })]));

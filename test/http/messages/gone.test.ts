@@ -1,4 +1,4 @@
-/** Messages that are missing: behind a rescue, and before the start of a log that was trimmed or restored. */
+/** Missing messages: the gap after a rescue, and those before the start of a trimmed or restored log. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type LogError } from '../../../client/node.ts';
@@ -17,7 +17,7 @@ const list = async ({ url }: HttpWorld, query = '', accept = ndjson): Promise<re
   const { code, first_id } = JSON.parse(text);
   return [answer.status, `${code} ${first_id}`];
 };
-/** 1 to 3, then 1001 and 1002. */
+/** Writes the ids 1 to 3, a gap, and then 1001 and 1002. */
 const lose = ({ node }: HttpWorld): void => {
   node.fill(['1', '2', '3']);
   node.configure({ gap: { firstId: 4, nextId: 1001, wallTime: 5 } });
@@ -25,7 +25,7 @@ const lose = ({ node }: HttpWorld): void => {
 };
 
 Gone(
-  'are named to whoever has read up to them, with where to go on; a list that begins before shows the others',
+  'are reported with the id to continue at, while a list that starts before them shows the others',
   inWorld(async (world) => {
     lose(world);
     for (const after of [3, 4, 999]) assert.equal(await list(world, `?after=${after}`), [410, 'MESSAGE_GONE 1001']);
@@ -45,7 +45,7 @@ Gone(
 );
 
 Gone(
-  'hide nothing of what was before them, also while nothing has come since',
+  'do not hide earlier messages, even if nothing has been written since',
   inWorld(async (world) => {
     world.node.fill(['1', '2', '3']);
     world.node.configure({ gap: { firstId: 4, nextId: 1001, wallTime: 5 } });
@@ -56,7 +56,7 @@ Gone(
 );
 
 Gone(
-  'end a tail, which says so when its client is back; a browser goes on behind them by itself',
+  'end a live tail and are reported on reconnect, and a browser continues after them by itself',
   inWorld(async (world) => {
     lose(world);
     const tail = (from: string, more = ''): RawClient =>
@@ -78,7 +78,7 @@ Gone(
 );
 
 Gone(
-  'before the start are no reason to refuse who asks for all',
+  'before the start of the log are no error for a reader that asks for everything',
   inWorld(async (world) => {
     const { node } = world;
     node.configure({ gap: { firstId: 1, nextId: 500, wallTime: 0 } });
@@ -102,7 +102,7 @@ Gone(
 );
 
 Gone(
-  'are so for everybody from the moment when they were removed, whatever is still on a disk',
+  'are gone as soon as they are trimmed, even if they are still on disk',
   inWorld(async (world) => {
     world.node.fill(['1', '2', '3', '4', '5']);
     world.node.configure({ start: { index: 4, firstId: 4 } });
@@ -114,7 +114,7 @@ Gone(
 );
 
 Gone(
-  'stop a reader of the client library, which says where to go on',
+  'stop a reader of the client library with an error that says where to continue',
   inWorld(async (world) => {
     lose(world);
     const log = connect(world.url);

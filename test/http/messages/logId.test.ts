@@ -1,4 +1,4 @@
-/** Which log an answer is about, and what a client hears whose log was another one. */
+/** How responses identify their log, and what a client gets if it has used another log. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { asJson, inWorld, jsonOf, RawClient } from '../../support/httpWorld.ts';
@@ -9,7 +9,7 @@ const ours = 'c1-73537';
 const theirs = 'c1-65537';
 
 Logs(
-  'is on every answer about the log, and pages may read and send it',
+  'is on every response, and cross-origin pages may read and send it',
   inWorld(
     async ({ url, port, node }) => {
       node.fill(['one', 'two']);
@@ -31,7 +31,7 @@ Logs(
   ),
 );
 Logs(
-  'that a request names must be that of this log; a node without any entry is only behind',
+  'in a request must match this log, but a node without entries reports only that it is lagging',
   inWorld(async ({ url, port, node }) => {
     node.fill(['one']);
     const outcomes = async (logId: string): Promise<readonly unknown[]> => {
@@ -59,7 +59,7 @@ Logs(
   }),
 );
 Logs(
-  'is another one where the leader never had the Lamport-Time of a client; without a leader nobody knows',
+  "counts as replaced if the leader never reached the client's Lamport-Time, but not while there is no leader",
   inWorld(async ({ url, port, node }) => {
     node.fill(['one']);
     const headers = { 'lamport-time': '500' };

@@ -1,4 +1,4 @@
-/** Many that read the whole log at once, and somebody who asks for little meanwhile. */
+/** Many clients read the whole log at once, while another makes small requests. */
 import { connect } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -7,7 +7,7 @@ import { inWorld, until } from '../../support/httpWorld.ts';
 const Readers = suite('many readers');
 
 Readers(
-  'do not keep those waiting who ask for little: these are answered long before all is read',
+  'do not delay small requests, which are answered long before the large reads finish',
   inWorld(async ({ port, node }) => {
     const text = 'x'.repeat(10_000);
     node.fill(Array.from({ length: 500 }, () => text));

@@ -15,7 +15,7 @@ const post = (body?: string | URLSearchParams, headers: Record<string, string> =
 const Writes = suite('http writes');
 
 Writes(
-  'take a message as JSON and say its place in the order',
+  'accept a JSON message and return its position',
   inWorld(async ({ url, node }) => {
     node.fill(['one', 'two']);
     const answer = await fetch(url, asJson({ message: 'three ✓' }));
@@ -26,7 +26,7 @@ Writes(
   }),
 );
 Writes(
-  'take a message from the query, a text body or a form',
+  'accept a message in the query, a text body or a form',
   inWorld(async ({ url, node }) => {
     await fetch(`${url}/?message=from+the%20query`, post());
     await fetch(url, post('{"a":"text"}', { 'content-type': 'text/plain' }));
@@ -61,7 +61,7 @@ Writes(
   }),
 );
 Writes(
-  'are refused before their body is read while the node takes none',
+  'are refused before their body is read while the node accepts no writes',
   inWorld(async ({ port, node }) => {
     node.refusing = trouble('OVERLOADED', { retryAfterMs: 1000 });
     for (const path of ['/', '/messages']) {
@@ -76,7 +76,7 @@ Writes(
   }),
 );
 Writes(
-  'hand the deadline, the session token and the key to the node',
+  'pass the timeout, the Lamport token and the idempotency key to the node',
   inWorld(async ({ url, node }) => {
     node.fill(['one']);
     await fetch(url, asJson({ message: 'a' }));
@@ -91,7 +91,7 @@ Writes(
   }),
 );
 Writes(
-  'say since when a key is used, if the client does',
+  'pass Key-Since to the node if the client sends it',
   inWorld(async ({ url, node }) => {
     const key = { 'idempotency-key': 'k' };
     assert.is((await fetch(url, asJson({ message: 'a' }, { ...key, 'key-since': '41' }))).status, 200);
@@ -108,7 +108,7 @@ Writes(
   }),
 );
 Writes(
-  'refuse a deadline, token or key that is none, before the node hears of it',
+  'refuse an invalid timeout, token or key before it reaches the node',
   inWorld(async ({ url, node }) => {
     for (const timeout of ['0', '60001', '1.5', '-1', 'abc', '']) {
       const answer = await fetch(`${url}/?timeout=${timeout}`, asJson({ message: 'a' }));
@@ -128,7 +128,7 @@ Writes(
   }),
 );
 Writes(
-  'answer a known key as the first time, and refuse it with another body',
+  'repeat the original response for a known key, and refuse the key with another body',
   inWorld(async ({ url, node }) => {
     const key = { 'idempotency-key': 'k' };
     const first = await (await fetch(url, asJson({ message: 'a' }, key))).text();
@@ -141,7 +141,7 @@ Writes(
   }),
 );
 Writes(
-  "tell trouble in the plan's words, with its outcome and when to retry",
+  'report an error in the wording of the specification, with its outcome and when to retry',
   inWorld(async ({ url, node }) => {
     node.writeTrouble = trouble('NO_LEADER', { retryAfterMs: 1500, detail: 'two of three are away' });
     const answer = await fetch(url, asJson({ message: 'a' }));
@@ -161,7 +161,7 @@ Writes(
   }),
 );
 Writes(
-  'invite a retry of an unknown outcome only where a key makes it safe',
+  'suggest a retry after an unknown outcome only if a key makes it safe',
   inWorld(async ({ url, node }) => {
     node.writeTrouble = trouble('OUTCOME_UNKNOWN', { outcome: 'unknown' });
     const bare = await fetch(url, asJson({ message: 'a' }));
@@ -189,7 +189,7 @@ Writes(
   }),
 );
 Writes(
-  'survive a client that hangs up while its write is under way',
+  'survive a client that disconnects while its write is in flight',
   inWorld(async ({ url, node, http }) => {
     node.holding = true;
     const abort = new AbortController();
@@ -209,7 +209,7 @@ Writes.run();
 const Batches = suite('http batches');
 
 Batches(
-  'become one write, and every message learns its place',
+  'become one write, and return the position of every message',
   inWorld(async ({ url, node }) => {
     node.fill(['zero']);
     const answer = await fetch(`${url}/messages`, asJson(['a', { message: 'b' }]));
@@ -229,7 +229,7 @@ Batches(
   }),
 );
 Batches(
-  'may be lines',
+  'may be NDJSON',
   inWorld(async ({ url, node }) => {
     const lines = '"a"\n{"message":"b"}\n';
     const answer = await fetch(`${url}/messages`, post(lines, { 'content-type': 'application/x-ndjson' }));
@@ -238,7 +238,7 @@ Batches(
   }),
 );
 Batches(
-  'with one bad element are refused whole, and it is named',
+  'with one invalid element are refused entirely, and the error names the element',
   inWorld(async ({ url, node }) => {
     const answer = await fetch(`${url}/messages`, asJson(['a', { text: 'b' }]));
     assert.is(answer.status, 400);

@@ -31,7 +31,7 @@ Reads(
   }),
 );
 Reads(
-  'show a part: after an id, up to a limit, whatever the batches are',
+  'select a range with after, last and limit, regardless of batch boundaries',
   inWorld(async ({ url, node }) => {
     node.fill(['1', '2', '3']);
     node.fill(['4', '5']);
@@ -67,7 +67,7 @@ Reads(
   }),
 );
 Reads(
-  'and writes refuse a parameter that they do not know, and name those that they do',
+  'and writes refuse an unknown parameter, and list the known ones',
   inWorld(async ({ url, node }) => {
     node.fill(['1', '2']);
     for (const [method, path, name, known] of [
@@ -94,7 +94,7 @@ Reads(
   }),
 );
 Reads(
-  'come as lines to whoever accepts those, and not at all in other types',
+  'return NDJSON on request, and 406 for unsupported types',
   inWorld(async ({ url, node }) => {
     node.fill(['one', 'two']);
     const lines = await fetch(`${url}/messages`, { headers: { accept: 'application/x-ndjson' } });
@@ -107,7 +107,7 @@ Reads(
   }),
 );
 Reads(
-  'are the snapshot of their beginning, in one piece or many',
+  'return a snapshot as of their start, even if it takes many blocks',
   inWorld(async ({ url, node }) => {
     const text = 'x'.repeat(1000);
     for (let i = 0; i < 30; i++) node.fill(new Array(100).fill(text));
@@ -121,7 +121,7 @@ Reads(
   }),
 );
 Reads(
-  'show one message, or that there is none',
+  'return a single message, or 404 if it does not exist',
   inWorld(async ({ url, node }) => {
     node.fill(['one', 'two']);
     const answer = await fetch(`${url}/messages/2`);
@@ -140,7 +140,7 @@ Reads(
   }),
 );
 Reads(
-  'answer HEAD with headers alone',
+  'answer HEAD with headers only',
   inWorld(async ({ url, node }) => {
     node.fill(['one']);
     for (const path of ['/messages', '/messages/1', '/health', '/metrics']) {
@@ -190,7 +190,7 @@ Sessions(
   }),
 );
 Sessions(
-  'refuse a token from nowhere',
+  'refuse a token that no node can have issued',
   inWorld(async ({ url }) => {
     const absurd = await fetch(url, asJson({ message: 'a' }, { 'lamport-time': '9007199254740991' }));
     assert.is(absurd.status, 400);
@@ -217,7 +217,7 @@ Sessions.run();
 const Relations = suite('http relations');
 
 Relations(
-  'tell before, after and concurrent by what the origin had seen',
+  'distinguish before, after and concurrent by what the origin node had seen',
   inWorld(async ({ url, node }) => {
     node.fill(['1']); // seen 0
     node.fill(['2', '3']); // One write: seen 1.

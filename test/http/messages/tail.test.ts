@@ -11,11 +11,11 @@ const tail = ({ port }: HttpWorld, query = '', headers = ''): RawClient =>
     `GET /messages${query} HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n${headers}\r\n`,
   );
 
-/** The ids of the events so far, as the stream names them. */
+/** The ids of the events received so far. */
 const idsOf = (text: string): string => [...text.matchAll(/^id: (\d+)$/gm)].map(([, id]) => id).join();
 
 Tails(
-  'show history, then what comes, each as one event with its id',
+  'send existing messages and then new ones, each as one event with its id',
   inWorld(async (world) => {
     const { node } = world;
     node.fill(['one', 'two\nlines']);
@@ -42,7 +42,7 @@ Tails(
   }),
 );
 Tails(
-  'resume after Last-Event-ID, which counts more than the URL',
+  'resume after Last-Event-ID, which takes precedence over the URL',
   inWorld(async (world) => {
     world.node.fill(['1', '2', '3']);
     const client = tail(world, '?after=1', 'Last-Event-ID: 2\r\n');
@@ -72,7 +72,7 @@ Tails(
   }),
 );
 Tails(
-  'end for good when their limit was reached, wherever they began',
+  'end for good once their limit is reached, wherever they started',
   inWorld(async (world) => {
     world.node.fill(['1', '2', '3', '4', '5', '6']);
     for (const [query, lastEventId, outcome] of [
@@ -80,7 +80,7 @@ Tails(
       ['?after=2&limit=2', '4', 204],
       ['?after=2&limit=2', '3', '4'],
       ['?after=2&limit=0', '', 204],
-      // No tail of this URL gives such an id: there it began, and its limit is not reached.
+      // These ids are outside the URL's range, so the tail starts there and counts its limit afresh.
       ['?limit=2', '4', '5,6'],
       ['?after=4&limit=1', '2', '3'],
     ] as const) {
@@ -93,7 +93,7 @@ Tails(
   }),
 );
 Tails(
-  'may begin with the last messages, and then say where that is',
+  'can start with the last messages, and then send a position marker',
   inWorld(async (world) => {
     world.node.fill(['1', '2', '3']);
     const client = tail(world, '?last=1');
@@ -108,7 +108,7 @@ Tails(
   }),
 );
 Tails(
-  'refuse a Last-Event-ID that is none',
+  'refuse an invalid Last-Event-ID',
   inWorld(async (world) => {
     const client = tail(world, '', 'Last-Event-ID: two\r\n');
     await client.hears(/^HTTP\/1.1 400 [\s\S]*HEADER_INVALID/);
@@ -116,7 +116,7 @@ Tails(
   }),
 );
 Tails(
-  'show that they live when there is nothing to say',
+  'send heartbeats while the log is idle',
   inWorld(
     async (world) => {
       const client = tail(world);
@@ -127,7 +127,7 @@ Tails(
   ),
 );
 Tails(
-  'leave nothing behind when the client goes',
+  'leave nothing behind when the client disconnects',
   inWorld(async (world) => {
     const { node } = world;
     const clients = [tail(world), tail(world), tail(world)];
@@ -142,7 +142,7 @@ Tails(
   }),
 );
 Tails(
-  'at the same place share one reading of the log',
+  'at the same position share one read of the log',
   inWorld(async (world) => {
     const { node } = world;
     const clients = Array.from({ length: 10 }, () => tail(world));
@@ -155,7 +155,7 @@ Tails(
   }),
 );
 Tails(
-  'miss nothing that is committed while they begin',
+  'miss nothing that is committed while they start',
   inWorld(async (world) => {
     const { node } = world;
     // The commit falls between the read point and the subscription.
@@ -171,12 +171,12 @@ Tails(
   }),
 );
 Tails(
-  'of a client that has read in another log say so, and begin with the first message of this one',
+  'tell a client that has read another log, and restart at the first message of this one',
   inWorld(async (world) => {
     const { node } = world;
     node.fill(['one', 'two']);
     const replaced = /event: replaced\nid: 0\ndata: (.*)\n\n/;
-    // The first is more than this log has; the second a browser's word, which says in which log that was.
+    // The first two positions are beyond the end of this log. The third is a browser's marker, which names another log.
     for (const [query, said] of [
       ['', '500'],
       ['?after=500', ''],
@@ -196,7 +196,7 @@ Tails(
   }),
 );
 Tails(
-  'of a node that is behind wait, with signs of life, until it is known which log it has',
+  'at a lagging node wait, sending heartbeats, until the node knows which log it has',
   inWorld(
     async (world) => {
       const { node } = world;
@@ -218,10 +218,10 @@ Tails(
   ),
 );
 
-/** As a browser asks for its `EventSource`. */
+/** The header that a browser's `EventSource` sends. */
 const browser = 'Cache-Control: no-cache\r\n';
 Tails(
-  'of browsers are never refused for what will pass, but told when to ask again',
+  'tell a browser when to reconnect after a transient error, instead of refusing it',
   inWorld(
     async (world) => {
       const { node } = world;
@@ -248,7 +248,7 @@ Tails(
   ),
 );
 Tails(
-  'tell browsers, who keep it for their return, how far they have read in which log: now and then, and at the end',
+  'send browsers a position marker with the log id, on each heartbeat and at the end',
   inWorld(
     async (world) => {
       const client = tail(world, '', `${browser}Connection: close\r\n`);
@@ -277,7 +277,7 @@ Tails(
   ),
 );
 Tails(
-  'that do not read hold up nobody, read no more of the log, and go on where they were',
+  'with a stalled client block no others, stop reading the log, and later resume where they were',
   inWorld(async (world) => {
     const { node } = world;
     const slow = tail(world);
@@ -285,7 +285,7 @@ Tails(
     slow.socket.pause();
     const text = 'x'.repeat(10_000);
     const write = (): void => void node.fill(new Array(100).fill(text));
-    // More than any socket buffers: some time the tail has to stop reading.
+    // Write more than any socket can buffer, so that the tail has to stop reading.
     let calls = -1;
     for (let i = 0; i < 60; i++) {
       write();

@@ -1,4 +1,4 @@
-/** Live tails in a real browser, whose `EventSource` decides by itself whether it comes back. */
+/** Live tails in a real browser, whose `EventSource` decides by itself whether to reconnect. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser, inBrowser, visitOf } from '../../support/browser.ts';
@@ -9,7 +9,7 @@ import { untilTrue } from '../../support/waiting.ts';
 const Browser = suite('live tails in a browser');
 const test = hasBrowser() ? Browser : Browser.skip;
 
-/** What each tail of the page was told, in order. */
+/** Opens two live tails in the page, and records what each receives. */
 const follow = `(() => {
   const follow = (query) => {
     const source = new EventSource('/messages' + query);
@@ -21,7 +21,7 @@ const follow = `(() => {
   window.tails = [follow(''), follow('?limit=2')];
 })()`;
 
-test('outlive a restart, hear that the log began anew, and end for good at their limit', async () => {
+test('survive a restart, learn that the log was replaced, and end for good at their limit', async () => {
   const first = await anHttpWorld();
   const { port } = first;
   let second: typeof first | undefined;
@@ -47,7 +47,7 @@ test('outlive a restart, hear that the log began anew, and end for good at their
       await first.stop();
       second = await anHttpWorld({ port });
       second.node.log = 'c1-131075';
-      second.node.fill(['a', 'b', 'c']); // More than the page has read: only the log's name tells.
+      second.node.fill(['a', 'b', 'c']); // More than the page has read, so only the log id reveals the change.
       await all('1,2,LOG_REPLACED,1,2,3', '1,2');
       assert.equal(await states(), [1, 2]);
     });
