@@ -1,4 +1,4 @@
-/** Decoders of what peers send and disks hold, before any bytes: whole, changed, cut, spliced, and plain noise. */
+/** Fuzzes the decoders for peer frames and disk records with intact, altered, truncated and spliced input, and with noise. */
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { suite } from 'uvu';
@@ -36,7 +36,7 @@ const fields = fc.array(field, { maxLength: 12 });
 
 const Bytes = suite('any bytes: readers');
 
-Bytes('give back what writers wrote', () => {
+Bytes('return what the writers wrote', () => {
   holds(
     fc.property(fields, (written) => {
       const out = new ByteWriter(1);
@@ -50,7 +50,7 @@ Bytes('give back what writers wrote', () => {
     }),
   );
 });
-Bytes('never throw, never pass their end, and after a fault give nothing', () => {
+Bytes('never throw or read past the end, and return nothing after an error', () => {
   holds(
     fc.property(noise, fields, (bytes, wanted) => {
       const from = new ByteReader(bytes);
@@ -64,7 +64,7 @@ Bytes('never throw, never pass their end, and after a fault give nothing', () =>
     }),
   );
 });
-Bytes('take no number for finite that is none', () => {
+Bytes('reject NaN and infinities where a finite number is required', () => {
   holds(
     fc.property(fc.double(), (value) => {
       const from = new ByteReader(new ByteWriter().f64(value).finish());
@@ -74,7 +74,7 @@ Bytes('take no number for finite that is none', () => {
     }),
   );
 });
-Bytes('take one spelling of a number only', () => {
+Bytes('accept only the canonical encoding of a varint', () => {
   holds(
     fc.property(fc.array(fc.constantFrom(0, 1, 0x7f, 0x80, 0x81, 0xff), { minLength: 1, maxLength: 10 }), (bytes) => {
       const from = new ByteReader(Buffer.from(bytes));
@@ -90,7 +90,7 @@ Bytes.run();
 const Frames = suite('any bytes: frames');
 
 for (const kind of kinds) {
-  Frames(`of kind ${kind} come back as they were`, () => {
+  Frames(`of kind ${kind} survive a round trip`, () => {
     holds(
       fc.property(frameOf(kind), whole, (frame, lamport) => {
         const bytes = encode(frame, lamport);
@@ -103,7 +103,7 @@ for (const kind of kinds) {
     );
   });
 }
-Frames('that were changed, cut, or lengthened are malformed', () => {
+Frames('that were altered, truncated or extended are malformed', () => {
   holds(
     fc.property(frameDraw, damages, (frame, what) => {
       const bytes = encode(frame);
@@ -113,7 +113,7 @@ Frames('that were changed, cut, or lengthened are malformed', () => {
     5,
   );
 });
-Frames('made of two others are malformed, wherever the cut is', () => {
+Frames('spliced from two others are malformed, wherever the cut is', () => {
   const sameKind = fc.constantFrom(...kinds).chain((kind) => fc.tuple(frameOf(kind), frameOf(kind)));
   holds(
     fc.property(fc.oneof(sameKind, fc.tuple(frameDraw, frameDraw)), ([a, b]) => {
@@ -129,7 +129,7 @@ Frames('made of two others are malformed, wherever the cut is', () => {
     0.5,
   );
 });
-Frames('and batches with times that are no numbers are malformed: one would spoil every average', () => {
+Frames('and batches with non-finite times are malformed, because one would corrupt every average', () => {
   const endless = fc.constantFrom(Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY);
   holds(
     fc.property(frameOf('ping'), fc.constantFrom('sentAt', 'echo', 'heldMs'), endless, (ping, name, value) => {
@@ -158,18 +158,18 @@ Frames('are never found in noise', () => {
   );
 });
 
-/** The right checksums on changed bytes: what a peer of another mind could send. */
+/** Puts valid checksums on altered bytes, as a buggy peer could. */
 function resealed(bytes: Buffer): Buffer {
   const from = 5;
   for (let end = from; end <= bytes.length; end++) {
-    // Where the fields end is known to the decoder alone: one of these is right.
+    // Only the decoder knows where the fields end, so try every possible end.
     bytes.writeUInt32BE(crc32(bytes.subarray(from, end), bytes[0]), 1);
     if (decodeFrame(bytes) !== 'malformed') break;
   }
   return bytes;
 }
 
-Frames('that are sealed nonsense throw nothing, and cost no more than a few times their bytes', () => {
+Frames('with a valid checksum but invalid content never throw, and use memory in proportion to their size', () => {
   holds(
     fc.property(frameDraw, fc.array(damageInPlace, { minLength: 1, maxLength: 3 }), (frame, what) => {
       const bytes = damaged(encode(frame), what).subarray(0, 600);
@@ -186,7 +186,7 @@ Frames('that are sealed nonsense throw nothing, and cost no more than a few time
   );
 });
 
-/** Bytes of buffers that are made meanwhile. */
+/** Counts the bytes of the buffers that `act` allocates. */
 function allocatedBy(act: () => void): number {
   const { alloc, allocUnsafe, allocUnsafeSlow, concat } = Buffer;
   let bytes = 0;
@@ -216,7 +216,7 @@ function allocatedBy(act: () => void): number {
   return bytes;
 }
 
-/** How many values there are in it. */
+/** Counts the values in a nested structure. */
 function leavesOf(value: unknown): number {
   if (Buffer.isBuffer(value) || typeof value !== 'object' || value === null) return 1;
   return Object.values(value).reduce((sum: number, member) => sum + leavesOf(member), 1);
@@ -227,7 +227,7 @@ Frames.run();
 
 const Batches = suite('any bytes: batches');
 
-Batches('give back their writes', () => {
+Batches('return the writes that they were built from', () => {
   holds(
     fc.property(fc.array(writeDraw, { minLength: 1, maxLength: 4 }), whole, (writes, firstId) => {
       const encoded = writes.map((write) => ({
@@ -252,7 +252,7 @@ Batches('give back their writes', () => {
     }),
   );
 });
-Batches('that were changed are malformed', () => {
+Batches('that were altered are malformed', () => {
   holds(
     fc.property(dataBatch, damages, fc.boolean(), ({ bytes }, what, deep) => {
       const changed = damaged(bytes, what);
@@ -261,7 +261,7 @@ Batches('that were changed are malformed', () => {
     5,
   );
 });
-Batches('that are sealed nonsense are malformed, or spelt as this program spells them', () => {
+Batches('that were altered and checksummed again are either malformed or canonically encoded', () => {
   holds(
     fc.property(dataBatch, fc.array(damageInPlace, { minLength: 1, maxLength: 2 }), (batch, what) => {
       const bytes = damaged(batch.bytes, what);
@@ -318,14 +318,14 @@ const slot = record({ sequence: whole, identity });
 
 const Slots = suite('any bytes: identity');
 
-Slots('comes back as it was', () => {
+Slots('survives a round trip', () => {
   holds(
     fc.property(slot, (written) => {
       assert.equal(decodeSlot(encodeSlot(written)), written);
     }),
   );
 });
-Slots('that was changed is malformed, except behind its end', () => {
+Slots('that was altered is malformed, unless the change is past its end', () => {
   holds(
     fc.property(slot, damages, (written, what) => {
       const bytes = encodeSlot(written);
@@ -342,7 +342,7 @@ Slots('that was changed is malformed, except behind its end', () => {
     2,
   );
 });
-Slots('that is sealed nonsense has the form of an identity, or is malformed', () => {
+Slots('with a valid checksum but arbitrary content is either a well-formed identity or malformed', () => {
   const json = fc.oneof(
     fc.json(),
     record({ identity: fc.object() }).map((value) => JSON.stringify(value)),

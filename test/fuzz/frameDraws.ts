@@ -1,4 +1,4 @@
-/** Draws frames, batches and writes: every kind, every field over all that it may hold. */
+/** Generators for frames, batches and writes. They cover every kind, and the full range of every field. */
 import fc from 'fast-check';
 import { type Batch, encodeBatch } from '../../actors/protocol/batch.ts';
 import { maxVoters } from '../../actors/protocol/configuration.ts';
@@ -16,7 +16,7 @@ import { maxOneOf } from '../../actors/protocol/watching.ts';
 import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../../actors/protocol/write.ts';
 import { record } from './property.ts';
 
-/** Small ones and the edges are likelier than in a plain draw. */
+/** Non-negative integers, biased towards small values and boundaries. */
 export const whole = fc.oneof(
   fc.nat(300),
   fc.maxSafeNat(),

@@ -1,4 +1,4 @@
-/** Any conversation instead of a greeting, on both ends of a real socket: nobody gets in without the secret. */
+/** Fuzzes both ends of the peer handshake over a real socket. No connection is accepted without the secret. */
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -33,10 +33,10 @@ const line: fc.Arbitrary<Line> = fc.oneof(
   record({ ...kind('raw'), bytes: noise }),
 ) as fc.Arbitrary<Line>;
 
-const Listener = suite('any greeting: a listener');
+const Listener = suite('any handshake: a listener');
 
 Listener(
-  'lets in who answers its challenge, at once and with the secret, and nobody else',
+  'admits only a dialler whose first message answers its challenge with the secret',
   inTown(async (town) => {
     const one = await town.node(1, { greetingDeadlineMs: 10_000 });
     const recorded = await (await town.stranger(addressOf(town, 1))).greet(2, 1);
@@ -82,7 +82,7 @@ async function say({ webSocket, socket }: Stranger, line: Line, challenge: Buffe
       return webSocket.send(answer(9, secret));
     case 'changed': {
       const changed = damaged(answer(3, secret), line.damages);
-      // A change that changed nothing is an answer.
+      // If the damage happened to change nothing, this would be a valid answer, so send something else.
       return webSocket.send(changed.equals(answer(3, secret)) ? 'text' : changed);
     }
     case 'text':
@@ -116,10 +116,10 @@ const trick: fc.Arbitrary<Trick> = fc.oneof(
   record({ ...kind('raw'), bytes: noise }),
 ) as fc.Arbitrary<Trick>;
 
-const Dialler = suite('any greeting: a dialler');
+const Dialler = suite('any handshake: a dialler');
 
 Dialler(
-  'falls for no listener that does not know the secret, and its dial ends with a reason',
+  'accepts no listener that lacks the secret, and its dial ends with a reason',
   inTown(async (town) => {
     let act: (socket: WebSocket) => Promise<void> = async () => {};
     await town.impostor((socket) => void act(socket));
@@ -187,9 +187,9 @@ Dialler.run();
 
 // -------------------------------------------------------------------------------------------------------- decisions
 
-const Verdicts = suite('any greeting: verdicts');
+const Verdicts = suite('any handshake: verdicts');
 
-Verdicts('are good for the one right answer to this challenge, and for no other bytes', () => {
+Verdicts('accept the one correct answer to the challenge, and no other bytes', () => {
   const bytesOf = fc.uint8Array({ minLength: 32, maxLength: 32 }).map(Buffer.from);
   const id = fc.integer({ min: 1, max: 4 });
   const greeting = record({

@@ -1,7 +1,7 @@
 /**
- * Any call against a real server: always a stated outcome, soon; what was accepted is stored as it was sent.
+ * Sends arbitrary requests to a real server. Each promptly gets a documented outcome, and accepted messages are stored as sent.
  *
- * The judge of a body is a second reading of it, written for clarity and nothing else.
+ * The oracle for bodies is a second parser, written only for clarity.
  */
 import { Agent, request } from 'node:http';
 import fc from 'fast-check';
@@ -38,7 +38,7 @@ function ask({ port }: HttpWorld, { method, path, headers, body }: Call): Promis
       const chunks: Buffer[] = [];
       response.on('data', (chunk: Buffer) => {
         chunks.push(chunk);
-        if (response.headers['content-type']?.startsWith('text/event-stream')) response.destroy(); // It has no end.
+        if (response.headers['content-type']?.startsWith('text/event-stream')) response.destroy(); // A live tail never ends.
       });
       const finish = (): void =>
         resolve({
@@ -53,7 +53,7 @@ function ask({ port }: HttpWorld, { method, path, headers, body }: Call): Promis
   });
 }
 
-/** What every answer must be; gives its code, or 'ok'. */
+/** Checks what must hold for every response, and returns its error code or 'ok'. */
 function outcomeOf(world: HttpWorld, call: Call, { status, type, text }: Answer): string {
   const bug = world.lines.find(({ event }) => event === 'http_bug');
   assert.is(bug, undefined, bug?.message);
@@ -69,7 +69,7 @@ function outcomeOf(world: HttpWorld, call: Call, { status, type, text }: Answer)
 }
 const pick = ({ status, error, hint }: (typeof errors)[keyof typeof errors]) => ({ status, error, hint });
 
-/** One world for all runs of a property; it gets a new log when the old one is long. */
+/** Shares one server between all runs of a property. */
 function inOneWorld(use: (world: HttpWorld) => Promise<void>): () => Promise<void> {
   return async () => {
     const world = await anHttpWorld({ limits: { stallMs: 10_000 } });
@@ -84,7 +84,7 @@ function inOneWorld(use: (world: HttpWorld) => Promise<void>): () => Promise<voi
 
 // ----------------------------------------------------------------------------------------------------------- bodies
 
-/** A JSON text of this value, in one of the many spellings it may have. */
+/** Generates one of several JSON encodings of this value. */
 const spelling = (value: unknown): fc.Arbitrary<string> => {
   const plain = JSON.stringify(value);
   const escaped = plain.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
@@ -175,7 +175,7 @@ const contentTypes = [
   'text/plain;charset=US-ASCII',
 ] as const;
 
-/** The messages of a body, or undefined where there are none to be had. */
+/** The oracle: the messages in a body, or undefined if the body is invalid. */
 function messagesOf(path: '/' | '/messages', type: string, bytes: Buffer): string[] | undefined {
   try {
     const all = textOf(bytes);
@@ -226,7 +226,7 @@ function fieldOf(form: string): string {
 const Bodies = suite('any call: bodies');
 
 Bodies(
-  'are taken when they hold messages and refused when not, and messages are stored to the letter',
+  'are accepted exactly when they contain valid messages, which are stored unchanged',
   inOneWorld(async (world) => {
     const { node } = world;
     await holds(
@@ -265,7 +265,7 @@ Bodies(
   }),
 );
 Bodies(
-  'in the query are stored to the letter, whatever is in them',
+  'in the query are stored unchanged, whatever they contain',
   inOneWorld(async (world) => {
     await holds(
       fc.asyncProperty(wholeText, fc.boolean(), async (message, asForm) => {
@@ -318,7 +318,7 @@ const paths = fc.oneof(
   ),
   fc.webPath().map((path) => (path === '' ? '/' : path)),
 );
-/** What node lets a client send as a header. */
+/** Any header value that Node's client is willing to send. */
 const headerText = fc
   .array(fc.oneof(fc.integer({ min: 0x20, max: 0x7e }), fc.constantFrom(9, 0x80, 0xe9, 0xff)), { maxLength: 40 })
   .map((bytes) => String.fromCharCode(...bytes));
@@ -374,20 +374,20 @@ const call: fc.Arbitrary<Call> = fc
     method,
     path: path + asked,
     headers,
-    // Of other methods node's client sends a body without its length, as the next request.
+    // With other methods, Node's client sends a body without a length, and the server would read it as the next request.
     body: ['POST', 'PUT', 'PATCH'].includes(method) ? bytes : undefined,
   }));
 
 const Calls = suite('any call');
 
 Calls(
-  'has a stated outcome, and changes nothing when it is refused',
+  'has a documented outcome, and changes nothing if it is refused',
   inOneWorld(async (world) => {
     const { node } = world;
     node.fill(['one', 'two', 'three']);
     await holds(
       fc.asyncProperty(call, async (asked) => {
-        // A token of the future makes a call wait for it: as long as it wishes, so here not long.
+        // A Lamport token from the future makes a request wait for its whole timeout, so keep that short.
         const waits = asked.headers.some(([name]) => name === 'lamport-time');
         const soon = waits && !asked.path.includes('timeout=');
         const made = soon ? { ...asked, path: `${asked.path}${asked.path.includes('?') ? '&' : '?'}timeout=1` } : asked;
@@ -395,7 +395,7 @@ Calls(
         const before = node.appends.length;
         const outcome = outcomeOf(world, made, await ask(world, made));
         const appended = node.appends.length - before;
-        // A slash at the end changes nothing.
+        // A trailing slash makes no difference.
         if (outcome === 'ok' && made.method === 'POST' && /^\/(messages)?\/?(\?|$)/.test(made.path))
           assert.is(appended, 1);
         else if (!['LOG_NOT_CAUGHT_UP', 'LOG_REPLACED', 'LAMPORT_TIME_ABSURD', 'KEY_REUSED'].includes(outcome))
@@ -407,7 +407,7 @@ Calls(
   }),
 );
 Calls(
-  'for messages shows those that were asked for, and no others',
+  'for messages returns exactly those that were requested',
   inOneWorld(async (world) => {
     const { node } = world;
     const sizes = [3, 1, 7, 1, 1, 12, 2];

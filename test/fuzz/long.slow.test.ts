@@ -1,4 +1,4 @@
-/** The same properties with many more inputs, from a seed of its own: each file as a process, as a person would run it. */
+/** Runs the same properties with many more inputs and a different seed. Each file runs as its own process. */
 import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const files = readdirSync(here).filter((name) => name.endsWith('.test.js') && !name.endsWith('.slow.test.js'));
-/** Fifty times what is drawn in the quick tier; no property takes longer than so many seconds. */
+/** Fifty times as many runs as in the quick tier, but each property stops after `FUZZ_SECONDS`. */
 const env = { FUZZ: '10000', FUZZ_SEED: '2', FUZZ_SECONDS: '1', ...process.env };
 
 const Long = suite('fuzz, long');

@@ -1,4 +1,4 @@
-/** Pure parts against a naive model of each: any row of steps, and after each step both say the same. */
+/** Model-based tests. Each pure component runs a random sequence of steps, and must agree with a naive model after every step. */
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -22,13 +22,13 @@ const constant = <const T extends string>(kind: T): fc.Arbitrary<T> => fc.consta
 
 const Keys = suite('model: idempotency keys');
 
-/** Some that differ in a number, and some that only look so. */
+/** Keys that differ only in a numeric suffix, and keys that merely look as if they did. */
 const aKey = fc.oneof(
   fc.tuple(fc.constantFrom('', 's', 's1', 's0', 'é:'), fc.nat(120)).map(([stem, n]) => `${stem}${n}`),
   fc.constantFrom('s', 's00', 's007', '00', 'other'),
 );
 
-Keys('are known while fewer newer ones came than the table has room for, and no other is', () => {
+Keys('are remembered until newer ones fill the table, and unknown keys are never found', () => {
   const batchOf = fc.array(fc.option(aKey), { minLength: 1, maxLength: 12 });
   const inARow = fc
     .tuple(fc.constantFrom('s', 's1'), fc.nat(100), fc.integer({ min: 2, max: 30 }))
@@ -40,7 +40,7 @@ Keys('are known while fewer newer ones came than the table has room for, and no 
       steps(fc.oneof(batchOf, inARow)),
       (volumes, marks, taken) => {
         const table = new KeyTable({ volumes, marks, lastMs: 1 }, [marks, volumes]);
-        /** Where the newest batch with each key begins, and how many marks there were with that batch. */
+        /** For each key, the index range of the newest batch that has it, and the count of key digests after that batch. */
         const model = new Map<string, { readonly begin: number; readonly end: number; readonly marks: number }>();
         let before: Batch | undefined;
         let marksBefore = 0;
@@ -73,7 +73,7 @@ Keys.run();
 
 const Log = suite('model: the logical log');
 
-Log('is a list of batches with a committed beginning, whatever has left its memory', () => {
+Log('behaves like a list of batches with a committed prefix, whatever it has evicted from memory', () => {
   const step = fc.oneof(
     { weight: 5, arbitrary: record({ kind: constant('append'), messages: fc.nat(3), bytes: fc.nat(60) }) },
     { weight: 1, arbitrary: record({ kind: constant('newEpoch') }) },
@@ -130,11 +130,11 @@ Log('is a list of batches with a committed beginning, whatever has left its memo
             log.durable = Math.floor((each.share / 100) * end());
             break;
           case 'split': {
-            // Inside a batch, or at or below the commit: an order that must never be obeyed.
+            // A cut inside a batch or into the committed prefix must never be carried out.
             const index = end() - each.back;
             const isEnd = index === 0 || model.some(({ endIndex }) => endIndex === index);
             if (index >= 0 && (!isEnd || index < commit)) assert.throws(() => log.cutAfter(index), isViolation);
-            return; // A node that hears of a violation has ended.
+            return; // A node stops after an invariant violation.
           }
         }
         agrees(log, model, commit);
@@ -179,7 +179,7 @@ function agrees(log: LogicalLog, model: readonly Batch[], commit: number): void 
       );
   }
 }
-/** The first of these, in order, as many as fit, at least one. */
+/** Checks that `found` is the longest prefix of `wanted` that fits into `maxBytes`, but at least one batch. */
 function agreeOn(found: readonly Batch[], wanted: readonly Batch[], maxBytes: number): void {
   let bytes = 0;
   const fitting = wanted.filter((batch, i) => {
@@ -197,7 +197,7 @@ Log.run();
 
 const Sending = suite('model: the progress of a follower');
 
-Sending('never counts what was not acknowledged, and keeps its window', () => {
+Sending('never counts unacknowledged entries, and respects its window', () => {
   const step = fc.oneof(
     {
       weight: 4,
@@ -214,14 +214,14 @@ Sending('never counts what was not acknowledged, and keeps its window', () => {
       let now = 0;
       let match = 0;
       let isProbing = true;
-      /** Unanswered, oldest first. */
+      /** The unacknowledged frames, oldest first. */
       let inFlight: { readonly end: number; readonly bytes: number }[] = [];
       for (const each of taken) {
         now++;
         const within = (share: number): number => Math.floor((share / 100) * (progress.next - 1));
         switch (each.kind) {
           case 'send': {
-            if (progress.room === 0) break; // A2.
+            if (progress.room === 0) break; // The leader sends only while the window has room.
             assert.ok(!isProbing || inFlight.length === 0, 'one frame while it probes');
             const end = progress.next + each.entries - 1;
             progress.sent(end, each.bytes, now);
@@ -259,7 +259,7 @@ Sending('never counts what was not acknowledged, and keeps its window', () => {
         assert.is(progress.idle, inFlight.length === 0);
         assert.ok(progress.next >= 1);
         assert.ok(progress.room >= 0 && progress.room <= windowBytesMax);
-        // One frame may be bigger than the window; with what stands before it that was not full.
+        // A frame may overshoot the window, as long as the window was not full before it.
         assert.ok(inFlight.length <= 1 || bytes <= windowBytesMax + 300_000);
         if (inFlight.length > 0 && isProbing) assert.is(progress.room, 0);
       }
@@ -271,7 +271,7 @@ Sending.run();
 
 // --------------------------------------------------------------------------------------------------------- peers
 
-const Peers = suite('model: what is known of peers');
+const Peers = suite('model: peers');
 const voters: readonly NodeId[] = [1, 2, 3, 4, 5];
 const [self, suspectMs] = [3, 100];
 
@@ -287,7 +287,7 @@ const unseen: View = {
   unelectable: 'none',
   priority: 0,
 };
-Peers('are up by round trips alone, and ranked by priority, then id, among those that could lead', () => {
+Peers('count as up only by round trips, and electable ones are ranked by priority, then by id', () => {
   const peer = fc.constantFrom(1, 2, 4, 5, 9);
   const step = fc.oneof(
     {

@@ -1,8 +1,8 @@
 /**
- * What pages and their makers may say beside messages: orders of chaos, the sign-in, and wishes on /live. Whatever it is,
- * it is done as it was said or refused in stated words, and nothing half.
+ * Fuzzes the dashboard's inputs other than messages: chaos requests, sign-in, and subscriptions on /live. Each input is either
+ * carried out exactly as given or refused with a documented error, never applied in part.
  *
- * The judges are second readings of what is allowed, written for clarity and nothing else.
+ * The oracles are second implementations of the validation, written only for clarity.
  */
 import { Agent } from 'node:http';
 import fc from 'fast-check';
@@ -19,7 +19,7 @@ import { anyDamage, anyText, damaged, holds, oftenEnough } from './property.ts';
 
 type Given = Readonly<Record<string, unknown>>;
 
-/** One world for all runs of a property. */
+/** Shares one server between all runs of a property. */
 const inOneWorld =
   (use: (world: HttpWorld, agent: Agent) => Promise<void>, options: Omit<Partial<HttpOptions>, 'node'>) =>
   async (): Promise<void> => {
@@ -34,7 +34,7 @@ const inOneWorld =
     }
   };
 
-/** 'ok', or the code of an error that says all that its table has. */
+/** Returns 'ok', or the error code after checking the response against the error table. */
 function outcomeOf({ lines }: HttpWorld, { status, json }: HttpAnswer): string {
   const bug = lines.find(({ event }) => event === 'http_bug');
   assert.is(bug, undefined, bug?.message);
@@ -56,7 +56,7 @@ const nearly = (members: Readonly<Record<string, fc.Arbitrary<unknown>>>): fc.Ar
       }),
     )
     .map(([given, more]) => {
-      // Not by assignment: __proto__ is a member like any other where it comes from JSON.
+      // Plain assignment would not do: in parsed JSON, __proto__ is an ordinary member.
       if (more) Object.defineProperty(given, more[0], { value: more[1], enumerable: true, configurable: true });
       return given;
     });
@@ -76,7 +76,7 @@ type What = keyof typeof members;
 const whats = Object.keys(members) as readonly What[];
 const pathOf = (what: What): string => (what === 'kill' ? '/kill' : `/chaos/${what}`);
 
-/** What these bytes order, or undefined. */
+/** The oracle: the chaos request that these bytes encode, or undefined if they are invalid. */
 function ordered(what: What, bytes: Buffer): ChaosOrder | undefined {
   if (bytes.length > 1024) return undefined;
   let given: Given = {};
@@ -109,7 +109,7 @@ const order = nearly({
   oneWay: fc.oneof({ weight: 5, arbitrary: fc.boolean() }, { weight: 1, arbitrary: fc.constantFrom('true', 0, null) }),
   id: fc.oneof(fc.constantFrom('cut:8001->8002', 'a', ''), anyText),
 });
-/** Sometimes those of one call alone, so that many are obeyed. */
+/** Sometimes keeps only the members that this route accepts, so that many requests are valid. */
 const orderOf = (what: What): fc.Arbitrary<Buffer> =>
   fc.tuple(order, fc.boolean(), fc.array(anyDamage, { maxLength: 1 }), fc.nat(9)).map(([given, fits, what_, luck]) => {
     const known: readonly string[] = members[what];
@@ -118,7 +118,7 @@ const orderOf = (what: What): fc.Arbitrary<Buffer> =>
     return luck === 0 ? damaged(bytes, what_) : bytes;
   });
 
-const Orders = suite('any order of chaos');
+const Orders = suite('any chaos request');
 const orders: ChaosOrder[] = [];
 const chaos = {
   supervised: true,
@@ -132,7 +132,7 @@ const chaos = {
 let kills = 0;
 
 Orders(
-  'is given on to the letter or refused in stated words',
+  'is passed on unchanged, or refused with a documented error',
   inOneWorld(
     async (world, agent) => {
       world.node.statusPatch = { voters };
@@ -141,7 +141,7 @@ Orders(
       await holds(
         fc.asyncProperty(one, async ([what, body]) => {
           const wanted = ordered(what, body);
-          if (what === 'kill' && body.length === 0) return; // That one ends this node, and is no order.
+          if (what === 'kill' && body.length === 0) return; // An empty /kill ends this node directly.
           drawn++;
           const answer = await call(world.port, pathOf(what), { method: 'POST', body, agent });
           const outcome = outcomeOf(world, answer);
@@ -185,7 +185,7 @@ const cookie = fc.constantFrom(
 const SignIn = suite('any sign-in');
 
 SignIn(
-  'gives a cookie for the token in its header and for nothing else, whatever the body is',
+  'sets a cookie only for the correct token in the header, whatever the body is',
   inOneWorld(
     async (world, agent) => {
       let [drawn, signedIn] = [0, 0];
@@ -216,9 +216,9 @@ SignIn(
 );
 SignIn.run();
 
-// ---------------------------------------------------------------------------------------------------------- wishes
+// --------------------------------------------------------------------------------------------------- subscriptions
 
-const Wishes = suite('any wish on /live');
+const Wishes = suite('any subscription on /live');
 
 const want = nearly({
   type: fc.oneof({ weight: 9, arbitrary: fc.constant('want') }, { weight: 1, arbitrary: anyText }),
@@ -238,7 +238,7 @@ function saidAndFound(text: string, found: Want): void {
   assert.ok(Object.values(more).every((value) => typeof value === 'boolean'));
 }
 
-Wishes('is taken as it was said, or refused in words that fit into a close frame', () => {
+Wishes('is accepted unchanged, or refused with a reason that fits into a close frame', () => {
   let [drawn, taken] = [0, 0];
   holds(
     fc.property(fc.oneof({ weight: 5, arbitrary: want }, { weight: 1, arbitrary: fc.jsonValue() }), (said) => {
@@ -256,7 +256,7 @@ Wishes('is taken as it was said, or refused in words that fit into a close frame
   );
   oftenEnough(taken, drawn, 0.01);
 });
-Wishes('that is no JSON is refused in the same way, and throws nothing', () => {
+Wishes('that is not JSON is refused in the same way, without throwing', () => {
   const texts = fc
     .tuple(want, fc.array(anyDamage, { minLength: 1, maxLength: 3 }))
     .map(([said, damages]) => damaged(Buffer.from(JSON.stringify(said)), damages).toString());

@@ -1,10 +1,10 @@
 /**
- * How often a property is tried, and from which seed. The same seed draws the same inputs; a failure prints it.
+ * Configures how often each property runs, and with which seed. The same seed generates the same inputs, and a failure prints it.
  *
- *   FUZZ=100000 npm test -- fuzz                 so many runs a property instead of `runsByDefault`
- *   FUZZ_SEED=7 npm test -- fuzz                 other inputs
- *   FUZZ_SEED=7 FUZZ_PATH=12:0 npm test -- fuzz  the one failing input, shrunk
- *   FUZZ_SECONDS=20 …                            no property takes longer; what was not drawn by then is left out
+ *   FUZZ=100000 npm test -- fuzz                 the number of runs per property, instead of `runsByDefault`
+ *   FUZZ_SEED=7 npm test -- fuzz                 different inputs
+ *   FUZZ_SEED=7 FUZZ_PATH=12:0 npm test -- fuzz  only the shrunk failing input
+ *   FUZZ_SECONDS=20 …                            the time limit per property, after which its remaining runs are skipped
  */
 import fc from 'fast-check';
 
@@ -21,7 +21,7 @@ const runs = wholeNumber('FUZZ', FUZZ, runsByDefault);
 export const seed = wholeNumber('FUZZ_SEED', FUZZ_SEED, 1);
 const seconds = wholeNumber('FUZZ_SECONDS', FUZZ_SECONDS, 8);
 
-/** `share` of the runs: below 1 where a run is dear. Throws with seed, path and the smallest input that was found. */
+/** Checks a property, or throws with the seed, path and smallest failing input. `share` scales the number of runs. */
 export function holds<T>(property: fc.IProperty<T>, share?: number): void;
 export function holds<T>(property: fc.IAsyncProperty<T>, share?: number): Promise<void>;
 export function holds<T>(property: fc.IRawProperty<T>, share = 1): Promise<void> | void {
@@ -34,18 +34,18 @@ export function holds<T>(property: fc.IRawProperty<T>, share = 1): Promise<void>
   });
 }
 
-/** That so large a part of what was drawn is of some kind: on a slow machine less is drawn, and that is no fault of it. */
+/** Requires that more than `part` of the inputs were of the interesting kind. A fraction, because slow machines run fewer. */
 export function oftenEnough(found: number, drawn: number, part: number): void {
   if (found <= part * drawn) throw new Error(`only ${found} of ${drawn} that were drawn are of the kind that matters`);
 }
 
-/** Like `fc.record`; only objects of the usual kind are equal to what decoders make. */
+/** Like `fc.record`, but never with a null prototype, because such objects would not equal what the decoders return. */
 export const record = <T>(fields: { readonly [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
   fc.record<T>(fields, { noNullPrototype: true }) as fc.Arbitrary<T>;
 
 // --------------------------------------------------------------------------------------------------------- damage
 
-/** What may happen to bytes on the way or at rest. Places are parts of the length, so that they fit any input. */
+/** Corruption of bytes in transit or on disk. Positions are fractions of the length, so that they fit any input. */
 export type Damage =
   | { readonly kind: 'flip'; readonly at: number; readonly bit: number }
   | { readonly kind: 'set'; readonly at: number; readonly bytes: Uint8Array }
@@ -55,12 +55,12 @@ export type Damage =
   | { readonly kind: 'drop'; readonly at: number; readonly length: number }
   | { readonly kind: 'insert'; readonly at: number; readonly bytes: Uint8Array };
 
-/** From 0 up to 1, every place as likely as any other: `fc.double` prefers the doubles near 0, which are the most. */
+/** A uniform fraction in [0, 1). `fc.double` would favour values near 0, where most doubles are. */
 export const part: fc.Arbitrary<number> = fc.nat(999_999).map((value) => value / 1_000_000);
 const few = fc.uint8Array({ minLength: 1, maxLength: 16 });
 const run = fc.oneof(fc.integer({ min: 1, max: 16 }), fc.integer({ min: 1, max: 4096 }));
 
-/** Keeps the length: what a disk does. */
+/** Corruption that preserves the length, as on a disk. */
 export const damageInPlace: fc.Arbitrary<Damage> = fc.oneof(
   record({ kind: fc.constant('flip' as const), at: part, bit: fc.nat(7) }),
   record({ kind: fc.constant('set' as const), at: part, bytes: few }),
@@ -110,7 +110,7 @@ function damagedOnce(out: Buffer, damage: Damage): Buffer {
 
 // ---------------------------------------------------------------------------------------------------------- texts
 
-/** Any UTF-16, with halves of surrogate pairs, NUL, marks and the characters that formats stumble over. */
+/** Arbitrary UTF-16, including lone surrogates, NUL, byte order marks and other characters that trip up formats. */
 export const anyText: fc.Arbitrary<string> = fc
   .array(
     fc.oneof(
@@ -122,7 +122,7 @@ export const anyText: fc.Arbitrary<string> = fc
     { maxLength: 40 },
   )
   .map((units) => String.fromCharCode(...units));
-/** The same without halves. */
+/** Like `anyText`, but without lone surrogates. */
 export const wholeText: fc.Arbitrary<string> = fc
   .oneof(anyText, fc.string({ unit: 'grapheme' }), fc.constantFrom('', '__proto__', '\u{1f600}', 'e\u0301'))
   .map((text) => text.replace(/\p{Surrogate}/gu, '\ufffd'));

@@ -1,4 +1,4 @@
-/** Requests as bytes, changed on the way: the server answers in HTTP or hangs up, and goes on. */
+/** Sends corrupted requests as raw bytes. The server responds in valid HTTP or disconnects, and keeps running. */
 import { connect } from 'node:net';
 import fc from 'fast-check';
 import { suite } from 'uvu';
@@ -9,7 +9,7 @@ import { anyDamage, damaged, holds, part } from './property.ts';
 
 const host = 'Host: localhost\r\n';
 const long = 'x'.repeat(3_000);
-/** What clients say. */
+/** The requests to start from. */
 const requests: readonly string[] = [
   `POST /?message=hello HTTP/1.1\r\n${host}\r\n`,
   `POST / HTTP/1.1\r\n${host}Content-Type: application/json\r\nContent-Length: 15\r\n\r\n{"message":"a"}`,
@@ -28,7 +28,7 @@ const requests: readonly string[] = [
   `CONNECT localhost:1 HTTP/1.1\r\n${host}\r\n`,
   'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n',
 ];
-/** Pieces that decide how the rest is read. */
+/** Fragments that change how the rest of a request is parsed. */
 const pieces = fc.constantFrom(
   'Transfer-Encoding: chunked\r\n',
   'Content-Length: 5\r\n',
@@ -49,14 +49,14 @@ const pieces = fc.constantFrom(
 
 interface Saying {
   readonly bytes: Buffer;
-  /** Sent in parts, cut at these places. */
+  /** The bytes are sent in chunks, split at these fractions of their length. */
   readonly cuts: readonly number[];
 }
 const one: fc.Arbitrary<Buffer> = fc
   .tuple(fc.constantFrom(...requests), fc.option(fc.tuple(pieces, part)), fc.array(anyDamage, { maxLength: 2 }))
   .map(([request, inserted, what]) => {
     const lines = request.split(/(?<=\r\n)/);
-    // Between two lines, where it may become a header.
+    // Insert it between two lines, where it may become a header.
     if (inserted) lines.splice(Math.floor(inserted[1] * (lines.length + 1)), 0, inserted[0]);
     return damaged(Buffer.from(lines.join('')), what);
   });
@@ -64,12 +64,12 @@ const saying: fc.Arbitrary<Saying> = fc
   .tuple(fc.array(one, { minLength: 1, maxLength: 3 }), fc.array(part, { maxLength: 2 }))
   .map(([all, cuts]) => ({ bytes: Buffer.concat(all), cuts: [...cuts].sort((a, b) => a - b) }));
 
-/** The last request of a client that stays until it has heard everything. */
+/** The last request of a client that waits for all its responses. */
 const farewell = `GET /health HTTP/1.1\r\n${host}Connection: close\r\n\r\n`;
 
 /**
- * Says it all, then, unless it `stays`, that there is no more; gives what came until the server hung up. Who says that there is no
- * more is owed nothing: node ends such a connection with whatever has been answered by then.
+ * Sends the bytes, half-closes the connection unless `stays` is set, and returns what arrives until the server closes it. After a
+ * half-close, the tests do not expect every request to be answered.
  */
 async function converse({ port }: HttpWorld, { bytes, cuts }: Saying, stays = false): Promise<Buffer> {
   const socket = connect({ port, host: '127.0.0.1' });
@@ -77,7 +77,7 @@ async function converse({ port }: HttpWorld, { bytes, cuts }: Saying, stays = fa
   const ended = new Promise<void>((resolve, reject) => {
     const deadline = setTimeout(() => reject(new Error('30 s without an end')), 30_000);
     socket.on('data', (chunk: Buffer) => heard.push(chunk));
-    socket.on('error', () => {}); // A reset is an end.
+    socket.on('error', () => {}); // A reset also counts as the end.
     socket.on('close', () => {
       clearTimeout(deadline);
       resolve();
@@ -99,7 +99,7 @@ async function converse({ port }: HttpWorld, { bytes, cuts }: Saying, stays = fa
 const statuses = new Set([100, 200, 204, ...Object.values(errors).map(({ status }) => status)]);
 statuses.delete(errors.INTERNAL.status);
 
-/** The status of every answer: they follow one another without a byte between them that belongs to none. */
+/** Returns the status of each response, and checks that there are no stray bytes between responses. */
 function statusesIn(heard: Buffer): number[] {
   const found: number[] = [];
   let text = heard.toString('latin1');
@@ -111,7 +111,7 @@ function statusesIn(heard: Buffer): number[] {
     if (/transfer-encoding: chunked/i.test(head[0])) text = text.slice(text.indexOf('0\r\n\r\n') + 5);
     else {
       const length = Number(/content-length: (\d+)/i.exec(head[0])?.[1] ?? 0);
-      // An answer to HEAD has a length and no body; the next one begins at once.
+      // A response to HEAD has a Content-Length but no body, so the next response starts immediately.
       if (!text.startsWith('HTTP/1.1 ') && text !== '') text = text.slice(length);
     }
   }
@@ -131,7 +131,7 @@ async function inWorld(use: (world: HttpWorld) => Promise<void>): Promise<void> 
   }
 }
 
-Raw('that were requests once are answered in HTTP, or the connection ends', () =>
+Raw('that are corrupted requests get a valid HTTP response, or the connection ends', () =>
   inWorld(async (world) => {
     await holds(
       fc.asyncProperty(saying, async (said) => {
@@ -145,7 +145,7 @@ Raw('that were requests once are answered in HTTP, or the connection ends', () =
   }),
 );
 
-Raw('that never were are refused, and cost nothing', () =>
+Raw('that are pure noise are refused, and write nothing', () =>
   inWorld(async (world) => {
     const before = world.node.appends.length;
     await holds(
@@ -158,7 +158,7 @@ Raw('that never were are refused, and cost nothing', () =>
   }),
 );
 
-Raw('that are whole requests are answered one by one, however they are cut', () =>
+Raw('that are valid requests are answered one by one, however they are split', () =>
   inWorld(async (world) => {
     const whole = requests.slice(0, 13).filter((text) => !text.startsWith('HEAD') && !text.includes('Upgrade'));
     await holds(
@@ -170,7 +170,7 @@ Raw('that are whole requests are answered one by one, however they are cut', () 
           const answered = statusesIn(await converse(world, { bytes, cuts: [...cuts].sort((a, b) => a - b) }, true));
           const final = answered.filter((status) => status !== 100);
           assert.is(final.length, said.length + 1);
-          // OPTIONS has its own; all others are right.
+          // OPTIONS may get a 204, and all the others get a 200.
           for (const status of final) assert.ok(status === 200 || status === 204, `${status}`);
         },
       ),

@@ -1,6 +1,6 @@
 /**
- * Any damage to a log or an identity on disk: what is found is a true beginning of what was written, and what a later
- * write proves to have been durable is missed (R-D3). The judge here knows the platter as it was.
+ * Corrupts a log or an identity file on disk in arbitrary ways. Recovery must return a true prefix of what was written, and must
+ * report damage if a later write proves that the lost data was durable (R-D3). The oracle knows the disk's original contents.
  */
 import fc from 'fast-check';
 import { suite } from 'uvu';
@@ -26,7 +26,7 @@ import { anyDamage, type Damage, damaged, damageInPlace, holds, part, record } f
 
 // ------------------------------------------------------------------------------------------------------------ logs
 
-/** One write: some batches, perhaps instead of the newest ones, by another leader; or a marker alone. */
+/** One disk write: either some batches, which may replace the newest ones as a new leader would, or only a commit marker. */
 interface Step {
   readonly batches: number;
   readonly bytes: number;
@@ -43,10 +43,10 @@ const step: fc.Arbitrary<Step> = record({
   isMarker: fc.nat(9).map((value) => value === 0),
 });
 
-/** What befalls the disk: a segment is named by its part of all of them. */
+/** A disk fault. It selects its segment by a fraction of the list of segments. */
 type Blow =
   | { readonly kind: 'rot'; readonly segment: number; readonly damage: Damage }
-  /** Exactly this frame, or exactly everything from it on. */
+  /** Overwrites exactly this frame, or everything from this frame to the end of the segment. */
   | {
       readonly kind: 'frame';
       readonly segment: number;
@@ -54,7 +54,7 @@ type Blow =
       readonly toEnd: boolean;
       readonly fill: number;
     }
-  /** A frame comes to stand elsewhere, as a disk writes a sector to the wrong place. */
+  /** A misdirected write: a frame is copied to the wrong position. */
   | { readonly kind: 'moved'; readonly segment: number; readonly frame: number; readonly to: number }
   | { readonly kind: 'header'; readonly segment: number; readonly fill: number }
   | { readonly kind: 'lost'; readonly segment: number }
@@ -101,14 +101,14 @@ interface Kept {
   readonly segment: number;
   readonly offset: number;
   readonly writeStart: number;
-  /** Header and batch, without what pads them. */
+  /** The header and the batch, without padding. */
   readonly bytes: Buffer;
   readonly item: LogItem | null;
 }
 const segmentNames = ({ platter }: Story): string[] => platter.names.filter((name) => name.startsWith('segment-'));
 const numberOf = (name: string): number => Number(name.slice('segment-'.length));
 
-/** Every frame on the platter, in the order of the files. */
+/** Every frame on the disk, in file order. */
 function framesOn(story: Story): Kept[] {
   return segmentNames(story).flatMap((name) => {
     const content = story.platter.content(name);
@@ -132,7 +132,7 @@ function strike(story: Story, blows: readonly Blow[], frames: readonly Kept[]): 
     const content = platter.content(name);
     switch (blow.kind) {
       case 'rot':
-        // The written part is what matters; now and then the rest.
+        // The damage can land anywhere in the segment, including the part that was never written.
         platter.overwrite(name, 0, damaged(content.subarray(0, content.length), [blow.damage]));
         break;
       case 'frame': {
@@ -147,7 +147,7 @@ function strike(story: Story, blows: readonly Blow[], frames: readonly Kept[]): 
         const own = frames.filter(({ segment }) => segment === numberOf(name));
         const [from, to] = [blow.frame, blow.to].map((where) => own[Math.floor(where * own.length)]);
         if (!from || !to) break;
-        // In the place of another one, or behind the last.
+        // The copy overwrites another frame, or lands after the last one.
         const last = own.at(-1) as Kept;
         const at = from === to ? (last.offset + last.bytes.length + 7) & ~7 : to.offset;
         platter.overwrite(name, at, from.bytes.subarray(0, content.length - at));
@@ -169,7 +169,7 @@ function strike(story: Story, blows: readonly Blow[], frames: readonly Kept[]): 
   }
 }
 
-/** What stands in the log after these frames. */
+/** The log that results from replaying these frames. */
 function replayed(frames: readonly Kept[]): LogItem[] {
   const items: LogItem[] = [];
   for (const { item } of frames) {
@@ -181,9 +181,9 @@ function replayed(frames: readonly Kept[]): LogItem[] {
 }
 
 interface Judgement {
-  /** What stands before the first place that is not as it was. */
+  /** The log up to the first corrupted position. */
   readonly items: LogItem[];
-  /** A record of a later write is still whole: what is missing had been durable. */
+  /** True if a record of a later write is intact, which proves that the lost data was durable. */
   readonly isProven: boolean;
 }
 
@@ -201,8 +201,8 @@ function judge(story: Story, frames: readonly Kept[], headers: ReadonlyMap<numbe
   if (firstBad < 0) return { items: replayed(frames), isProven: hasGap };
   const bad = frames[firstBad] as Kept;
   const place = isHeaderWhole(bad.segment) ? bad.offset : 0;
-  // Where one blow leaves only zeros, as at the end of a segment, and another one takes the beginning of the next, with its
-  // first frame, then what is left of that one's first write looks like a write that was torn.
+  // Suppose that one fault leaves only zeros, as at the end of a segment, and another destroys the header and first frame of the
+  // next segment. The rest of that segment's first write is then indistinguishable from a torn write.
   const isErased =
     now
       .get(bad.segment)
@@ -226,7 +226,7 @@ const batchesOf = (items: readonly LogItem[]): Batch[] => items.map(({ batch }) 
 
 const Logs = suite('any damage: logs');
 
-Logs('are found as they were up to the first bad place, which is called damage when something came later', () => {
+Logs('are recovered up to the first corruption, which counts as damage if a later write survives', () => {
   holds(
     fc.property(
       fc.array(step, { minLength: 1, maxLength: 25 }),
@@ -258,9 +258,9 @@ Logs('are found as they were up to the first bad place, which is called damage w
 });
 
 Logs(
-  'whose segment was erased, with the header of the next one, are damaged: the next one continues what is gone',
+  'with an erased segment and an erased next header are damaged, because the next segment continues the lost one',
   () => {
-    // The second segment has one write only, so that nothing in it says of itself that something came before.
+    // The second segment holds only one write, so nothing within it proves an earlier write.
     const story = written(Array<Step>(4).fill({ batches: 4, bytes: 1156, replaced: 0, isMarker: false }));
     const frames = framesOn(story);
     assert.ok(frames.some(({ segment }) => segment === 2));
@@ -277,7 +277,7 @@ Logs(
   },
 );
 
-/** The log takes writes again, and has all of them after the next start. */
+/** Checks that the log accepts writes again, and still has all of them after the next restart. */
 function goesOn(story: Story, items: readonly LogItem[], last: Position): void {
   const { clock, platter, author } = story;
   author.items = [...items];
@@ -290,7 +290,7 @@ function goesOn(story: Story, items: readonly LogItem[], last: Position): void {
   assert.equal(namesOf(reported), namesOf(author.batches));
 }
 
-Logs('of which nothing was written but noise are empty, or damaged', () => {
+Logs('that contain only noise yield no entries', () => {
   holds(
     fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { minLength: 1, maxLength: 3 }), (pieces) => {
       const world = aDiskWorld();
@@ -323,7 +323,7 @@ const identityAt = (promised: number): Identity => ({
 
 const Identities = suite('any damage: identity');
 
-Identities('a promise never goes back: with one slot whole the newest is found, with none at most nothing', () => {
+Identities('a promise never goes back: one intact slot yields the newest promise, and an older one is never returned', () => {
   const inSlot = record({ slot: fc.nat(1), damage: anyDamage });
   holds(
     fc.property(fc.integer({ min: 1, max: 5 }), fc.array(inSlot, { maxLength: 4 }), (saves, damages) => {

@@ -1,6 +1,6 @@
-/** A second reading of http/door/text.ts, written for clarity and nothing else. */
+/** A second implementation of http/door/text.ts, written only for clarity, to serve as an oracle. */
 
-/** Throws where the bytes are no text. */
+/** Throws if the bytes are not valid text. */
 export function textOf(bytes: Buffer): string {
   const begin = bytes.toString('hex', 0, 4);
   const utf16 = begin.startsWith('fffe') ? 'utf-16le' : begin.startsWith('feff') ? 'utf-16be' : undefined;
@@ -21,7 +21,7 @@ function isWide(bytes: readonly number[]): boolean {
   return places >= 2 && Number.isInteger(places) && bytes.slice(0, 4).some(isLow) && isFull(0) !== isFull(1);
 }
 
-/** This text as it must be sent where it is no JSON: behind a mark, if it would be read as another one without. */
+/** Prepares a text for sending outside of JSON: adds a byte order mark if it would otherwise be decoded differently. */
 export function asSent(text: string): string {
   try {
     if (textOf(Buffer.from(text)) === text) return text;

@@ -1,4 +1,4 @@
-/** What peers tell of themselves, for people to look at: any bytes are read or refused, and never end a node. */
+/** Fuzzes the views that peers send for the dashboard. Any bytes are either parsed or rejected, and never crash a node. */
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -8,7 +8,7 @@ import { anyDamage, damaged, holds } from './property.ts';
 const noise = fc.oneof(fc.uint8Array({ maxLength: 64 }), fc.uint8Array({ maxLength: 5000 })).map(Buffer.from);
 const damages = fc.array(anyDamage, { minLength: 1, maxLength: 3 });
 
-/** With something in every list, so that every place of a view can be spoilt. */
+/** Every list has an element, so that every field of a view can be corrupted. */
 const aView = {
   node: 2,
   boot: 3,
@@ -77,7 +77,7 @@ const kindOf = (value: unknown): string => (Array.isArray(value) ? 'list' : valu
 
 const Views = suite('any bytes: views of peers');
 
-Views('read what a node wrote', () => {
+Views('are parsed as a node wrote them', () => {
   assert.equal(readView(Buffer.from(JSON.stringify(aView))), aView);
 });
 Views('never throw, whatever the bytes are', () => {
@@ -96,8 +96,8 @@ Views('never throw, whatever the bytes are', () => {
     ),
   );
 });
-Views('with something of another kind anywhere are nonsense', () => {
-  // What may be left out or unknown is `null`; a figure may be anything that can be shown.
+Views('with a value of the wrong type anywhere are rejected', () => {
+  // Optional and unknown values may be `null`, and an actor's metric may be of any type that can be displayed.
   holds(
     fc.property(fc.constantFrom(...placesIn(aView)), fc.jsonValue(), (place, value) => {
       const spoilt = structuredClone(aView) as unknown as Record<string | number, unknown>;

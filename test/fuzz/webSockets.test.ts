@@ -1,6 +1,6 @@
 /**
- * Any frames and any bytes on the WebSockets of the client port: what is well said is done and answered in order, the first
- * thing that is not ends the connection with a reason, and the server goes on.
+ * Sends arbitrary frames and bytes to the client port's WebSockets. Valid input is processed and answered in order. The first
+ * invalid input closes the connection with a reason, and the server keeps running.
  */
 import fc from 'fast-check';
 import { suite } from 'uvu';
@@ -31,7 +31,7 @@ function noBug({ lines }: HttpWorld): void {
 
 // ---------------------------------------------------------------------------------------------------------- frames
 
-/** Something that a client sends; `message` where it is one, `ends` where the connection must end with it. */
+/** Bytes that a client sends. `message` is set if they encode a message, and `ends` if they must end the connection. */
 interface Said {
   readonly bytes: Buffer;
   readonly message?: Buffer;
@@ -62,19 +62,19 @@ const control: fc.Arbitrary<Said> = fc
 const broken: fc.Arbitrary<Said> = fc
   .constantFrom<Buffer>(
     frameOf(Buffer.from([0x61, 0xff])), // Not UTF-8.
-    frameOf(Buffer.from([0xed, 0xa0, 0x80])), // Half of a pair.
-    frameOf('x', { opcode: 0 }), // Goes on with nothing.
+    frameOf(Buffer.from([0xed, 0xa0, 0x80])), // A lone surrogate.
+    frameOf('x', { opcode: 0 }), // A continuation frame with nothing to continue.
     frameOf('x', { opcode: 3 }),
     frameOf('x', { opcode: 11 }),
     frameOf('x'.repeat(126), { opcode: 9 }),
     frameOf('x', { opcode: 9, final: false }),
     Buffer.concat([frameOf('x', { final: false }), frameOf('x')]), // A message within a message.
     Buffer.from([0x81, 0x01, 0x61]), // Not masked.
-    Buffer.from([0xc1, 0x80, 0, 0, 0, 0]), // Compressed, it says.
+    Buffer.from([0xc1, 0x80, 0, 0, 0, 0]), // The compression bit is set.
     Buffer.from([0x81, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0]), // 2^64 bytes.
     Buffer.from([0x81, 0xff, 0, 0, 0, 0, 0x40, 0, 0, 0, 0, 0, 0, 0]), // A gibibyte.
-    frameOf(Buffer.from([3]), { opcode: 8 }), // Half of a code.
-    frameOf(Buffer.from([0, 0]), { opcode: 8 }), // No code.
+    frameOf(Buffer.from([3]), { opcode: 8 }), // Half of a close code.
+    frameOf(Buffer.from([0, 0]), { opcode: 8 }), // An invalid close code.
   )
   .map((bytes) => ({ bytes, ends: 'broken' as const }));
 const farewell: Said = { bytes: frameOf(Buffer.from([3, 232]), { opcode: 8 }), ends: 'well' };
@@ -86,7 +86,7 @@ const saying: fc.Arbitrary<readonly Said[]> = fc
   )
   .map((all) => [...all, farewell]);
 
-/** The texts of the server's frames, and the code that it closed with. */
+/** Extracts the text of the server's frames and its close code. */
 function heardIn(received: Buffer): { readonly texts: string; readonly code: number | undefined } {
   let texts = '';
   let at = received.indexOf('\r\n\r\n') + 4;
@@ -104,7 +104,7 @@ function heardIn(received: Buffer): { readonly texts: string; readonly code: num
   return { texts, code: undefined };
 }
 
-/** Opens `path`, says all of it in parts, and gives what came until the server hung up. */
+/** Opens `path`, sends the bytes in chunks, and returns what arrives until the server closes the connection. */
 async function converse(
   { port }: HttpWorld,
   path: string,
@@ -125,7 +125,7 @@ async function converse(
 const Streams = suite('any frames to /append');
 
 Streams(
-  'are written and answered in order up to the first that is none, and that one is told',
+  'are written and acknowledged in order up to the first invalid one, which is reported',
   inOneWorld(async (world) => {
     const { node } = world;
     let [drawn, failed] = [0, 0];
@@ -170,7 +170,7 @@ const Bytes = suite('any bytes on a WebSocket');
 
 for (const path of ['/append', '/append?format=ndjson', '/live', '/inspect'])
   Bytes(
-    `of ${path} end it, or are heard`,
+    `at ${path} are processed or close the connection`,
     inOneWorld(
       async (world) => {
         const noise = fc.oneof(
@@ -196,7 +196,7 @@ Bytes.run();
 
 const Reasons = suite('any text on /live');
 
-/** Characters of one, two, three and four bytes: cut at any place. */
+/** Characters of one to four bytes, so that a cut can fall anywhere within one. */
 const character = fc.constantFrom('a', 'ñ', '日', '😀', '"', '\\', '\0');
 const longText = fc.oneof(
   fc.array(character, { minLength: 1, maxLength: 200 }).map((all) => all.join('')),
@@ -204,7 +204,7 @@ const longText = fc.oneof(
 );
 
 Reasons(
-  'that is no wish closes it with a reason, however long the words are that it names',
+  'that is not a subscription closes the connection with a reason, however long the text that the reason quotes',
   inOneWorld(async (world) => {
     const texts = fc.oneof(
       longText.map((type) => JSON.stringify({ type })),
@@ -213,18 +213,18 @@ Reasons(
       anyText,
     );
     const isRefused = async (text: string): Promise<void> => {
-      // Whoever goes on listening is waited for.
+      // Hang up, because the server would wait for a client that keeps its side open.
       const { code } = heardIn(await converse(world, '/live', frameOf(text), { hangsUp: true }));
       assert.is(code, Buffer.byteLength(text) > 1024 ? 1009 : 1008);
       noBug(world);
     };
-    // Three bytes for each of forty characters: the most that such words have.
+    // The longest possible reason quotes forty characters of three bytes each.
     await isRefused(JSON.stringify({ type: '日'.repeat(60) }));
     await isRefused(JSON.stringify({ type: 'want', ['日'.repeat(60)]: 1 }));
     await holds(fc.asyncProperty(texts, isRefused), 0.25);
   }),
 );
-Reasons('is cut to what a close frame holds, between two characters', () => {
+Reasons('is truncated at a character boundary to fit into a close frame', () => {
   holds(
     fc.property(fc.oneof(longText, anyText), (reason) => {
       const bytes = fitting(reason);
