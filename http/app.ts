@@ -1,6 +1,6 @@
 /**
- * What is said on the sockets: around every request guards, faults, counting and log lines; then the routes. `POST /` is answered
- * without Koa, which costs as much again; all others are its.
+ * The HTTP application: the routes, and the guards, error handling, metrics and logging around every request. `POST /` bypasses
+ * Koa, which would double its cost. Koa handles all other routes.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import Router from '@koa/router';
@@ -68,7 +68,7 @@ const postsOfChaos: Routes = [
 
 export interface Handlers {
   handle(req: IncomingMessage, res: ServerResponse): void;
-  /** `POST /`; `whole`: its body, where that came with the headers. */
+  /** Handles `POST /`. `whole` is the body, if it arrived together with the headers. */
   post(req: IncomingMessage, res: Answer, whole?: Buffer): void;
 }
 
@@ -116,12 +116,12 @@ export function createApp(edge: Edge, care = careFor(edge)): Koa {
   app.use(dashboard(edge.dashboardFolder));
   app.use(router.routes());
   app.use(router.allowedMethods());
-  // What a socket reports after its request was answered or given up: clients that hang up.
+  // These are socket errors after a request was answered or abandoned, caused by clients that disconnect.
   app.on('error', (error: Error) => edge.log.write('debug', 'http_client_error', error.message));
   return app;
 }
 
-/** `routeOf`: its bounded name for the counters, known when it is answered. */
+/** Wraps the handling of one request. `routeOf` gives its metrics label, which is only known after routing. */
 type Care = (exchange: Exchange, answer: (exchange: Exchange) => Promise<void>, routeOf: () => string) => Promise<void>;
 
 function careFor(edge: Edge): Care {
@@ -146,8 +146,8 @@ function careFor(edge: Edge): Care {
     }
     const now = performance.now();
     eventLoop.answered(now, socket);
-    if (res.headersSent) discardRest(req); // What no route wanted of its body.
-    // 499: the client went away before there was an answer.
+    if (res.headersSent) discardRest(req); // The route may not have read the whole body.
+    // 499 means that the client disconnected before the response.
     const status = state.status ?? (res.headersSent ? res.statusCode : 499);
     waits?.end(arrivedAt, now, state.tail === true ? null : isDone(status));
     metrics.observe(routeOf(), status, (now - begun) / 1000, state.tail !== true, req.method);
@@ -155,25 +155,25 @@ function careFor(edge: Edge): Care {
   };
 }
 
-/** What people ask about when it was slow. */
+/** The incident history tracks waits for the calls that matter when the cluster is slow: writes and linearizable reads. */
 function waitsFor({ waits }: Diary, { method, url = '' }: IncomingMessage): ClientWaits | undefined {
   if (method === 'POST') return /^\/(?:messages)?(?:\?|$)/.test(url) ? waits.writes : undefined;
   return method === 'GET' && url.includes('consistency=linearizable') ? waits.reads : undefined;
 }
-/** Null: the client's own fault. */
+/** Returns null for client errors, which count as neither success nor failure. */
 const isDone = (status: number): boolean | null => (status < 400 ? true : status >= 499 ? false : null);
 
-/** A bounded name: the path as the router was told it. */
+/** The route's path pattern, which keeps the number of metrics labels bounded. */
 const routeOf = (ctx: Context): string => ctx._matchedRoute ?? ctx.state.route ?? 'other';
 
-/** The router found no route: an unknown path, or a path with another method. */
+/** Responds when no route matched: the path is unknown, or does not support the method. */
 function answerUnrouted(ctx: Context): void {
   if (ctx.status === 404) refuse(ctx, new Refusal('NOT_FOUND'));
   else if (ctx.status === 405 || ctx.status === 501) {
-    ctx.res.statusMessage = ''; // The router's words for 501 do not fit ours.
+    ctx.res.statusMessage = ''; // The router's status text for 501 would not match our status.
     refuse(ctx, new Refusal('METHOD_NOT_ALLOWED'));
   } else if (ctx.method === 'OPTIONS') {
-    // The router has said all, but Koa would send it only after it was counted.
+    // The router has prepared the response, but Koa would send it only after we have counted it.
     ctx.respond = false;
     ctx.res.end();
   }

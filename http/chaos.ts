@@ -1,8 +1,7 @@
 /**
- * Faults on purpose, as orders. What they do to the nodes is done elsewhere, behind `Chaos`.
+ * Requests for fault injection. The faults themselves are implemented behind the `Chaos` interface.
  *
- * X1. Every fault heals by itself, after `faultMsMax` at the latest; but a node that was killed by a bare `POST /kill` stays
- *     dead.
+ * Every fault heals by itself within `faultMsMax`. The exception is `POST /kill` without a body, after which the node stays down.
  */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import { Refusal } from './answer/errors.ts';
@@ -12,7 +11,7 @@ export type ChaosOrder =
   | { readonly what: 'kill'; readonly node: NodeId; readonly ms: number }
   | { readonly what: 'revive'; readonly node: NodeId }
   | { readonly what: 'pause'; readonly node: NodeId; readonly ms: number }
-  /** `oneWay`: what `node` says does not reach `peer`; the other direction works. */
+  /** With `oneWay`, only traffic from `node` to `peer` is dropped. */
   | {
       readonly what: 'cut';
       readonly node: NodeId;
@@ -20,16 +19,16 @@ export type ChaosOrder =
       readonly ms: number;
       readonly oneWay: boolean;
     }
-  /** Without an id all faults. */
+  /** A null id heals all faults. */
   | { readonly what: 'heal'; readonly id: string | null };
 
-/** Whoever can do that: the supervisor of all nodes, or one node to itself. */
+/** Injects faults. The supervisor can do this to any node; a node without one can only do it to itself. */
 export interface Chaos {
   readonly supervised: boolean;
   active(): readonly ActiveFault[];
-  /** Returns the function that ends the subscription. */
+  /** Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
-  /** Why it was not done, in words; undefined when it was. */
+  /** Resolves to undefined on success, or to the reason why the request was refused. */
   order(order: ChaosOrder): Promise<string | undefined>;
 }
 
@@ -38,7 +37,7 @@ export const faultMsMin = 100;
 export const faultMsMax = 300_000;
 const faultId = /^[\w:>-]{1,60}$/;
 
-/** The members that an order has; `node` and `peer` are required where they stand, the others have defaults. */
+/** The fields of each request. `node` and `peer` are required where listed; the others have defaults. */
 const membersOf = {
   kill: ['node', 'ms'],
   revive: ['node'],
@@ -49,7 +48,7 @@ const membersOf = {
 
 export type Given = Readonly<Record<string, unknown>>;
 
-/** Pure. */
+/** Validates a request. Pure. */
 export function orderOf(what: ChaosOrder['what'], given: Given, nodes: readonly NodeId[]): ChaosOrder | Refusal {
   const known: readonly string[] = membersOf[what];
   const invalid = (detail: string): Refusal => new Refusal('PARAMETER_INVALID', detail);

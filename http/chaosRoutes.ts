@@ -1,8 +1,8 @@
 /**
  * `POST /kill` and `POST /chaos/…`.
  *
- * Where chaos is off these calls do not exist, and where it is on they exist for whoever sits at this machine; for others
- * they are 404. Pages of other sites are refused before (door/guards.ts G1).
+ * These routes exist only if chaos is enabled, and only for callers on this machine. Other callers get 404. Pages from other
+ * sites have already been refused by door/guards.ts.
  */
 import type { Context } from 'koa';
 import type { NodeId } from '../actors/protocol/epoch.ts';
@@ -18,7 +18,7 @@ import type { Edge } from './edge.ts';
 
 const bodyBytesMax = 1024;
 
-/** Also one that does not belong to the cluster any more, if this node began with it: it may have to be revived. */
+/** Includes former members that this node was started with, because they may have to be revived. */
 const nodesOf = ({ nodeId, peers, voters }: NodeStatus): readonly NodeId[] => [
   nodeId,
   ...peers.map(({ id }) => id),
@@ -48,11 +48,11 @@ export const cut: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'cut');
 export const revive: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'revive');
 export const heal: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'heal');
 
-/** With a body any node, else this one, at once. */
+/** With a body, this can kill any node. Without one, it kills this node at once. */
 export async function killNode(edge: Edge, ctx: Context): Promise<void> {
   if (hasBody(ctx.req)) return giveOrder(edge, ctx, 'kill');
   if (!isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
   tellDeed(edge, ctx, 'begun');
-  edge.kill?.(); // Nobody comes back from here, but in tests.
+  edge.kill?.(); // This only returns in tests.
   sendJson(ctx, 200, { killed: true });
 }

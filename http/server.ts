@@ -1,14 +1,14 @@
 /**
- * The HTTP server of a node: its sockets, their limits, and an orderly end. What is said on them is in app.ts.
+ * A node's HTTP server: its sockets, their limits, and graceful shutdown. app.ts handles the requests.
  *
  *   const http = createHttpServer({ node, log, port: 8001 });
  *   await http.listen();  …  await http.leave();  …  await http.stop();
  *
- * V1. Every client costs a bounded amount: of headers, of body, of time without progress, of connections.
- * V2. `leave` lets the clients go while the node still works: none is cut off with a request on its way (connections.ts).
- *     First of all it takes no new connections: who comes back from a last answer is refused, and knows that.
- * V3. `stop` ends within `stopGraceMs`: idle connections and tails at once, answers under way when they are done, streams
- *     when what they took is answered.
+ * - Everything a client can consume is bounded: headers, body, time without progress, and connections.
+ * - `leave` drains the clients while the node still works, without cutting off a request in flight (connections.ts). It first
+ *   stops listening, so a client that reconnects is refused and knows that its request was not executed.
+ * - `stop` finishes within `stopGraceMs`. It closes idle connections and live tails at once, other connections after their
+ *   current response, and append streams once the writes that they accepted are answered.
  */
 import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
@@ -40,48 +40,48 @@ import { LongReads } from './messages/longReads.ts';
 import { maxBatchBodyBytes } from './messages/requests.ts';
 import { TailBlocks } from './messages/tailBlocks.ts';
 
-/** How often it is looked who has gone, or become idle. */
+/** How often shutdown checks for connections that have closed or become idle. */
 const sweepMs = 10;
 
-/** Where a token is set, calls need one: those that write, or all. */
+/** If a token is configured, either writes or all calls need one. */
 export interface HttpOptions extends AccessOptions {
   readonly node: NodeFacade;
   readonly log: LogLines;
-  /** 0 takes any free port; `listen` tells which. */
+  /** 0 picks a free port, which `listen` returns. */
   readonly port: number;
   readonly host?: string;
-  /** Where set, clients speak HTTPS. */
+  /** If set, the server speaks HTTPS. */
   readonly certificate?: Certificate | undefined;
-  /** Like `https://log.example`: sites whose pages may call this API, and host names it answers to on loopback. */
+  /** Origins such as `https://log.example` whose pages may call this API. Their host names are also accepted on loopback. */
   readonly allowedOrigins?: readonly string[];
-  /** Where people reach the nodes: their dashboards are linked. */
+  /** The public URLs of the nodes, for links between their dashboards. */
   readonly nodeUrls?: ReadonlyMap<number, string>;
-  /** Ends the process as abruptly as kill -9. Given only where chaos is switched on; it opens /kill and the reset. */
+  /** Ends the process as abruptly as kill -9. Set only if chaos is enabled; it adds /kill, /metrics/reset and /chaos/…. */
   readonly kill?: () => void;
-  /** The other faults; only together with `kill`. */
+  /** Injects the other faults. Ignored without `kill`. */
   readonly chaos?: Chaos;
-  /** Whether the dashboard may ask what the actors do. */
+  /** Whether the dashboard may request the state of the actors. */
   readonly showsActors?: boolean;
-  /** Shows every event of the actors, contents too; given only where that is switched on. */
+  /** Exposes every actor event, including its contents. Set only if inspection is enabled. */
   readonly inspect?: Inspect;
-  /** Peers that have lately come with another secret, or did not know this node's: /health tells. */
+  /** The peers that recently failed the handshake because their secret differs. /health reports them. */
   readonly wrongSecretWith?: () => readonly number[];
-  /** What the node keeps of its past; by default in memory only, and without what its log lines say. */
+  /** The node's incident history. The default is kept in memory only, and is not fed by log lines. */
   readonly diary?: Diary;
   readonly dashboardFolder?: string;
   readonly limits?: Partial<HttpLimits>;
 }
 
 export interface HttpServer {
-  /** For whoever handles upgrades to WebSockets on the same port. */
+  /** Exposed for code that handles WebSocket upgrades on the same port. */
   readonly server: Server;
-  /** Rejects when the port cannot be had. */
+  /** Rejects if the port cannot be bound. */
   listen(): Promise<AddressInfo>;
-  /** For new connections, in place of the one that it began with. */
+  /** Replaces the certificate for new connections. */
   useCertificate(certificate: Certificate): void;
-  /** In place of those it had. Ends what others have open, and returns how many connections that were. */
+  /** Replaces the named tokens, and closes connections that have lost their rights. Returns how many it closed. */
   useTokens(tokens: readonly NamedToken[]): number;
-  /** Before the node stops. Resolves when all clients have gone, at the latest after `leaveMs`. */
+  /** Drains the clients before the node stops. Resolves when all have disconnected, or after `leaveMs`. */
   leave(): Promise<void>;
   stop(): Promise<void>;
 }
@@ -140,7 +140,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     ServerResponse: ClientResponse,
     maxHeaderSize: limits.maxHeaderBytes,
     headersTimeout: limits.headersTimeoutMs,
-    // No limit for the whole: a long body may come for as long as it goes on (door/body.ts B3, B4).
+    // There is no overall timeout: a large body may take as long as it keeps making progress (door/body.ts).
     requestTimeout: 0,
     connectionsCheckingInterval: Math.min(1000, limits.headersTimeoutMs),
     keepAliveTimeout: limits.keepAliveMs,
@@ -153,7 +153,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
 
   const takeOver = door.onEnter((socket) => {
     const heard = connections.enter(socket);
-    // Node takes one connection each time the loop goes round: others may wait behind this one.
+    // Node accepts one connection per iteration of the event loop, and more may be waiting.
     edge.longTurns.giveWay();
     if (connections.size <= limits.maxConnections) return plainPosts.enter(socket, heard);
     takeOver(socket);
@@ -184,14 +184,14 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const onRequest = (req: IncomingMessage, res: ServerResponse): void => {
     if (surplus.has(req.socket)) {
       if (isEventSource(req.headers)) return refuseUnheard(res, new Refusal('TOO_MANY_CONNECTIONS'), true);
-      // Its health is told all the same, or a balancer would take out a node that is merely full.
+      // Health checks are still answered, or a load balancer would remove a node that is merely full.
       if (!isHealth(req)) return answerRaw(req.socket, 'TOO_MANY_CONNECTIONS');
       res.shouldKeepAlive = false;
     }
     if (!connections.hear(req, res)) return;
     const why = intake.take(req, res, () => {
       void edge.turns.run(() => {
-        // What a client has sent who is gone by now is not begun.
+        // Skip requests whose client has disconnected in the meantime.
         if (!req.socket.destroyed) handle(req, res);
       });
     });
@@ -201,13 +201,13 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   };
   server.on('request', onRequest);
   serveUpgrades(server, onRequest);
-  // Whoever asks before sending is told to go on when the body is read, or refused unheard.
+  // A client that sends `Expect: 100-continue` is told to continue when the route reads the body, or is refused before that.
   server.on('checkContinue', onRequest);
-  // Node would say 417 in its own words; the guard refuses in ours.
+  // Node would send its own 417. Our guard responds in our error format instead.
   server.on('checkExpectation', onRequest);
   const broken = new WeakSet<object>();
   server.on('clientError', (error: NodeJS.ErrnoException, given) => {
-    if (broken.has(given)) return; // Node says so of each piece that comes.
+    if (broken.has(given)) return; // Node reports the error again for every further chunk.
     broken.add(given);
     const socket = given as Socket;
     const isPlain = error.code === 'ERR_SSL_HTTP_REQUEST';
@@ -238,12 +238,12 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     intake.release();
   };
   const leave = async (): Promise<void> => {
-    // `server.close()` would end idle connections at once, and with them requests that are on their way.
+    // `server.close()` would close idle connections at once, and lose requests that are in flight on them.
     NetServer.prototype.close.call(server);
     connections.leave();
     const endsAt = performance.now() + limits.leaveMs;
     while (connections.size > 0 && performance.now() < endsAt) {
-      endWhatLasts(); // Also what came with the last request of a connection.
+      endWhatLasts(); // A connection's last request may have opened another tail or stream.
       connections.closeQuiet(limits.quietMs);
       await new Promise((resolve) => setTimeout(resolve, sweepMs));
     }
@@ -258,14 +258,14 @@ export function createHttpServer(options: HttpOptions): HttpServer {
       door.endGreetings();
       edge.bodyRoom.refuseAll(new Refusal('STOPPING'));
       for (const stream of edge.streams) stream.endWithin(0.8 * limits.stopGraceMs);
-      // A connection becomes idle when its answer is done: so this is repeated.
+      // A connection becomes idle when its response ends, so we check repeatedly.
       const sweep = setInterval(() => {
         server.closeIdleConnections();
         plainPosts.closeIdle();
       }, sweepMs);
       const end = setTimeout(() => {
         server.closeAllConnections();
-        connections.closeAll(); // Of WebSockets the server knows no more.
+        connections.closeAll(); // Node's server no longer tracks WebSockets.
       }, limits.stopGraceMs);
       server.close(() => {
         clearInterval(sweep);
@@ -277,14 +277,14 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   return { server, listen, useCertificate: (certificate) => door.use(certificate), useTokens, leave, stop };
 }
 
-/** Before anybody looks at it; behind the answers that are still due on this connection. */
+/** Refuses a request without processing it. The response follows any that are pending on the connection. */
 function refuseUnheard(res: ServerResponse, refusal: Refusal, closes: boolean): void {
   const isTail = isEventSource(res.req.headers);
   const body = isTail ? askAgain(refusal) : `${refusal.toJson(true)}\n`;
   res.writeHead(isTail ? 200 : refusal.status, {
     'Content-Type': isTail ? eventStreamType : jsonType,
     'Content-Length': Buffer.byteLength(body),
-    // Whose page it is nobody has looked at; there is nothing to hide in it.
+    // The origin has not been checked, but this response contains nothing secret.
     ...(isTail && { 'Access-Control-Allow-Origin': '*' }),
     'X-Content-Type-Options': 'nosniff',
     'Retry-After': '1',
@@ -297,20 +297,20 @@ function codeOf(error: NodeJS.ErrnoException): ErrorCode {
   if (error.code === 'HPE_HEADER_OVERFLOW') return 'HEADERS_TOO_LARGE';
   if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') return 'REQUEST_TIMEOUT';
   if (error.code === 'ERR_SSL_HTTP_REQUEST') return 'HTTPS_REQUIRED';
-  if (error.code === 'HPE_INVALID_URL') return 'MALFORMED_URL'; // Node itself refuses what is not percent-encoded.
+  if (error.code === 'HPE_INVALID_URL') return 'MALFORMED_URL'; // Node rejects URLs that are not percent-encoded.
   return 'MALFORMED_REQUEST';
 }
 
-/** Nobody may take it for the answer to a request that came whole before: that one may be done. */
+/** Sends the error after the responses to earlier complete requests. Those may have succeeded, so it must not pass for theirs. */
 function answerBehind(socket: Socket, code: ErrorCode): void {
   const answer = answerDue(socket);
   if (answer?.req.complete) answer.once('close', () => answerBehind(socket, code));
   else answerRaw(socket, code);
 }
 
-/** For what never became a request. */
+/** Writes an error directly to the socket, when there is no request object to respond to. */
 function answerRaw(socket: Socket, code: ErrorCode): void {
-  // In the middle of an answer there is no place for another one.
+  // We cannot send a response in the middle of another one.
   const answer = answerDue(socket);
   if (!socket.writable || answer?.headersSent) {
     socket.destroy();
@@ -322,6 +322,6 @@ function answerRaw(socket: Socket, code: ErrorCode): void {
   const again = retryAfterMs === undefined ? '' : `\r\nRetry-After: ${Math.ceil(retryAfterMs / 1000)}`;
   const head = `HTTP/1.1 ${refusal.status} ${STATUS_CODES[refusal.status]}\r\nContent-Type: ${jsonType}\r\nContent-Length: ${Buffer.byteLength(body)}`;
   socket.end(`${head}${again}\r\nX-Content-Type-Options: nosniff\r\nConnection: close\r\n\r\n${body}`);
-  // The client's end is not waited for long.
+  // Wait only briefly for the client to close its side.
   setTimeout(() => socket.destroy(), 1000).unref();
 }

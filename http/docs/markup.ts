@@ -1,4 +1,4 @@
-/** HTML from templates: what is put into one is escaped, unless it is markup itself. Pure. */
+/** HTML templates. Interpolated values are escaped unless they are `Markup` themselves. Pure. */
 
 export class Markup {
   readonly text: string;
@@ -26,10 +26,10 @@ function textOf(part: Part): string {
   return escaped(String(part));
 }
 
-/** Attributes must stand in double quotes. */
+/** Attribute values must be in double quotes. */
 export const html = (fixed: TemplateStringsArray, ...parts: readonly Part[]): Markup =>
   new Markup(fixed.map((text, i) => text + textOf(parts[i])).join(''));
 
-/** Text in which `backticks` stand around code. */
+/** Renders text in which `backticks` mark code. */
 export const prose = (text: string): readonly Markup[] =>
   text.split('`').map((part, i) => (i % 2 === 0 ? html`${part}` : html`<code>${part}</code>`));

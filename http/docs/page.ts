@@ -1,8 +1,8 @@
 /**
- * `GET /openapi.json` and `GET /docs`: the description of this API, for programs and for people.
+ * `GET /openapi.json` and `GET /docs`: the API reference, for programs and for people.
  *
- * P1. Both are made from the operations in openapi/, once for each node; a page of its own for each language.
- * P2. The page is whole by itself: no script, no other file, no other host; its policy allows just its style sheet.
+ * Both are generated from the operations in openapi/, once per node and language. The page is self-contained: it uses no scripts,
+ * other files or other hosts, and its Content-Security-Policy allows only its own style sheet.
  */
 import type { Context } from 'koa';
 import { jsonType, refuse } from '../answer/answer.ts';
@@ -101,7 +101,7 @@ ${Object.entries(schemas).map(([name, schema]) => schemaPart(name, schema, reade
   return page.text;
 }
 
-/** The answers of one node, each made when it is first asked for: only then is its port known. */
+/** Builds each response on first use and caches it, because the node's port is not known earlier. */
 export class Docs {
   readonly #chaos: boolean;
   readonly #made = new Map<string, FixedAnswer>();

@@ -1,4 +1,4 @@
-/** Parts of the page at /docs: an operation, a schema, the table of errors. From values to markup. */
+/** Renders the parts of the page at /docs: operations, schemas and the error table. */
 import { type ErrorCode, errors } from '../answer/errors.ts';
 import { html, type Markup, type Part, prose } from './markup.ts';
 import { curlOf, streamCommandOf } from './openapi/commands.ts';
@@ -17,21 +17,21 @@ import {
 } from './openapi/vocabulary.ts';
 import type { Words } from './words.ts';
 
-/** What the parts share. */
+/** The context that all parts share. */
 export interface Reader {
   readonly language: Language;
   readonly words: Words;
-  /** The address that commands name. */
+  /** The base URL for the example commands. */
   readonly base: string;
 }
 
-/** Descriptions are in English: a page in another language says so, for whoever reads it aloud. */
+/** Descriptions are in English. A page in another language marks them as such for screen readers. */
 const englishIn = ({ language }: Reader): Markup => (language === 'en' ? html`` : html` lang="en"`);
 
 const joined = (parts: readonly Part[], between: Part): Part[] =>
   parts.flatMap((part, i) => (i === 0 ? [part] : [between, part]));
 
-/** Of a list of terms. */
+/** One row of a definition list. */
 const row = (term: Part, meaning: Part): Markup => html`<div><dt>${term}</dt><dd>${meaning}</dd></div>
 `;
 
@@ -70,13 +70,13 @@ export function kindOf(schema: Schema, reader: Reader): Part {
   return html`<span lang="en">${[type].flat().join(' | ')}</span>`;
 }
 
-/** A maximum that nobody meets is none. */
+/** A maximum that is too large to matter is left out. */
 function rangeOf(min: number | undefined, max: number | undefined): string {
   if (max === undefined || max >= 2 ** 52) return `≥ ${min}`;
   return min === undefined ? `≤ ${max}` : `${min} … ${max}`;
 }
 
-/** Bounds and default, in few signs. */
+/** The bounds and the default, in short notation. */
 function boundsOf(schema: Schema, { words }: Reader): Part {
   const { minimum, maximum, maxLength, minItems, maxItems, pattern } = schema;
   const bounds: Part[] = [];
@@ -88,7 +88,7 @@ function boundsOf(schema: Schema, { words }: Reader): Part {
   return bounds.map((bound) => [', ', bound]);
 }
 
-/** The list of codes would bury the rest; they are in the table. */
+/** Detects the enum of all error codes. It would bury the other fields, so we link to the error table instead. */
 const isCodes = ({ enum: values }: Schema): boolean =>
   values !== undefined && values.length === Object.keys(errors).length;
 
@@ -154,7 +154,7 @@ function answersPart({ answers }: Operation, reader: Reader): Part {
   return html`<h4>${reader.words.answers}</h4><dl class="members">${rows}</dl>`;
 }
 
-/** A line for each status. */
+/** Lists error codes, one line per HTTP status. */
 export const codesPart = (codes: readonly ErrorCode[], ...more: readonly Part[]): Markup => {
   const rows = [...byStatus(codes)].map(([status, names]) => {
     const links = names.map((name) => html`<a href="#error-${name}"><code>${name}</code></a> `);
@@ -173,14 +173,14 @@ function errorsPart({ errors: own, writes }: Operation, { words }: Reader): Mark
   )}`;
 }
 
-/** As the node would send it. */
+/** The example's response body, as the node would send it. */
 function answerText({ answer, code: error, detail, type = json }: Example): string | undefined {
   if (error !== undefined) return JSON.stringify(errorValue(error, detail));
   if (answer === undefined) return undefined;
   return type === json ? JSON.stringify(answer) : String(answer).trimEnd();
 }
 
-/** In Spanish and English alike: what is sent, and what comes. */
+/** A label for an example, with the request type and the response status. */
 function labelOf({ body, status, code: error, type = json }: Example, { words }: Reader): string {
   const comes = status === undefined ? words.noAnswer : `${status} ${error ?? type}`;
   return body === undefined ? `→ ${comes}` : `${body.type} → ${comes}`;
@@ -235,7 +235,7 @@ ${webSocket && webSocketPart(webSocket, reader)}${errorsPart(operation, reader)}
 
 // --------------------------------------------------------------------------------------------------------- errors
 
-/** A long name may go on in the next line behind each of its words. */
+/** Lets a long name wrap after each underscore. */
 const breakable = (name: string): Part => joined(name.split(/(?<=_)/), html`<wbr>`);
 
 export function errorTable(codes: readonly ErrorCode[], reader: Reader): Markup {

@@ -1,4 +1,4 @@
-/** The style sheet of the page at /docs: light and dark as the reader's system is, from a phone to a wide screen. */
+/** The style sheet of the page at /docs. It follows the system's light or dark mode, and fits phones and wide screens. */
 export const style = `
 :root {
   color-scheme: light dark;

@@ -1,4 +1,4 @@
-/** Words of the page at /docs; a key that a language lacks does not compile. */
+/** The texts of the page at /docs. A key that is missing from a language is a compile error. */
 import type { Language } from './openapi/vocabulary.ts';
 
 const en = {

@@ -1,14 +1,14 @@
-/** Chooses the type of an answer by the `Accept` header (RFC 9110 §12.5.1). Pure. Parameters but q are not compared. */
+/** Content negotiation by the `Accept` header (RFC 9110 §12.5.1). Pure. Parameters other than q are ignored. */
 import type { IncomingHttpHeaders } from 'node:http';
 
 /**
- * Whether a browser's `EventSource` asks, or a library that does as it does: they want nothing of a cache (HTML §9.2.2).
- * Such a client takes any answer but 200 for the end, and shows it to nobody.
+ * Whether the request comes from a browser's `EventSource` or a compatible library. These always send `no-cache` (HTML §9.2.2).
+ * They give up for good on any status other than 200, and do not show the response to the application.
  */
 export const isEventSource = ({ accept, 'cache-control': cache }: IncomingHttpHeaders): boolean =>
   accept?.includes('text/event-stream') === true && cache?.includes('no-cache') === true;
 
-/** The offered type the client likes best, the earlier one in a tie; undefined when it accepts none of them. */
+/** Returns the offered type that the client prefers (the earlier one in a tie), or undefined if it accepts none. */
 export function negotiate<T extends string>(accept: string | undefined, offered: readonly T[]): T | undefined {
   if (accept === undefined || accept === '*/*' || accept === '') return offered[0];
   const ranges = accept.split(',').map(rangeOf);
@@ -33,7 +33,7 @@ function rangeOf(text: string): Range {
   return { type, quality: quality >= 0 && quality <= 1 ? quality : 0 };
 }
 
-/** The most specific range decides; of equally specific ones the best. */
+/** The most specific range decides. Among equally specific ranges, the highest quality wins. */
 function qualityOf(type: string, ranges: readonly Range[]): number {
   const family = `${type.slice(0, type.indexOf('/'))}/*`;
   for (const pattern of [type, family, '*/*']) {

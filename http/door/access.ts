@@ -1,12 +1,12 @@
 /**
- * Who calls: by a token, or by the cookie through which a browser goes on showing one.
+ * Authentication: identifies the caller by a bearer token, or by the session cookie that a browser gets in exchange for one.
  *
- * K1. Of a token only its digest is compared, and found in a table: how long that takes tells nothing of a token. A token is in
- *     no log line and in no answer.
- * K2. The cookie is not the token and does not lead to it: an expiry and a signature over it, made with the token. So every
- *     node knows it, nothing is kept, and another token ends all of them.
- * K3. A script cannot read it (HttpOnly), and no other site's page can send it (SameSite=Strict; guards.ts G1).
- * K4. Digests of named tokens stand in a file that others may see. So their cookies are signed with a secret of the nodes, too.
+ * - Tokens are looked up by their digest, so timing reveals nothing about a token. Tokens never appear in logs or responses.
+ * - The cookie holds an expiry time and a signature derived from the token, which cannot be recovered from it. Every node can
+ *   therefore verify it without storing sessions, and changing the token invalidates all its cookies.
+ * - Scripts cannot read the cookie (HttpOnly), and other sites cannot send it (SameSite=Strict, and the origin check in
+ *   guards.ts).
+ * - Other people may be able to read the digests in the token file, so cookies of named tokens are signed with a node secret too.
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
@@ -15,7 +15,7 @@ import { type Right, rights, type TokenFor } from './rights.ts';
 import { isEncrypted } from './tls.ts';
 import { opensWrites } from './upgrades.ts';
 
-/** A line of the file of tokens. */
+/** One line of the token file. */
 export interface NamedToken {
   readonly name: string;
   readonly may: readonly Right[];
@@ -29,24 +29,24 @@ export interface Caller {
 }
 
 export interface AccessOptions {
-  /** May do everything. */
+  /** The token that has all rights. */
   readonly apiToken?: string | undefined;
-  /** Others; undefined where there is no file of them. */
+  /** The named tokens, or undefined if there is no token file. */
   readonly tokens?: readonly NamedToken[] | undefined;
-  /** Writes alone, by default. */
+  /** Which calls need a token. Default: writes only. */
   readonly tokenFor?: TokenFor | undefined;
-  /** K4: the same at all nodes, or a browser must sign in at each. */
+  /** Signs the cookies of named tokens. Unless all nodes share it, a browser must sign in at each node. */
   readonly sessionSecret?: string | undefined;
 }
 
 const cookieName = 'dlog_session';
 const cookieSeconds = 7 * 24 * 3600;
-/** Expiry and signature; behind them the name of a named token. */
+/** The expiry time and the signature, followed by the token's name if it is a named token. */
 const cookiePattern = /^(\d{1,12})\.([\w-]{43})(?:\.([\w.@-]{1,64}))?$/;
-/** Headers whose token was right: the next one like it costs no digest. */
+/** Size of the cache of valid Authorization headers, which saves computing a digest for every request. */
 const knownMax = 256;
 
-/** What a load balancer, and a page before it is signed in, must reach. None of it shows anything that is in the log. */
+/** Paths that a load balancer, or a page that has not signed in yet, must reach. They reveal nothing from the log. */
 const openPaths: ReadonlySet<string> = new Set(['/', '/health', '/health/live', '/session', '/dashboard']);
 export const isOpen = (url: string): boolean => {
   const path = url.split('?', 1)[0] as string;
@@ -56,7 +56,7 @@ export const isOpen = (url: string): boolean => {
 export const isWrite = (req: IncomingMessage): boolean =>
   (req.method !== 'GET' && req.method !== 'HEAD' && req.method !== 'OPTIONS') || opensWrites(req);
 
-/** A token is 256 random bits (or an API_TOKEN, kept in memory only): nobody finds it by trying, so a slow hash would gain nothing. */
+/** A slow hash would gain nothing: named tokens are 256 random bits, and the digest of API_TOKEN is only kept in memory. */
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
 
 export class Access {
@@ -77,7 +77,7 @@ export class Access {
     this.#use(tokens);
   }
 
-  /** Those that are not among them any more are unknown from now on, with their cookies. */
+  /** Replaces the named tokens. A token that is no longer listed stops working at once, and so do its cookies. */
   replace(tokens: readonly NamedToken[]): void {
     this.#use(tokens);
   }
@@ -89,12 +89,12 @@ export class Access {
     this.#byDigest = callers;
   }
 
-  /** Where no token is set, everybody may do everything. */
+  /** False if no token is configured, in which case every caller may do everything. */
   get isNeeded(): boolean {
     return this.#ownKey !== undefined || this.#named !== undefined;
   }
 
-  /** Undefined: go on. Without `enough` any token will do. */
+  /** Returns undefined if the request may proceed. It needs one of the rights in `enough`; by default any valid token will do. */
   refusalOf(req: IncomingMessage, enough?: readonly Right[]): Refusal | undefined {
     if (!this.#asks(req)) return undefined;
     const caller = this.callerOf(req);
@@ -111,12 +111,12 @@ export class Access {
     return isWrite(req) || (this.tokenFor === 'all' && req.method !== 'OPTIONS' && !isOpen(req.url ?? ''));
   }
 
-  /** By header or by cookie. */
+  /** Identifies the caller by the Authorization header or by the session cookie. */
   callerOf(req: IncomingMessage): Caller | undefined {
     return this.bearerOf(req) ?? this.#signedIn(req);
   }
 
-  /** K1. */
+  /** Looks the token up by its digest, so that timing reveals nothing about it. */
   bearerOf({ headers: { authorization } }: IncomingMessage): Caller | undefined {
     if (authorization === undefined || this.#byDigest.size === 0) return undefined;
     const known = this.#known.get(authorization);
@@ -147,7 +147,7 @@ export class Access {
     return this.#ownKey === undefined ? [] : [this.#owner];
   }
 
-  /** K2, K4. */
+  /** The cookie's signature. Named tokens use the session secret as the key, because their digests are not secret. */
   #sign(caller: Caller, expiry: string): string {
     const signed = (key: string | Buffer, text: string): string =>
       createHmac('sha256', key).update(`${text} until ${expiry}`).digest('base64url');
@@ -155,11 +155,11 @@ export class Access {
     return signed(this.#sessionSecret, `dashboard of ${(caller as NamedToken).digest}`);
   }
 
-  /** `Set-Cookie`: for a week; without a caller, its end. */
+  /** The value of `Set-Cookie`: a session that lasts a week or, without a caller, one that has expired. */
   cookie(req: IncomingMessage, caller?: Caller): string {
     const seconds = caller ? cookieSeconds : 0;
     const expiry = `${Math.floor(this.#nowMs() / 1000) + seconds}`;
-    // What stands before this server and speaks TLS says so; whoever lies here hides the cookie from himself.
+    // A proxy that terminates TLS sets this header. A client that forges it only loses its own cookie.
     const isSecure = isEncrypted(req) || req.headers['x-forwarded-proto'] === 'https';
     const name = caller === undefined || caller === this.#owner ? '' : `.${caller.name}`;
     const value = caller ? `${expiry}.${this.#sign(caller, expiry)}${name}` : '';

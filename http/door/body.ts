@@ -1,15 +1,15 @@
 /**
- * Reads a request's body within bounds, in one pass.
+ * Reads a request body in one pass, within limits.
  *
- * B1. A body known to be too long is refused before it is read; an unknown one as soon as it has grown too long.
- * B2. What is held is at most twice what came, in however many pieces: a byte that comes alone costs a byte.
- * B3. A body that makes no progress for `stallMs` is given up: a slow client costs one socket and what it has sent. Where this
- *     process itself stood still, what came meanwhile is read first.
- * B4. There is no limit for the whole, however long it takes; but in every `10 * stallMs` it must bring
- *     `minBytesPerSecond`: far less than the slowest line, and far more than a client that sends a byte now and then
- *     to hold what it has sent. So even the largest body of such a client is over in an hour or so.
- * B5. All bodies that are coming in together hold at most a `BodyRoom`; one that finds no room is refused. So are those that
- *     are not whole when the server stops.
+ * - A body whose declared length is too large is refused unread. Any other body is refused as soon as it exceeds the limit.
+ * - The buffer grows by doubling, so memory use depends on the bytes received and not on the number of chunks.
+ * - A body that makes no progress for `stallMs` times out, so a slow client costs only a socket and the bytes it has sent. If
+ *   this process itself was stalled, it first reads what arrived in the meantime.
+ * - There is no overall timeout, but the rate over each window of `10 * stallMs` must reach `minBytesPerSecond`. That is far
+ *   below the slowest real link, and far above a client that trickles bytes to hold on to memory (slowloris). Even the largest
+ *   body therefore ends within about an hour.
+ * - All incomplete bodies share the memory budget of one `BodyRoom`. A body that does not fit is refused, and so are bodies that
+ *   are still incomplete when the server stops.
  */
 import type { IncomingMessage } from 'node:http';
 import { Refusal } from '../answer/errors.ts';
@@ -17,16 +17,16 @@ import type { Answer } from '../answer/exchange.ts';
 
 export interface BodyBounds {
   readonly maxBytes: number;
-  /** Longest pause between two pieces, in milliseconds. */
+  /** The longest allowed pause between two chunks. */
   readonly stallMs: number;
   readonly room: BodyRoom;
 }
 
-/** B5. What has come of the bodies that are not complete yet; complete ones are the node's, and bounded there. */
+/** The memory budget for incomplete bodies. Complete bodies are passed to the node, which has its own limits. */
 export class BodyRoom {
   readonly maxBytes: number;
   heldBytes = 0;
-  /** What refuses each body that is coming in. */
+  /** One callback for each incomplete body, which refuses that body. */
   readonly refusals = new Set<(refusal: Refusal) => void>();
 
   constructor(maxBytes: number) {
@@ -49,7 +49,7 @@ const empty = Buffer.alloc(0);
 export const hasBody = ({ headers }: IncomingMessage): boolean =>
   headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0';
 
-/** Undefined when the client went away: nobody is left to answer. */
+/** Resolves to undefined if the client has disconnected, so there is no need to respond. */
 export function readBody(
   req: IncomingMessage,
   res: Pick<Answer, 'writeContinue'>,
@@ -66,7 +66,7 @@ export function readBody(
   const declared = headers['content-length'];
   if (declared !== undefined && Number(declared) > maxBytes) return Promise.resolve(tooLarge());
   if (!hasBody(req)) return Promise.resolve(empty);
-  // The server leaves this to us, so that what is refused unread need never be sent.
+  // We send "100 Continue" ourselves, so that a client never has to send a body that we refuse unread.
   if (headers.expect !== undefined && req.httpVersionMinor === 1) res.writeContinue();
 
   return new Promise((resolve) => {
@@ -98,7 +98,7 @@ export function readBody(
       if (room.heldBytes > room.maxBytes)
         return finish(new Refusal('OVERLOADED', `bodies of ${room.maxBytes} bytes are coming in already`));
       if (at === 0) {
-        body = chunk; // Nearly always the whole of it.
+        body = chunk; // The first chunk is nearly always the whole body.
         if (length === Number(declared)) finish(body);
         return;
       }
@@ -106,7 +106,7 @@ export function readBody(
       if (length > body.length) body = grown(body, Math.min(maxBytes, Math.max(length, 2 * at, growthBytesMin)));
       chunk.copy(body, at);
     };
-    /** Some of it did not come with the headers. */
+    /** Waits for the part of the body that did not arrive with the headers. */
     const waitOn = (): void => {
       if (isOver) return;
       if (req.destroyed) return finish(undefined);
@@ -118,7 +118,7 @@ export function readBody(
         const giveUp = (): void => {
           if (length === at) finish(new Refusal('REQUEST_TIMEOUT', `no byte of the body came for ${stallMs} ms`));
         };
-        setImmediate(giveUp); // The sockets are read between the timers and this.
+        setImmediate(giveUp); // The event loop reads sockets between the timers and this callback.
       });
       req.socket.setTimeout(stallMs);
     };
@@ -134,7 +134,7 @@ function grown(body: Buffer, capacity: number): Buffer {
   return bigger;
 }
 
-/** What a refused client may still send, so that it reads the answer instead of a reset; then it is cut off. */
+/** How much a refused client may still send before it is disconnected. Closing at once would hide the response behind a reset. */
 const lingerBytesMax = 8 * 1024 * 1024;
 const lingerMsMax = 5_000;
 

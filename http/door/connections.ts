@@ -1,37 +1,37 @@
 /**
- * The connections of clients, and how they are let go while the node behind them still works.
+ * Tracks client connections, and drains them gracefully while the node is still running.
  *
  *   open --leave--> leaving --answered once more, with `Connection: close`, or silent for `quietMs`--> closed
  *
- * L1. All that was read of a connection is answered, and its last answer says `Connection: close`: its client sends
- *     nothing more into it. What had come behind that answer is not begun (RFC 9112 §9.6).
- * L2. Nobody is cut off who was heard of just now: the next request may be on its way.
- * L3. Behind the last answer a connection is read on until its client ends it: to close it with something unread would
- *     take back what is still on the way there.
+ * - Every request that was read is answered, and the last response says `Connection: close`, so the client stops sending.
+ *   Requests that arrive after that response are not processed (RFC 9112 §9.6).
+ * - A connection that was active just now is not closed, because its next request may be in flight.
+ * - After the last response we keep reading until the client closes (lingering close). Closing a socket with unread data sends a
+ *   reset, which would discard the part of the response that is still in flight.
  */
 import { type IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { isWrite } from './access.ts';
 import { ClientRequest, isDeclinedUpgrade } from './upgrades.ts';
 
-/** What others note of one. */
+/** The activity of a connection, which other modules update. */
 export interface Heard {
   heardAt: number;
-  /** By whoever answers it without node's response. */
+  /** True while a request is being answered without Node's `ServerResponse` (plainPosts.ts). */
   isAnswering: boolean;
 }
 
 class Connection implements Heard {
   readonly #socket: Socket;
-  /** How many were read. */
+  /** The number of requests read so far. */
   requests = 0;
   heardAt = performance.now();
   isAnswering = false;
   #heardBytes = 0;
   isLeaving = false;
-  /** Its last answer has begun. */
+  /** True once the last response has begun. */
   isOver = false;
-  /** Who opened a WebSocket ends it. */
+  /** The handshake request, if this is a WebSocket. The route that opened it also closes it. */
   handshake: ClientRequest | undefined;
   /** The answer to the latest write, until it has been sent. */
   pendingWrite: ServerResponse | undefined;
@@ -76,10 +76,10 @@ class Connection implements Heard {
 
   endBehindAnswer(): void {
     this.isOver = true;
-    this.#socket.destroySoon = () => void this.#socket.end(); // L3.
+    this.#socket.destroySoon = () => void this.#socket.end(); // Half-close, and keep reading until the client closes.
   }
 
-  /** L2. */
+  /** Closes the connection if it has been idle for `quietMs`. Until then, another request may be in flight. */
   closeIfQuiet(now: number, quietMs: number): void {
     const { bytesRead, writableFinished } = this.#socket;
     const isDue = this.isOver ? !writableFinished : this.isAnswering || answerDue(this.#socket) !== undefined;
@@ -102,16 +102,16 @@ export const answerDue = (socket: Socket): ServerResponse | undefined =>
 
 export class ClientResponse<Request extends IncomingMessage = IncomingMessage> extends ServerResponse<Request> {
   client: Connection | undefined;
-  /** Its request was the connection's first, second, … */
+  /** The position of the request on its connection, counting from 1. */
   place = 0;
 
-  /** L1. Node calls it for every answer, at the latest with the first piece of its body. */
+  /** Marks a connection's last response. Node calls this for every response, at the latest with the first chunk of its body. */
   override writeHead(...head: readonly unknown[]): this {
     const { client } = this;
     const isLast = client?.beginAnswer(this.req, this.place) === true;
     if (isLast) this.shouldKeepAlive = false;
     super.writeHead(...(head as Parameters<ServerResponse['writeHead']>));
-    // One with a Connection header of its own may have left it open.
+    // A response that sets its own Connection header may have kept the connection open.
     if (isLast && !this.shouldKeepAlive) client.endBehindAnswer();
     return this;
   }
@@ -160,7 +160,7 @@ export class Connections {
     if (!connection) return true;
     connection.requests++;
     if (connection.isOver || connection.declinedUpgrade) {
-      req.resume(); // L3.
+      req.resume(); // Discard the body, because closing with unread data would reset the connection.
       return false;
     }
     connection.heardAt = performance.now();
@@ -177,13 +177,13 @@ export class Connections {
     this.isLeaving = true;
     for (const connection of this.#all.values()) connection.leave();
   }
-  /** To be repeated while they leave (L2). */
+  /** Closes idle connections. Call this repeatedly while draining. */
   closeQuiet(quietMs: number): void {
     const now = performance.now();
     for (const connection of this.#all.values()) connection.closeIfQuiet(now, quietMs);
   }
 
-  /** Those that are being answered, or are a WebSocket, by what was asked. Returns how many. */
+  /** Closes the WebSockets and pending responses whose request matches `isOver`. Returns how many it closed. */
   closeWhere(isOver: (req: ClientRequest) => boolean): number {
     let count = 0;
     for (const [socket, { handshake }] of this.#all) {
@@ -195,7 +195,7 @@ export class Connections {
     return count;
   }
 
-  /** Those on which nothing ever came. */
+  /** Closes the connections that have never sent anything. */
   closeSilent(): void {
     for (const socket of this.#all.keys()) if (socket.bytesRead === 0) socket.destroy();
   }

@@ -1,8 +1,9 @@
 /**
- * A line in the log for each call that changes the cluster or breaks something: who, from where, what, and what came of it.
+ * The audit log: one line for each call that changes the cluster or injects a fault, with the caller, its address, the request
+ * and the outcome.
  *
- * D1. It is written when the outcome is known. What may end this very process is told before, too.
- * D2. No token is in it, and no message: such calls carry none.
+ * The line is written when the outcome is known. A call that may kill this process is also logged beforehand. No line contains a
+ * token or a message.
  */
 import type { Context } from 'koa';
 import type { LogLines } from '../../actors/ports.ts';
@@ -19,7 +20,7 @@ export function tellDeed(
   const { req, state } = ctx;
   const by = access.callerOf(req)?.name ?? null;
   const address = req.socket.remoteAddress ?? null;
-  // What a proxy says of its client, or a client of itself.
+  // This header is not verified: the client may have set it itself.
   const forwarded = req.headers['x-forwarded-for'];
   const what = [req.method, pathOf(ctx), state.asked].filter((part) => part !== undefined).join(' ');
   log.write('info', 'deed', `${by ?? 'somebody without a token'} at ${address}: ${what}: ${outcome}`, {
@@ -31,7 +32,9 @@ export function tellDeed(
   });
 }
 
-/** Where nobody was left to answer, or a bug was met, it may have been done. */
+/**
+ * The outcome is unknown if no response was sent, for example because the client disconnected. The call may have taken effect.
+ */
 function outcomeOf({ state, res }: Context): string {
   const { refusal } = state;
   if (refusal) return refusal.detail === undefined ? refusal.code : `${refusal.code}, ${refusal.detail}`;

@@ -1,15 +1,15 @@
 /**
- * A log line for each request that failed: at debug where the client did wrong, at warn where the server did.
+ * Logs each failed request: client errors at debug level, server errors at warn level.
  *
- * F1. At most `maxWarningsPerSecond` warnings: while there is no leader every write fails, and one line a write would
- *     bury the cause. The next line says how many were left out.
+ * Warnings are limited to `maxWarningsPerSecond`. Without a leader every write fails, and one line per write would bury the
+ * cause. The next warning reports how many were suppressed.
  */
 import type { LogLines } from '../../actors/ports.ts';
 import type { Exchange } from '../answer/exchange.ts';
 
 export const maxWarningsPerSecond = 20;
 
-/** Without the query, which like headers and bodies may be private. */
+/** The path without the query, which may be private, like headers and bodies. */
 export function pathOf({ req }: Exchange): string {
   const [path = ''] = (req.url ?? '').split('?', 1);
   return path.slice(0, 200);

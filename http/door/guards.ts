@@ -1,13 +1,12 @@
 /**
- * Who may call: before any route, by headers alone.
+ * Checks that run before any route and look only at the request line and headers.
  *
- * G1. A page of another site cannot write here: its browser says `Origin` or `Sec-Fetch-Site` with every such request.
- *     Nor can it open a WebSocket, which browsers would let it read.
- * G2. A name that somebody else pointed at this machine (DNS rebinding) opens nothing: what arrives on loopback must be
- *     addressed to an IP address, to localhost, or to the host of an allowed origin.
- *     A request that names two hosts is none (RFC 9112 §3.2): what stands before this server may have gone by the other.
- * G3. Where a token is set, every write needs one; where it is for all, every call that shows anything of the log (access.ts).
- *     What this token may do is asked once the route is known (rights.ts).
+ * - Cross-site request forgery: a page from another site cannot write, because browsers send `Origin` or `Sec-Fetch-Site` with
+ *   every such request. It cannot open a WebSocket either, since browsers would let it read from one.
+ * - DNS rebinding: a request that arrives on loopback must be addressed to an IP address, to localhost, or to the host of an
+ *   allowed origin. A request with two Host headers is malformed (RFC 9112 §3.2), since a proxy may have used the other one.
+ * - Authentication: if a token is configured, every write needs one. If tokens are required for all calls, so does every call
+ *   that reveals anything from the log (access.ts). The token's rights are checked once the route is known (rights.ts).
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
@@ -40,7 +39,7 @@ export const isLocal = ({ req }: { readonly req: IncomingMessage }): boolean =>
   req.httpVersion === '1.1' &&
   proxyHeaders.every((name) => req.headers[name] === undefined);
 
-/** `host` without its port, `[::1]` without its brackets. */
+/** Strips the port from `host`, and the brackets from `[::1]`. */
 function hostName(host: string): string {
   if (host.startsWith('[')) return host.slice(1, host.indexOf(']'));
   const colon = host.indexOf(':');
@@ -52,7 +51,7 @@ const hostOf = (origin: string): string => origin.slice(origin.indexOf('://') + 
 export function createGuard(options: GuardOptions): Guard {
   const origins = new Set(options.allowedOrigins.map((origin) => origin.toLowerCase()));
   const names = new Set(['localhost', ...[...origins].map((origin) => hostName(hostOf(origin)))]);
-  /** Hosts that were looked at and found right: nearly always one or two. */
+  /** A cache of the hosts that passed the check. There are rarely more than two. */
   const known = new Set<string>();
 
   const isOurs = (host: string): boolean => {
@@ -63,7 +62,7 @@ export function createGuard(options: GuardOptions): Guard {
     return true;
   };
 
-  /** A page of this very server, or one of an allowed origin. */
+  /** Whether the request comes from this server's own pages, from an allowed origin, or from a client that is not a browser. */
   const isHome = ({ headers }: IncomingMessage): boolean => {
     const { origin } = headers;
     if (origin === undefined) return headers['sec-fetch-site'] !== 'cross-site';
@@ -75,7 +74,7 @@ export function createGuard(options: GuardOptions): Guard {
   return (req, res) => {
     const { headers, url = '' } = req;
     if (url.length > options.maxUrlBytes) return new Refusal('URL_TOO_LONG', `at most ${options.maxUrlBytes} bytes`);
-    // A proxy's form of a request names the host too; node parses it only when the router asks, and then may throw.
+    // A URL in absolute form includes the host. It is parsed only when the router needs it, which could throw.
     if (!url.startsWith('/') && url !== '*' && !URL.canParse(url)) return new Refusal('MALFORMED_URL');
     if (req.rawHeaders.length > 2 * options.maxHeaderCount) {
       return new Refusal('HEADERS_TOO_LARGE', `at most ${options.maxHeaderCount} headers`);
@@ -121,7 +120,7 @@ function namesTwoHosts({ rawHeaders }: IncomingMessage): boolean {
   return hosts > 1;
 }
 
-/** CORS: lets the page of an allowed origin read the answer, and makes its browser's preflight succeed. */
+/** CORS: lets a page from an allowed origin read the response, and makes its preflight request succeed. */
 function allowPage(res: Pick<Answer, 'setHeader'>, origin: string): void {
   res.setHeader('Access-Control-Allow-Origin', origin);
   res.setHeader('Access-Control-Allow-Methods', 'GET, HEAD, PATCH, POST');

@@ -1,50 +1,49 @@
 /**
- * Intake: how much of what its clients want a node takes in at a time.
+ * Admission control: limits how many client requests a node works on at a time. A request or connection is
  *
- *   served           while fewer than `maxWaiting` requests wait for their answers
- *   read no further  above that a connection is not read on after its next request: what comes on it stays with the
- *                    kernels, and in the end with its client, until this connection's turn comes
- *   turned away      when it has been behind for longer than `holdMs`: the client hears 503 and its connection ends, with all
- *                    that it has sent meanwhile unread, so certainly not done (RFC 9112 §9.6)
- *   refused unheard  above `maxRequests`; and of one connection above `maxPipelined`
+ *   served     while fewer than `maxWaiting` requests are waiting for a response.
+ *   paused     above that. We stop reading the connection after its next request, so further data stays in the kernel
+ *              buffers, and eventually with the client, until the connection's turn comes (backpressure).
+ *   shed       when its backlog has lasted longer than `holdMs`. The client gets 503 and the connection closes. What it sent
+ *              in the meantime was never read, so it was certainly not executed (RFC 9112 §9.6).
+ *   refused    without being processed above `maxRequests` in total, or above `maxPipelined` on one connection.
  *
- * To read a request and refuse it costs nearly what serving it does: a node that did so with each would, at twice the load
- * that it bears, do little else. To turn a connection away costs as much as one refusal, whatever waits on it.
+ * Reading and refusing a request costs almost as much as serving it, so at twice its capacity a node that refused requests one by
+ * one would do little else. Shedding a connection costs one refusal, however many requests are queued on it.
  *
- * K1. A request costs some kilobytes until it is answered; all together are bounded, whoever sends them.
- * K2. Connections that were stopped go on as soon as fewer wait: first those whose client waits for each answer, as sparse flows do
- *     in RFC 8290, then the others; alike ones in the order in which they were stopped. In one turn of the event loop as
- *     many go on as are likely to bring `turnRequests`. Between turns the node's timers and peers have their say, so that nobody
- *     takes a busy leader for a dead one.
- * K3. `looks` times in every `holdMs` some go on however many wait, whoever was stopped first: reads do not wait for writes that
- *     wait for a leader, and who sends much at once does not wait for ever either.
- * K4. What waits for its client does not count: a body that is still coming, a live tail. A connection stops behind a
- *     body, never within it.
- * K5. A node's health is told all the same, or a balancer would take it out just then. An open WebSocket is no request: it
- *     has bounds of its own.
- * K6. One read may bring hundreds of requests. `firstBegun` of them are begun, and one more with each answer that leaves: a
- *     client that has gone costs the node little, however much it had sent.
- * K7. A browser is turned away without a word: what nobody has read it sends again, on another connection. An `EventSource`
- *     that were told 503 would never come back.
+ * - Each request holds a few kilobytes until it is answered. The total is bounded across all clients.
+ * - Paused connections resume as soon as there is room. Clients that wait for each response go first, like sparse flows in RFC
+ *   8290; otherwise the order is first in, first out. One turn of the event loop resumes enough connections to bring about
+ *   `turnRequests` requests. Timers and peer traffic run between turns, so a busy leader is not mistaken for a dead one.
+ * - `looks` times per `holdMs`, the longest-paused connections resume regardless of load. This way reads are not stuck behind
+ *   writes that wait for a leader, and clients that pipeline heavily do not starve.
+ * - Requests that wait for their client, such as an incomplete body or a live tail, do not count. A connection is paused after a
+ *   body, never in the middle of one.
+ * - Health checks are still answered, or a load balancer would remove the node just when it is busy. WebSockets do not count as
+ *   requests and have their own limits.
+ * - One read may bring hundreds of requests. We start `firstBegun` of them, and one more for each response sent, so a client that
+ *   has disconnected costs little however much it sent.
+ * - A browser's connection is shed without a response, and the browser resends the unread requests on another connection. An
+ *   `EventSource` that received 503 would never reconnect.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { HttpLimits } from '../edge.ts';
 import { ClientRequest } from './upgrades.ts';
 
-/** About what a busy node puts into one batch; the last read of a turn may bring some hundred more. */
+/** Roughly the batch size of a busy node. The last read of a turn may add a few hundred more. */
 const turnRequests = 128;
-/** Of one connection at a time, until answers have left. */
+/** How many requests of one connection are started before any response has been sent. */
 const firstBegun = 16;
-/** In each `holdMs`. */
+/** How often per `holdMs` paused connections are checked and resumed. */
 const looks = 20;
-/** What node reads at once: who has sent less has nothing more to be read. */
+/** The size of one read in Node. A client that has sent less than this has no backlog. */
 const readBytes = 64 * 1024;
 
-/** Why a request is refused before anybody looks at it. */
+/** Why a request is refused without being processed. */
 export interface Surplus {
   readonly detail: string;
-  /** Its connection ends. */
+  /** Whether the connection is closed too. */
   readonly closes: boolean;
 }
 
@@ -52,29 +51,29 @@ export const isHealth = ({ url }: IncomingMessage): boolean => url?.startsWith('
 
 interface Client {
   waiting: number;
-  /** K6: how many of those are begun, how many may be, and the others. */
+  /** How many of the waiting requests have started, how many may start, and those that are still deferred. */
   begun: number;
   mayBegin: number;
   readonly later: (() => void)[];
   isStopped: boolean;
-  /** Whether it waited for no more than one answer when it was stopped. */
+  /** Whether the client was waiting for at most one response when it was paused. */
   isPatient: boolean;
-  /** K7. */
+  /** Browsers are shed without a response. */
   isBrowser: boolean;
-  /** Since when, in milliseconds of `performance.now()`, there has been more than was read. */
+  /** The `performance.now()` time since which the client has had unread data. */
   behindSince: number;
-  /** When it was let go on, last, and how much had been read by then. */
+  /** When the connection last resumed, and how many bytes had been read by then. */
   wentOnAt: number;
   bytesRead: number;
-  /** Requests since it was read on, last: the next time it may bring as many. */
+  /** The number of requests since it last resumed, which predicts how many it brings next time. */
   lately: number;
 }
 
 export interface IntakeOptions {
   readonly limits: Pick<HttpLimits, 'maxWaiting' | 'holdMs' | 'maxRequests' | 'maxPipelined'>;
-  /** K4: how many of the requests that were taken wait for their clients. */
+  /** How many admitted requests are waiting for their clients. These do not count towards `maxWaiting`. */
   readonly withClients: () => number;
-  /** Tells the client that it may come back later, but for a browser, and ends its connection. */
+  /** Closes the connection. Unless the client is a browser, it first tells it to retry later. */
   readonly turnAway: (socket: Socket, isBrowser: boolean) => void;
 }
 
@@ -83,7 +82,7 @@ export class Intake {
   readonly #withClients: () => number;
   readonly #turnAway: IntakeOptions['turnAway'];
   readonly #clients = new WeakMap<Socket, Client>();
-  /** In the order in which they were stopped. */
+  /** The paused connections, longest-paused first. */
   readonly #stopped = new Set<Socket>();
   #all = 0;
   #turn: NodeJS.Immediate | undefined;
@@ -95,7 +94,7 @@ export class Intake {
     this.#turnAway = turnAway;
   }
 
-  /** Counts this request until its answer is done. Does `work` now or later; never, when its client has gone by then (K6). */
+  /** Counts the request until its response ends. Runs `work` now or later, unless the client has disconnected by then. */
   take(req: IncomingMessage, res: ServerResponse, work: () => void): Surplus | null {
     if (req instanceof ClientRequest && req.upgrade) {
       work();
@@ -118,12 +117,12 @@ export class Intake {
     return null;
   }
 
-  /** For the end of the server: nobody is stopped any more. */
+  /** Resumes all connections, for shutdown. */
   release(): void {
     for (const socket of this.#stopped) this.#goOn(socket);
   }
 
-  /** Counts a request of which nothing else need be known, until `leave`; false while the node has no room for more. */
+  /** Counts a request until `leave` is called, without tracking its connection. Returns false if the node is full. */
   enter(): boolean {
     if (this.#isFull) return false;
     this.#all++;
@@ -158,7 +157,7 @@ export class Intake {
     socket.once('close', () => {
       this.#stopped.delete(socket);
       client.later.length = 0;
-      // Of answers that were due behind another one node tells nothing any more.
+      // Node emits no 'close' for responses that were queued behind another one.
       this.#leave(client, client.waiting);
     });
     return client;
@@ -168,10 +167,10 @@ export class Intake {
     const left = Math.min(count, client.waiting);
     client.waiting -= left;
     this.#all -= left;
-    // Answers leave in the order of their requests, so these were begun.
+    // Responses are sent in request order, so these requests had started.
     client.begun -= Math.min(left, client.begun);
     client.mayBegin += left;
-    // By the next turn it is known whether its client still takes answers.
+    // By the next turn we know whether the client is still connected.
     if (client.later.length > 0) setImmediate(() => this.#beginMore(client));
     this.#callTurn();
   }
@@ -185,7 +184,9 @@ export class Intake {
     }
   }
 
-  /** K4. Nearly always what came brought the whole body; only behind what came `complete` says so. */
+  /**
+   * Pauses the connection after this request's body. The body has nearly always arrived, but `complete` is only set a tick later.
+   */
   #stopBehind(req: IncomingMessage, client: Client): void {
     if (client.isStopped) return;
     client.isBrowser = req.headers['user-agent']?.startsWith('Mozilla/') === true;
@@ -208,7 +209,7 @@ export class Intake {
     this.#waitOn();
   }
 
-  /** When there is room for more. */
+  /** Schedules a turn if there is room for more requests. */
   #callTurn(): void {
     if (this.#turn || this.#stopped.size === 0 || this.#isFull) return;
     this.#turn = setImmediate(() => {
@@ -249,11 +250,11 @@ export class Intake {
     this.#clock ??= setTimeout(() => {
       this.#clock = undefined;
       this.#dismiss();
-      this.#takeTurn(this.#stopped); // K3
+      this.#takeTurn(this.#stopped); // Regardless of load, so that no connection starves.
     }, this.#limits.holdMs / looks).unref();
   }
 
-  /** Who is still owed an answer gets that first. */
+  /** Sheds connections whose backlog has lasted too long. Pending responses are sent first. */
   #dismiss(): void {
     const since = performance.now() - this.#limits.holdMs;
     for (const socket of this.#stopped) {
@@ -266,15 +267,15 @@ export class Intake {
 }
 
 interface Handle {
-  /** What node wants; only node changes it. */
+  /** Whether Node wants to read. Only Node changes this. */
   readonly reading?: boolean;
   readStart?(): void;
   readStop?(): void;
 }
 
 /**
- * The kernel's side of a connection. `socket.pause()` would not do: node's HTTP server reads on by itself when a body is
- * read, or when an answer gets out of the way. What node has not stopped it does not start either. And what it has
- * stopped, since its client takes no answers, is not started here: its parser would take what comes for an error.
+ * The native handle of a socket. `socket.pause()` is not enough, because Node's HTTP server resumes a socket by itself when a
+ * body is read or a response has drained. It does not restart a handle that it did not stop. In turn, we must not restart one
+ * that Node stopped because the client is not reading responses: its parser would treat new data as an error.
  */
 const handleOf = (socket: Socket): Handle | undefined => (socket as { _handle?: Handle })._handle ?? undefined;

@@ -1,14 +1,12 @@
 /**
- * Watches over a WebSocket that may stay for ever, so that only a client that lives and goes on keeps it.
+ * Liveness checks for long-lived WebSockets, so that only clients that are alive and making progress keep one open.
  *
- * W1. A client of which nothing is heard after a ping, for `heartbeatMs`, is gone. While the server itself does not read
- *     (back-pressure), nobody is judged by this; nor who has sent its close frame and waits for what is due: behind that frame
- *     no pong comes (RFC 6455 §5.5.1).
- * W2. A client that takes nothing of what it is sent for `stallMs` is cut off.
- * W3. A message that has begun and gets no further for `stallMs` is given up, also where its client answers pings between
- *     two fragments of it.
- * W4. Beyond `10 * stallMs` a message must also have come at `minBytesPerSecond`: its memory is not held for ever.
- * W5. Where this process itself stood still, what came meanwhile is heard before anybody is judged.
+ * - A client that sends nothing for `heartbeatMs` after a ping is considered gone. This check is suspended while the server is
+ *   not reading (backpressure), and after the client's close frame, which no pong can follow (RFC 6455 §5.5.1).
+ * - A client that reads none of its pending data for `stallMs` is disconnected.
+ * - A partly received message that makes no progress for `stallMs` times out, even if the client answers pings between fragments.
+ * - After `10 * stallMs` a message must also average `minBytesPerSecond`, so that it cannot hold memory forever.
+ * - If this process itself was stalled, it reads what arrived in the meantime before it judges a client.
  */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
@@ -20,11 +18,14 @@ export interface Patience {
   readonly stallMs: number;
 }
 
-/** The library does not tell whether the client's close frame has come. */
+/** Whether the client's close frame has arrived. ws has no public API for this. */
 const hasSaidLast = (webSocket: WebSocket): boolean =>
   (webSocket as unknown as { readonly _closeFrameReceived: boolean })._closeFrameReceived;
 
-/** Calls `onGone` for W1 and W2, `onStalled` for W3 and W4; each with what was waited for. Returns what ends the watch. */
+/**
+ * Calls `onGone` if the client is silent or does not read, and `onStalled` if a message arrives too slowly. Returns a function
+ * that stops watching.
+ */
 export function watch(
   webSocket: WebSocket,
   socket: Socket,
@@ -33,7 +34,7 @@ export function watch(
 ): () => void {
   let now = performance.now();
   let pingedAt = now;
-  /** Bytes heard when the last ping went out; undefined when no answer to it can be expected. */
+  /** The bytes read when the last ping was sent, or undefined if no pong can be expected. */
   let heardAtPing: number | undefined;
   let [taken, takenAt] = [0, now];
   let message: { bytes: number; movedAt: number; beganAt: number; messages: number } | undefined;
@@ -79,7 +80,7 @@ export function watch(
   let looking: NodeJS.Immediate | undefined;
   const timer = setInterval(
     () => {
-      looking = setImmediate(look); // W5: the sockets are read between the timers and this.
+      looking = setImmediate(look); // The event loop reads sockets between the timers and this callback.
     },
     Math.min(heartbeatMs, stallMs / 2),
   );

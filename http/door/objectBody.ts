@@ -1,10 +1,10 @@
-/** Orders come as small JSON objects, whatever type a client gives them. */
+/** Reads the body of an admin request: a small JSON object, whatever its Content-Type says. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Refusal } from '../answer/errors.ts';
 import { type BodyBounds, readBody } from './body.ts';
 import { utf8Of } from './text.ts';
 
-/** An empty body is an empty object; undefined when the client has gone. */
+/** An empty body counts as an empty object. Resolves to undefined if the client has disconnected. */
 export async function objectIn(
   { req, res }: { readonly req: IncomingMessage; readonly res: ServerResponse },
   bounds: BodyBounds,

@@ -1,17 +1,17 @@
 /**
- * Plain frames: a short message that has come in one piece is taken out of that piece here. The library would make a write to a
- * stream and three views for it, which is a fifth or more of all that such a message costs a leader.
+ * A fast path for WebSocket frames: a short message that arrives within one chunk is sliced directly out of that chunk. ws would
+ * use a stream write and three buffer views, which is at least a fifth of what such a message costs a leader.
  *
- * F1. Only a final, masked text or binary frame below 64 KiB is taken (RFC 6455 §5.2), and only while the library holds no part of
- *     a message. All else goes to the library, in its order: nothing is refused here.
- *     Such a frame in several pieces is only unmasked here, which the library does byte by byte.
- * F2. Who takes the messages gets the same either way. The WebSocket tells only of those that the library has read.
+ * - Only final, masked text or binary frames below 64 KiB take this path (RFC 6455 §5.2), and only while ws holds no partial
+ *   message. Everything else goes to ws in order; nothing is refused here. If such a frame spans several chunks, we only unmask
+ *   it, because ws does that byte by byte.
+ * - The consumer gets the same messages on either path. The WebSocket emits 'message' only for those that ws has parsed.
  */
 import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { ownCopyOf } from './quickReads.ts';
 
-/** What the library knows of a message that has not come whole; it does not tell. */
+/** The private state of ws about a partly received message. */
 interface Receiver extends Writable {
   readonly _state: number;
   readonly _fragmented: number;
@@ -22,7 +22,7 @@ interface Receiver extends Writable {
 const receiverOf = (webSocket: WebSocket): Receiver =>
   (webSocket as unknown as { readonly _receiver: Receiver })._receiver;
 
-/** Bytes of a message under way; undefined between messages. */
+/** The bytes received of the current message, or undefined between messages. */
 export function bytesUnderWay(webSocket: WebSocket): number | undefined {
   const { _state, _fragmented, _bufferedBytes, _messageLength } = receiverOf(webSocket);
   const isBetween = _state === 0 && _fragmented === 0 && _bufferedBytes === 0;
@@ -32,21 +32,21 @@ export function bytesUnderWay(webSocket: WebSocket): number | undefined {
 const finalText = 0x81;
 const finalBinary = 0x82;
 const masked = 0x80;
-/** In place of a length: two more bytes have it. */
+/** This value in the length field means that the next two bytes hold the length. */
 const wide = 126;
-/** So many bytes pay for a view of their words. */
+/** From this size on, unmasking 32-bit words is worth creating a DataView. */
 const wordsFrom = 64;
 
-/** `isLast`: it is known that nothing came behind it in its piece. */
+/** `isLast` is true if the message is known to be the last data in its chunk. */
 export type TakeMessage = (message: Buffer, isLast: boolean) => void;
 
-/** For a server's WebSocket that leaves it to `take` to check UTF-8. */
+/** Installs the fast path on a server's WebSocket. `take` must validate UTF-8 itself. */
 export function takePlainFrames(webSocket: WebSocket, take: TakeMessage): void {
   webSocket.on('message', (message) => take(message as Buffer, false));
   const receiver = receiverOf(webSocket);
   const write = receiver.write.bind(receiver);
   const toLibrary = (part: Buffer): boolean => write(ownCopyOf(part));
-  /** Of a frame that began in an earlier piece: the bytes to come, and their mask. */
+  /** For a frame that began in an earlier chunk: how many bytes are still to come, and their mask. */
   let owed = 0;
   let mask = 0;
 
@@ -78,7 +78,7 @@ export function takePlainFrames(webSocket: WebSocket, take: TakeMessage): void {
   };
 }
 
-/** Of the message; -1 where no plain frame begins, or too little of it is there to tell. */
+/** The payload length of the frame at `at`, or -1 if it does not qualify or too little of it has arrived to know. */
 function plainLengthAt(piece: Buffer, at: number): number {
   if (piece.length - at < 4 || (piece[at] !== finalText && piece[at] !== finalBinary)) return -1;
   const length = (piece[at + 1] as number) - masked;
@@ -86,7 +86,7 @@ function plainLengthAt(piece: Buffer, at: number): number {
   return length === wide ? piece.readUInt16BE(at + 2) : length;
 }
 
-/** In place (§5.3). Gives the mask as it stands for the next byte. */
+/** Unmasks in place (RFC 6455 §5.3). Returns the mask, rotated for the next byte. */
 function unmask(piece: Buffer, begin: number, end: number, mask: number): number {
   let at = begin;
   if (end - begin >= wordsFrom) {

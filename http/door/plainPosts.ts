@@ -1,13 +1,13 @@
 /**
- * Plain posts: `POST /` is read off the socket itself, which takes a third of the time that node's HTTP server needs for it.
+ * A fast path for `POST /`: the request is parsed directly from the socket, in a third of the time that Node's HTTP server needs.
  *
- *   connection --a whole request in one piece, nothing unusual in it--> answered here, and so is the next
- *              --anything else--> handed over to node's server, with all that came, for good
+ *   connection --an ordinary request, complete in one chunk--> answered here, and the next request is examined too
+ *              --anything else--> handed over to Node's server for good, with all unprocessed data
  *
- * X1. What is taken here means the same to every parser: that request line, headers of a short list, each once and in plain
- *     characters, and a body that came with them and is as long as they say. Nothing else is judged here, nor refused.
- * X2. One request at a time, and only while the node has room for more: all bounds are those of node's server (intake.ts).
- * X3. Who is silent for too long is let go, as there.
+ * - We accept only requests that every parser reads the same way: exactly this request line, headers from a short list, each
+ *   given once in printable ASCII, and a body of the declared length in the same chunk. Nothing is validated or refused here.
+ * - We serve one request at a time, and only while the node has room, so the same limits apply as in Node's server (intake.ts).
+ * - Idle connections time out as they do there.
  */
 import { IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
@@ -34,10 +34,10 @@ const plainHeaders: ReadonlySet<string> = new Set([
   'sec-fetch-mode',
   'user-agent',
 ]);
-/** Answers that a client has not taken. */
+/** The limit on response bytes that the client has not read yet. */
 const maxUnread = 64 * 1024;
 
-/** What clients send again and again: nearly always the same but for the body. */
+/** A parsed request head. It is cached, because a client's requests usually differ only in their bodies. */
 interface Head {
   readonly bytes: Buffer;
   readonly request: IncomingMessage;
@@ -49,14 +49,14 @@ export interface PlainPostsOptions {
   readonly silentMs: number;
   /** A longer head is left to Node's server, which refuses it. */
   readonly maxHeaderBytes: number;
-  /** X2: false when there is no room for another one. */
+  /** Admits a request. Returns false if the node has no room for it. */
   take(): boolean;
   serve(request: IncomingMessage, answer: Answer, body: Buffer): void;
-  /** Once for each that was taken. */
+  /** Called once for each admitted request, after its response. */
   served(): void;
-  /** To node's server. */
+  /** Hands the socket over to Node's server. */
   handOver(socket: Socket): void;
-  /** X3: of whom nothing ever came. */
+  /** Called for a connection that has sent nothing within `silentMs`. */
   silent(socket: Socket): void;
 }
 
@@ -75,12 +75,12 @@ export class PlainPosts {
     this.#sweep ??= setInterval(() => this.#letGo(), Math.min(1000, this.#options.silentMs)).unref();
   }
 
-  /** For the end of the server; the last answer still leaves. */
+  /** Closes idle connections for shutdown, after flushing their last response. */
   closeIdle(): void {
     for (const [socket, { isAnswering }] of this.#all) if (!isAnswering) socket.destroySoon();
   }
 
-  /** X3. */
+  /** Closes connections that have been idle for too long. */
   #letGo(): void {
     const { keepAliveMs, silentMs, silent } = this.#options;
     const now = performance.now();
@@ -102,7 +102,7 @@ class Line {
   readonly #options: PlainPostsOptions;
   readonly #left: () => void;
   #head: Head | undefined;
-  /** What came behind a request that is not answered yet. */
+  /** Data that arrived while a request was still being answered. */
   #rest: Buffer[] = [];
   #hasEnded = false;
 
@@ -157,7 +157,7 @@ class Line {
     if (socket.destroyed) return;
     this.#left();
     socket.off('data', this.#take).off('end', this.#end).off('error', ignore).off('close', this.#left);
-    socket.pause(); // What is put back must not come before there is somebody to take it.
+    socket.pause(); // The data that we put back must not be emitted before Node's server listens.
     socket.unshift(Buffer.concat(chunks));
     this.#options.handOver(socket);
     socket.resume();
@@ -166,7 +166,7 @@ class Line {
 
 const ignore = (): void => {};
 
-/** X1. */
+/** Parses a request head. Returns undefined unless the request qualifies for the fast path. */
 function readHead(chunk: Buffer, socket: Socket, maxHeaderBytes: number): Head | undefined {
   if (chunk.indexOf(begin) !== 0) return undefined;
   const end = chunk.indexOf(headEnd);
@@ -184,7 +184,7 @@ function readHead(chunk: Buffer, socket: Socket, maxHeaderBytes: number): Head |
   const bytes = end + headEnd.length;
   const bodyBytes = /^\d{1,7}$/.test(length) ? Number(length) : -1;
   const isWhole = chunk.length === bytes + bodyBytes;
-  // Of a key with a comma it is asked whether there were two.
+  // For a key with a comma, the route checks whether the header was sent twice, which needs Node's parser.
   if (!isWhole || !('host' in headers) || connection.toLowerCase() !== 'keep-alive' || key.includes(','))
     return undefined;
   const request = Object.assign(new IncomingMessage(socket), {
@@ -194,7 +194,7 @@ function readHead(chunk: Buffer, socket: Socket, maxHeaderBytes: number): Head |
   return { bytes: Buffer.from(chunk.subarray(0, bytes)), request, bodyBytes };
 }
 
-/** In one piece, as node's server would write it. */
+/** Writes the same response as Node's server would, in one write. */
 class PlainAnswer implements Answer {
   readonly #socket: Socket;
   readonly #keepAliveMs: number;
@@ -232,7 +232,7 @@ class PlainAnswer implements Answer {
   destroy(): void {
     this.#socket.destroy();
   }
-  /** Its body has come. */
+  /** Does nothing, because the body has already arrived. */
   writeContinue(): void {}
 }
 

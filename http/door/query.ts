@@ -1,17 +1,16 @@
 /**
- * Reads the query of a URL and the numbers in it. Pure.
+ * Parses a URL's query and the numbers in it. Pure.
  *
- * Q1. What cannot be understood exactly is refused, never guessed: bad escapes, bytes that are not UTF-8, a parameter
- *     given twice, a number with anything else in it.
- * Q2. A call that reads or writes messages takes the parameters that it knows and no others: a misspelt `limit` must not
- *     bring the whole log.
+ * Ambiguous input is refused, never guessed at: bad escapes, invalid UTF-8, a repeated parameter, or stray characters in a
+ * number. Calls that read or write messages also refuse unknown parameters, so that a misspelled `limit` does not return the
+ * whole log.
  */
 import { Refusal } from '../answer/errors.ts';
 import { utf8Of } from './text.ts';
 
 export type Query = ReadonlyMap<string, string>;
 
-/** No call has more than ten; a form of some megabytes could have a million. */
+/** No call takes more than ten parameters, but a form of a few megabytes could hold a million. */
 const maxPairs = 1000;
 const none: Query = new Map();
 
@@ -45,16 +44,16 @@ function decode(text: string): string | undefined {
 export function parseQuery(url: string): Query | Refusal {
   const at = url.indexOf('?');
   if (at < 0) return none;
-  // Node hands over raw bytes as Latin-1: curl sends what was typed, and that is UTF-8 nowadays.
+  // Node presents raw bytes as Latin-1. curl sends what the user typed, which is normally UTF-8.
   const bytes = utf8Of(Buffer.from(url.slice(at + 1), 'latin1'));
   if (bytes instanceof Refusal) return new Refusal('MALFORMED_URL', `the query is not UTF-8: ${bytes.detail}`);
   return parseForm(bytes.toString('utf8'));
 }
 
-/** For a name that is the rest of a message: the ampersand before it was not escaped. */
+/** The hint for a parameter name that is really the rest of a message, after an unescaped ampersand. */
 export const ampersandAdvice = 'within a message & is %26, as curl --data-urlencode writes it';
 
-/** Q2. */
+/** Parses the query, and refuses any parameter that is not in `known`. */
 export function parametersOf(url: string, known: readonly string[]): Query | Refusal {
   const query = parseQuery(url);
   if (query instanceof Refusal) return query;
@@ -69,7 +68,7 @@ export function parametersOf(url: string, known: readonly string[]): Query | Ref
 
 export const nameIn = (name: string): string => JSON.stringify(name.slice(0, 60));
 
-/** Decimal digits alone, at most 16 of them: `1e3`, ` 1`, `+1`, `0x1` and `1.0` are not integers here. */
+/** Accepts only up to 16 decimal digits, so `1e3`, ` 1`, `+1`, `0x1` and `1.0` are rejected. */
 export function parseInteger(text: string): number | undefined {
   if (text.length === 0 || text.length > 16) return undefined;
   let value = 0;

@@ -1,11 +1,11 @@
 /**
- * Quick reads: for sockets on which many short pieces come. Node allocates 64 KiB for each read, then another buffer of the right size,
- * and takes a tick to ask for more. Its option `onread` does without all that, but only who connects can give it; here it is given to a
- * socket that was accepted.
+ * A fast path for reading sockets that receive many short chunks. For each read, Node allocates 64 KiB, then another buffer of
+ * the right size, and takes a tick to ask for more. Its `onread` option avoids all that, but is only available for outgoing
+ * connections. This module sets it on an accepted socket.
  *
- * Q1. Who listens to the socket hears the same either way, and may pause it as before.
- * Q2. A socket with TLS, or of a Node that keeps that option elsewhere, stays as it is.
- * Q3. A short piece shares its memory with others. Who may keep very many for long keeps `ownCopyOf` them.
+ * - Listeners receive the same data either way, and can still pause the socket.
+ * - The socket is left unchanged if it uses TLS, or if this version of Node stores the option differently.
+ * - Short chunks share pooled memory. Code that may keep many of them for long should keep `ownCopyOf` each.
  */
 import { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
@@ -19,10 +19,10 @@ const options = Object.getOwnPropertySymbols(new Socket());
 const bufferOption = options.find(({ description }) => description === 'kBuffer');
 const callbackOption = options.find(({ description }) => description === 'kBufferCb');
 
-/** One for all sockets: a piece is copied out before the next is read. */
+/** All sockets share this buffer. Each chunk is copied out before the next read. */
 const landing = Buffer.allocUnsafeSlow(64 * 1024);
 
-/** False for Q2. */
+/** Returns false if the socket is left unchanged, because it uses TLS or Node's internals differ. */
 export function readQuickly(socket: Socket): boolean {
   const inside = socket as unknown as Inside;
   if (!bufferOption || !callbackOption || 'encrypted' in socket || !inside._handle?.useUserBuffer) return false;
@@ -30,13 +30,13 @@ export function readQuickly(socket: Socket): boolean {
   inside[bufferOption] = landing;
   inside[callbackOption] = passOn;
   inside._handle.useUserBuffer(landing);
-  // Q1: with `onread` a socket's own would start and stop the reading, whatever the stream holds.
+  // With `onread`, the socket's own methods would start and stop reading regardless of what the stream has buffered.
   const { pause, resume, read } = Duplex.prototype;
   Object.assign(socket, { pause, resume, read });
   return true;
 }
 
-/** False stops the reading until the stream asks for more. */
+/** Returning false stops reading until the stream asks for more. */
 function passOn(this: Socket, length: number): boolean {
   const piece = Buffer.allocUnsafe(length);
   landing.copy(piece, 0, 0, length);
@@ -44,7 +44,7 @@ function passOn(this: Socket, length: number): boolean {
   return isTaken || this.push(ownCopyOf(piece));
 }
 
-/** Q3. */
+/** Copies a short chunk out of Node's buffer pool, so that keeping it does not pin the whole pool. */
 export function ownCopyOf(piece: Buffer): Buffer {
   if (piece.length >= Buffer.poolSize / 2) return piece;
   const own = Buffer.allocUnsafeSlow(piece.length);

@@ -1,16 +1,16 @@
 /**
- * What a token may do, and what each call needs of that. Pure.
+ * Authorization: the rights that a token can have, and the rights that each call needs. Pure.
  *
- * P1. A call that is not named here needs the most: whoever forgets a new one shuts it.
+ * Calls that are not listed here need `read` for GET and `admin` otherwise, so a new route is protected by default.
  */
 
-/** Which calls need a token: those that write, or all but the few that show nothing of the log. */
+/** Which calls need a token: only writes, or all except the few that reveal nothing from the log. */
 export type TokenFor = 'writes' | 'all';
 
 export const rights = ['metrics', 'read', 'write', 'admin'] as const;
 export type Right = (typeof rights)[number];
 
-/** Nodes and their state, but no message: also for who looks after a cluster whose messages are not his. */
+/** These routes show nodes and their state but no messages, so operators who may not read the log can use them too. */
 const aboutNodes = ['/cluster', '/incidents', '/leader', '/state', '/lamport_time', '/openapi.json', '/docs'];
 
 const needed: ReadonlyMap<string, readonly Right[]> = new Map<string, readonly Right[]>([
@@ -25,11 +25,11 @@ const needed: ReadonlyMap<string, readonly Right[]> = new Map<string, readonly R
 const toRead: readonly Right[] = ['read'];
 const toChange: readonly Right[] = ['admin'];
 
-/** Each of these is enough. `route` is the path as the router was told it. */
+/** Any one of the returned rights is enough. `route` is the path pattern as registered with the router. */
 export function rightsFor(method: string, route: string): readonly Right[] {
   const asked = method === 'HEAD' ? 'GET' : method;
   return needed.get(`${asked} ${route}`) ?? (asked === 'GET' ? toRead : toChange);
 }
 
-/** Whether this call changes the cluster, or breaks something: of those the log tells (deeds.ts). */
+/** Whether the call changes the cluster or injects a fault. Such calls go to the audit log (deeds.ts). */
 export const isDeed = (method: string, route: string): boolean => rightsFor(method, route) === toChange;

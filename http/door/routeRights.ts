@@ -1,4 +1,4 @@
-/** What a known token may do, at each route. Whoever is unknown was refused before (guards.ts G3). */
+/** Checks the rights of a valid token for each route. guards.ts has already refused callers without one. */
 import type { RouterMiddleware } from '@koa/router';
 import { refuse } from '../answer/answer.ts';
 import type { Edge } from '../edge.ts';
@@ -6,7 +6,7 @@ import { tellDeed } from './deeds.ts';
 import { isDeed, rightsFor } from './rights.ts';
 import { ClientRequest } from './upgrades.ts';
 
-/** Stands before the handler of this route. */
+/** Returns the middleware that runs before the route's handler. It also writes the audit log. */
 export function routeRights(
   edge: Pick<Edge, 'access' | 'log'>,
   method: 'GET' | 'POST' | 'PATCH',

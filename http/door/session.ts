@@ -1,10 +1,10 @@
-/** The routes by which a page signs in, and out. */
+/** The routes for signing a browser in and out. */
 import type { Context } from 'koa';
 import { jsonType, refuse, send, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 
-/** `GET /session`: what a page must know before it can show anything. */
+/** `GET /session`: tells a page whether it must sign in before it can show anything. */
 export function getSession({ access }: Edge, ctx: Context): void {
   const caller = access.callerOf(ctx.req);
   sendJson(ctx, 200, {
@@ -14,7 +14,7 @@ export function getSession({ access }: Edge, ctx: Context): void {
   });
 }
 
-/** `POST /session`: the token itself, once; a cookie does not make another one. */
+/** `POST /session`: exchanges a bearer token for a cookie. A cookie cannot be used to get a new one. */
 export function postSession({ access }: Edge, ctx: Context): void {
   const caller = access.bearerOf(ctx.req);
   if (access.isNeeded && caller === undefined) return refuse(ctx, new Refusal('TOKEN_REQUIRED'));

@@ -1,21 +1,21 @@
 /**
- * What the bytes are that somebody saved, typed or sent as text: a body, a frame, a field, a file of settings. Pure.
+ * Decodes text from users: a body, a frame, a field or a settings file. Pure.
  *
- * T1. Text is UTF-8. A byte order mark in front says how it was saved and is no part of it; behind one it may be UTF-16, too.
- * T2. Anything else is refused, with its place. No character is replaced.
- * T3. Nearly all UTF-16 without a mark would pass for UTF-8 with a control character at every second place, so this is refused.
- *     Who means such characters sends them as JSON, or puts the mark of UTF-8 before them.
+ * - Text is UTF-8, or UTF-16 if a byte order mark says so. The mark is not part of the text.
+ * - Anything else is refused, with the position of the error. Characters are never replaced.
+ * - UTF-16 without a mark usually passes for UTF-8 in which every other byte is a control character, so we refuse that pattern. A
+ *   client that really means those characters can send them as JSON, or start with a UTF-8 byte order mark.
  */
 import { isUtf8 } from 'node:buffer';
 import { Refusal } from '../answer/errors.ts';
 
-/** JSON and UTF-16 can spell half a surrogate pair, which no UTF-8 can hold. */
+/** Matches a lone surrogate. JSON and UTF-16 can express one, but UTF-8 cannot. */
 export const halfPair = /\p{Surrogate}/u;
 
 const newline = 0x0a;
 const markBytes = 3;
 
-/** The text as UTF-8 without a mark: the very bytes, where they are that already. */
+/** Returns the text as UTF-8 without a byte order mark. Bytes that are already in that form are not copied. */
 export function utf8Of(bytes: Buffer): Buffer | Refusal {
   const first = bytes[0];
   const second = bytes[1];
@@ -28,7 +28,7 @@ export function utf8Of(bytes: Buffer): Buffer | Refusal {
   return isMarked ? bytes.subarray(markBytes) : bytes;
 }
 
-/** Little-endian, with its mark. */
+/** Expects little-endian UTF-16, including its byte order mark. */
 function fromUtf16(bytes: Buffer): Buffer | Refusal {
   if (bytes.length % 2 === 1 || isStripped(bytes))
     return new Refusal('NOT_UTF8', 'it is UTF-16 with bytes missing; curl sends all of a file with --data-binary');
@@ -40,17 +40,17 @@ function fromUtf16(bytes: Buffer): Buffer | Refusal {
   return new Refusal('NOT_UTF8', `line ${line} of this UTF-16 holds half of a surrogate pair`, { line });
 }
 
-/** `curl --data @file` leaves out NULs and line ends. What was English then would pass for Chinese. */
+/** `curl --data @file` drops NULs and line ends, after which English in UTF-16 would decode as Chinese. */
 const isStripped = (bytes: Buffer): boolean =>
   !bytes.includes(0) && bytes.toString('latin1', 2).replace(/[a-z\d ]/gi, '').length < (bytes.length - 2) / 4;
 
-/** The upper halves of Latin, Greek, Cyrillic, Hebrew and Arabic letters in UTF-16. */
+/** The highest high byte of Latin, Greek, Cyrillic, Hebrew and Arabic letters in UTF-16. */
 const upperHalfMax = 8;
 
-/** T3: whether such bytes stand at most of the even places or at most of the odd ones, and not at both. */
+/** Detects UTF-16 without a mark: such high bytes fill most even positions or most odd positions, but not both. */
 function isWide(bytes: Buffer): boolean {
   if (bytes.length < 4 || bytes.length % 2 === 1) return false;
-  // Nearly every text is told by its first two characters.
+  // The first two characters are nearly always enough to rule it out.
   if (Math.min(bytes[0] as number, bytes[1] as number, bytes[2] as number, bytes[3] as number) > upperHalfMax)
     return false;
   let [even, odd] = [0, 0];
@@ -62,7 +62,7 @@ function isWide(bytes: Buffer): boolean {
   return even > half !== odd > half;
 }
 
-/** T2. Decoded and encoded again, the first fault has become a U+FFFD; what stands before it is the same. */
+/** Locates the first invalid byte. Decoding and re-encoding turns it into U+FFFD, and leaves everything before it unchanged. */
 function refusedAt(bytes: Buffer): Refusal {
   const mended = Buffer.from(bytes.toString('utf8'), 'utf8');
   let at = 0;
@@ -72,7 +72,7 @@ function refusedAt(bytes: Buffer): Refusal {
   return new Refusal('NOT_UTF8', `byte ${byte} of line ${line} is not UTF-8`, { line });
 }
 
-/** Both from 1. */
+/** The position just after `bytes`. Lines and bytes count from 1. */
 function placeBehind(bytes: Buffer): { readonly line: number; readonly byte: number } {
   let [line, start] = [1, 0];
   for (let at = 0; at < bytes.length; at++) {

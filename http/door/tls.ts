@@ -1,5 +1,5 @@
 /**
- * Clients by HTTPS and `wss`, on the one port that there is. All else is as on plain connections.
+ * Creates the client-facing server. With a certificate, its single port speaks HTTPS and `wss`; nothing else changes.
  *
  * A client that speaks plain HTTP to this port gets an error that says so. By then its request, and any token in it, has already
  * crossed the network unencrypted.
@@ -15,7 +15,7 @@ export class Door {
   /** The validity of the certificate in use; null without HTTPS. */
   validity: Validity | null = null;
   readonly #secure: TlsServer | undefined;
-  /** Connections that cannot say anything yet. */
+  /** Connections that have not finished the TLS handshake. */
   readonly #greeting = new Set<Socket>();
 
   constructor(options: ServerOptions, certificate: Certificate | undefined) {
@@ -26,14 +26,17 @@ export class Door {
     const secure = createTlsServer({ ...options, ...certificate, handshakeTimeout: options.headersTimeout });
     this.#secure = secure;
     this.validity = validityOf(certificate);
-    this.server = secure as unknown as Server; // It has all that a plain one has.
+    this.server = secure as unknown as Server; // It has every member of a plain server.
     secure.on('connection', (socket: Socket) => {
       this.#greeting.add(socket);
       socket.on('close', () => this.#greeting.delete(socket));
     });
   }
 
-  /** Each connection, once it can bring a request, in place of node's server. Returns what gives one to that. */
+  /**
+   * Passes each connection to `enter` instead of Node's server, once it is ready for requests. Returns a function that hands a
+   * connection to Node's server.
+   */
   onEnter(enter: (socket: Socket) => void): (socket: Socket) => void {
     const event = this.#secure ? 'secureConnection' : 'connection';
     const [take] = this.server.listeners(event) as [(socket: Socket) => void];
@@ -46,20 +49,20 @@ export class Door {
     return (socket) => take.call(this.server, socket);
   }
 
-  /** For new connections; those that are open stay as they are. */
+  /** Uses this certificate for new connections. Open connections are not affected. */
   use(certificate: Certificate): void {
     if (this.#secure === undefined) return;
     this.#secure.setSecureContext(certificate);
     this.validity = validityOf(certificate);
   }
 
-  /** For the end of the server: nothing was asked on these. */
+  /** Closes connections that are still in the TLS handshake, for shutdown. They cannot have sent a request. */
   endGreetings(): void {
     for (const socket of this.#greeting) socket.destroy();
   }
 }
 
-/** What a TLS connection runs on. */
+/** The TCP socket underneath a TLS socket. */
 export const plainSocketOf = (socket: Socket): Socket | undefined =>
   (socket as { _parent?: Socket })._parent ?? undefined;
 

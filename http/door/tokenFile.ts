@@ -1,11 +1,11 @@
 /**
- * The file of named tokens. Pure. Each line has a name, what the token may do, and its digest:
+ * Parses the file of named tokens. Pure. Each line has a name, the token's rights, and its digest:
  *
  *   anna        read,write,admin  sha256:9f86…
  *   prometheus  metrics           sha256:60303ae2…
  *
- * T1. Spaces, empty lines and `#` comments are as people like them. A name may stand twice: while its token is changed.
- * T2. Nothing of a wrong line is repeated: somebody may have put a token there.
+ * Extra spaces, empty lines and `#` comments are allowed. A name may appear twice, so that its token can be rotated. Errors never
+ * quote an invalid line, because it might contain a real token.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import type { NamedToken } from './access.ts';
@@ -15,14 +15,14 @@ export const namePattern = /^[A-Za-z0-9][\w.@-]{0,63}$/;
 export const nameAccepted = '1 to 64 of A-Z a-z 0-9 . _ @ -, a letter or digit first';
 const digestPattern = /^sha256:([\da-f]{64})$/i;
 
-/** Undefined where one is none. */
+/** Returns undefined if the list is empty or contains an unknown right. */
 export function rightsIn(text: string): readonly Right[] | undefined {
   const words = text.split(/[\s,]+/).filter((word) => word !== '');
   const known = rights.filter((right) => words.includes(right));
   return words.length > 0 && words.every((word) => (rights as readonly string[]).includes(word)) ? known : undefined;
 }
 
-/** Throws, with the numbers of all lines that are wrong. */
+/** Throws an error that lists every invalid line by number. */
 export function tokensIn(text: string): readonly NamedToken[] {
   const tokens = new Map<string, NamedToken>();
   const faults: string[] = [];
@@ -48,7 +48,7 @@ function tokenIn(words: string): NamedToken | string {
   return { name, may: known, digest };
 }
 
-/** A new token, and the line that knows it. */
+/** Generates a token, together with its line for the token file. */
 export function makeToken(name: string, may: readonly Right[]): { readonly token: string; readonly line: string } {
   const token = `dlog_${randomBytes(32).toString('base64url')}`;
   const digest = createHash('sha256').update(token).digest('hex');

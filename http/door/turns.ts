@@ -1,21 +1,21 @@
 /**
- * Turns: how long what clients want may keep the event loop in one go. Many requests may come at once on many connections,
- * one commit may answer a thousand of them, and a node that has just started takes long for each. Between turns the node's
- * timers and peers have their say, so that nobody takes a busy leader for a dead one.
+ * Time slicing: limits how long client work may hold the event loop in one turn. Many requests can arrive at once, one commit can
+ * answer a thousand of them, and a node that has just started is slow at each. Timers and peer traffic run between turns, so a
+ * busy leader is not mistaken for a dead one.
  */
 const turnMs = 10;
-/** How many of them a turn may be put off for. */
+/** The most iterations of the event loop by which a turn may be postponed. */
 const roundsMax = 50;
 
 export class Turns {
-  /** In the order of the calls. */
+  /** The deferred work, in call order. */
   readonly #later = new Set<() => void>();
   #soon: (() => void)[] = [];
   #endsAt: number | null = null;
   #givesWay = false;
   #roundsGiven = 0;
 
-  /** Does it now; or, when this turn has been long, in one of the next ones, and then tells when it is done. */
+  /** Runs `work` now. If this turn is used up, it defers the work and returns a promise for its completion. */
   run(work: () => void): Promise<void> | undefined {
     if (this.#later.size === 0 && !this.#isOver()) {
       work();
@@ -33,7 +33,7 @@ export class Turns {
     });
   }
 
-  /** The same at the end of this round of the loop, when all that has come is read. */
+  /** Like `run`, but at the end of this iteration of the event loop, after all pending input has been read. */
   runSoon(work: () => void): void {
     if (this.#soon.push(work) === 1) setImmediate(this.#runAll);
   }
@@ -43,7 +43,7 @@ export class Turns {
     for (const work of all) void this.run(work);
   };
 
-  /** Somebody else waits for the loop to go round: the next turn is put off for one round, though never beyond `roundsMax`. */
+  /** Yields to other work by postponing the next turn for one iteration of the event loop, up to `roundsMax` in a row. */
   giveWay(): void {
     this.#givesWay = true;
   }

@@ -1,14 +1,14 @@
 /**
- * From requests to WebSockets: which upgrades are taken, and how they come to a route.
+ * Decides which upgrade requests become WebSockets, and passes them to their routes.
  *
- * U1. Only the opening handshake of RFC 6455 for a path of `webSocketPaths` is taken. Whatever else asks for an upgrade
- *     (h2c, a misspelt path, another version) is served as the plain request that it also is (RFC 9110 §7.8).
- * U2. Such a request goes through the same application as all others, with the same guards, errors, counts and log
- *     lines: its route refuses it like any request, or takes the socket by `acceptWebSocket`.
- * U3. No WebSocket is opened in the middle of answers that are still due on its connection.
+ * - Only an RFC 6455 opening handshake for one of the `webSocketPaths` is accepted. Any other upgrade request (h2c, a misspelled
+ *   path, another version) is served as an ordinary request (RFC 9110 §7.8).
+ * - A handshake goes through the same application as other requests, with the same guards, errors, metrics and logging. Its route
+ *   either refuses it in the usual way or takes the socket with `acceptWebSocket`.
+ * - No WebSocket is opened while earlier responses are pending on the connection.
  *
- * With an 'upgrade' listener node would hand *every* request that has an Upgrade header to it, bodies and all. It decides
- * by what `upgrade` of the request says once its headers are there; so that is where U1 is kept, on every version of node.
+ * Node would pass *every* request with an Upgrade header to an 'upgrade' listener, even one with a body. It decides by reading
+ * the request's `upgrade` property after the headers, so we filter in that getter, which works on every version of Node.
  */
 import { IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -16,25 +16,27 @@ import type { Context } from 'koa';
 import { type Server as AnyWebSocketServer, WebSocket, WebSocketServer } from 'ws';
 import type { Right } from './rights.ts';
 
-/** Each path with what opening it amounts to: the guards ask of a write what they ask of a POST. */
+/** Whether opening each path counts as a read or a write. The guards treat a write like a POST. */
 const webSocketPaths: ReadonlyMap<string, 'read' | 'write'> = new Map([
   ['/append', 'write'],
   ['/live', 'read'],
   ['/inspect', 'read'],
 ]);
 
-/** RFC 6455 §5.5: a control frame has room for 125 bytes, two of which are the code. The library throws at more. */
+/** A control frame holds 125 bytes, two of which are the close code (RFC 6455 §5.5). ws throws on a longer reason. */
 const maxReasonBytes = 123;
 
 const keyPattern = /^[+/0-9A-Za-z]{22}==$/;
 
 export class ClientRequest extends IncomingMessage {
-  /** What the parser says: an Upgrade header that its Connection header names, or CONNECT. */
+  /** The parser's verdict: true for CONNECT, or for an Upgrade header that the Connection header lists. */
   asksForUpgrade = false;
   opens: 'read' | 'write' | null | undefined;
-  /** Any of these rights was enough when it was let in; undefined for what is over at once. */
+  /**
+   * The rights, any one of which admitted the request. They are checked again when the tokens change. Undefined if not routed.
+   */
   needs: readonly Right[] | undefined;
-  /** What came behind the head of an upgrade that is taken. */
+  /** The bytes that followed the head of an accepted upgrade request. */
   rest: Buffer | undefined;
 
   set upgrade(asks: boolean) {
@@ -42,7 +44,7 @@ export class ClientRequest extends IncomingMessage {
   }
   get upgrade(): boolean {
     if (!this.asksForUpgrade) return false;
-    if (this.method === 'CONNECT') return true; // Node closes those.
+    if (this.method === 'CONNECT') return true; // Node closes these connections.
     if (this.opens === undefined)
       this.opens = isHandshake(this) ? (webSocketPaths.get(pathOf(this.url)) ?? null) : null;
     return this.opens !== null;
@@ -51,7 +53,7 @@ export class ClientRequest extends IncomingMessage {
 
 const pathOf = (url = ''): string => url.split('?', 1)[0] as string;
 
-/** RFC 6455 §4.2.1, and U3. */
+/** Whether this is a valid opening handshake (RFC 6455 §4.2.1) on a connection with no pending response. */
 function isHandshake({ method, headers, socket }: IncomingMessage): boolean {
   const { _httpMessage: due } = socket as { _httpMessage?: ServerResponse | null };
   return (
@@ -66,7 +68,7 @@ function isHandshake({ method, headers, socket }: IncomingMessage): boolean {
   );
 }
 
-/** Whether this request opens a WebSocket through which its client writes, or only reads. */
+/** Whether this request opens a WebSocket for writing or, below, only for reading. */
 export const opensWrites = (req: IncomingMessage): boolean => req instanceof ClientRequest && req.opens === 'write';
 export const opensReads = (req: IncomingMessage): boolean => req instanceof ClientRequest && req.opens === 'read';
 
@@ -74,14 +76,14 @@ export const opensReads = (req: IncomingMessage): boolean => req instanceof Clie
 export const isDeclinedUpgrade = (req: IncomingMessage): boolean =>
   req instanceof ClientRequest && req.asksForUpgrade && !req.upgrade;
 
-/** U2: brings handshakes to the listener of plain requests. */
+/** Passes handshakes to the listener for ordinary requests. */
 export function serveUpgrades(server: Server, onRequest: (req: IncomingMessage, res: ServerResponse) => void): void {
   server.on('upgrade', (req: IncomingMessage, socket: Socket, rest: Buffer) => {
     (req as ClientRequest).rest = rest;
-    req.complete = true; // It has no body, and its parser is gone.
+    req.complete = true; // It has no body, and its parser has been detached.
     const res = new ServerResponse(req);
     res.shouldKeepAlive = false;
-    socket.on('error', () => {}); // A reset: 'close' follows.
+    socket.on('error', () => {}); // A reset is followed by 'close'.
     res.assignSocket(socket);
     res.on('finish', () => socket.destroySoon());
     onRequest(req, res);
@@ -89,20 +91,20 @@ export function serveUpgrades(server: Server, onRequest: (req: IncomingMessage, 
 }
 
 /**
- * A WebSocket whose end is ours to say: the library would answer a client's close frame, or a broken frame, at once and
- * then send nothing more. Here what is due is sent first, and then `end` is called.
+ * A WebSocket that closes only when we say so. ws would answer a client's close frame, or an invalid frame, at once and send
+ * nothing more. This class lets the owner send its pending responses first, and then call `end`.
  */
 export class ServerSocket extends WebSocket {
-  /** The client has said that it sends no more. Broken frames are told by 'error'. */
+  /** Called when the client's close frame arrives. Invalid frames are reported by 'error' instead. */
   onLast: (() => void) | undefined;
 
-  /** Called by the library alone: with a reason, or with neither, for a client's close frame. */
+  /** Only ws calls this. For a client's close frame, it passes either a reason or no arguments. */
   override close(code?: number, reason?: string | Buffer): void {
     if (reason !== undefined || code === undefined) this.onLast?.();
   }
   /**
-   * Text of ASCII alone, header and all in one piece (RFC 6455 §5.2): the library would write two. Where it has to wait for the
-   * client, `taken` says when that is over.
+   * Sends ASCII text with its frame header in a single write (RFC 6455 §5.2), where ws would use two. If the data has to wait for
+   * the client, `taken` is called once it has been flushed.
    */
   say(text: string, taken: () => void): void {
     const { length } = text;
@@ -110,19 +112,19 @@ export class ServerSocket extends WebSocket {
     if (this.readyState !== WebSocket.OPEN || length > 0xffff) return this.send(text, taken);
     const head =
       length < 126 ? String.fromCharCode(0x81, length) : String.fromCharCode(0x81, 126, length >> 8, length & 0xff);
-    // A callback costs a tick, which TLS takes anyway.
+    // A write callback costs a tick, but TLS takes that tick anyway.
     const isLate = 'encrypted' in socket;
     socket.write(head + text, 'latin1', isLate ? taken : undefined);
     if (!isLate && socket.writableLength > 0) socket.write('', 'latin1', taken);
   }
-  /** A reason may hold what a client said: what does not fit is cut off. */
+  /** Closes the WebSocket. The reason may quote client input, so it is truncated to fit. */
   end(code: number, reason: string): void {
-    this.resume(); // The client's own close frame must be read.
+    this.resume(); // We still have to read the client's own close frame.
     super.close(code, fitting(reason));
   }
 }
 
-/** Whole characters of it. */
+/** Truncates a close reason to the allowed size, at a character boundary. */
 export function fitting(reason: string): Buffer {
   const bytes = Buffer.from(reason);
   let length = Math.min(bytes.length, maxReasonBytes);
@@ -133,22 +135,22 @@ export function fitting(reason: string): Buffer {
 export type WebSockets = AnyWebSocketServer<typeof ServerSocket>;
 
 export function createWebSockets({ maxFrameBytes, stallMs }: { maxFrameBytes: number; stallMs: number }): WebSockets {
-  const closing = { closeTimeout: stallMs }; // Which the types do not know.
+  const closing = { closeTimeout: stallMs }; // This option is missing from the type definitions.
   return new WebSocketServer({
     noServer: true,
     clientTracking: false,
     perMessageDeflate: false,
     maxPayload: maxFrameBytes,
-    // In pieces of 256 bytes the largest frame still fits; a client that sends single bytes costs 4 MiB.
+    // The largest frame still fits in chunks of 256 bytes. A client that sends single bytes costs at most 4 MiB.
     maxBufferedChunks: Math.ceil(maxFrameBytes / 256),
     maxFragments: Math.ceil(maxFrameBytes / 256),
-    skipUTF8Validation: true, // Whoever reads the frames checks them, faster.
+    skipUTF8Validation: true, // The consumers of the frames validate them, and do it faster.
     WebSocket: ServerSocket,
     ...closing,
   });
 }
 
-/** Opens the WebSocket that this request asks for; undefined when its client has gone. */
+/** Opens the requested WebSocket. Returns undefined if the client has disconnected. */
 export function acceptWebSocket(webSockets: WebSockets, ctx: Context): ServerSocket | undefined {
   const { req, res } = ctx;
   const { socket } = req;

@@ -1,11 +1,11 @@
 /**
- * `/dashboard`: the page that `ui/` is built into, with its files.
+ * `/dashboard`: serves the page that is built from `ui/`, and its assets.
  *
- * D1. The page and its files come from this node alone, and the page may speak with this node alone: its policy says so.
- * D2. A file whose name has a digest is kept for ever; all else is asked about each time.
- * D3. All links and redirects are relative, so that a proxy can serve the node under a path prefix. A browser that asks for `/`
- *     is redirected to the page.
- * D4. Only what was built for the page is served: the compiler puts its own output beside it.
+ * - The Content-Security-Policy lets the page load from, and connect to, this node only.
+ * - Files with a digest in their name are cached forever. All others are revalidated on each use.
+ * - All links and redirects are relative, so that a proxy can serve the node under a path prefix. A browser that asks for `/` is
+ *   redirected to the page.
+ * - Only the bundled files are served, not the compiler output that shares their directory.
  */
 import { ReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -19,18 +19,18 @@ import { html } from '../docs/markup.ts';
 import { negotiate } from '../door/accept.ts';
 import { FileShelf } from './fileShelf.ts';
 
-/** Beside the compiled sources: dist/ui. */
+/** dist/ui, next to the compiled sources. */
 const builtFolder = fileURLToPath(new URL('../../ui/', import.meta.url));
 
 const pagePath = '/dashboard';
 const filesPath = '/dashboard/';
 const htmlType = 'text/html; charset=utf-8';
-/** D4. No dots at the beginning, so nothing hidden and no way up. */
+/** Matches only bundled files. A name cannot start with a dot, which rules out hidden files and path traversal. */
 const fileName = /^(?:assets\/[\w-][\w.-]*|icon\.svg)$/;
 const hasDigest = /-[A-Z0-9]{8}\.\w+(?:\.map)?$/;
 const plainHost = /^[\w.:[\]-]+$/;
 
-/** Old browsers do not count a WebSocket of the same host as 'self'. */
+/** Older browsers do not count a WebSocket to the same host as 'self', so the policy names it. */
 function policyFor(host: string | undefined): string {
   const sockets = host !== undefined && plainHost.test(host) ? ` ws://${host} wss://${host}` : '';
   return [
@@ -104,7 +104,7 @@ export function dashboard(folder: string = builtFolder): Middleware {
 
 const asksForHtml = ({ req }: Context): boolean => req.headers.accept?.includes('text/html') === true;
 
-/** A browser that goes to an address asks for HTML before all else; programs do not. */
+/** A browser that navigates to a URL prefers HTML. API clients do not. */
 const wantsPage = (ctx: Context): boolean =>
   asksForHtml(ctx) && negotiate(ctx.req.headers.accept, ['application/json', 'text/html']) === 'text/html';
 

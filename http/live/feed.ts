@@ -1,11 +1,11 @@
 /**
- * The feed of the dashboard: asks the node for views while somebody looks, and sends them on, at most ten times a second.
+ * The dashboard's feed: requests views from the node while there are viewers, and forwards them at most ten times a second.
  *
- *   node --views--> history, and what is pending of each group --every 100 ms--> viewers
+ *   node --views--> history, and each group's pending views --every 100 ms--> viewers
  *
- * F1. While nobody looks the node is asked for nothing, and no timer but the one of the points runs.
- * F2. What is kept is bounded: one view of each node, the history, and one tick of each group.
- * F3. A viewer that comes gets `hello`, made at most ten times a second however many come.
+ * - Without viewers, no views are requested, and only the timer for the chart points runs.
+ * - Memory is bounded: one view per node, the history, and one pending tick per group.
+ * - Each new viewer gets a `hello`, which is built at most ten times a second however many viewers connect.
  */
 import type { NodeFacade, Watching } from '../../actors/facade.ts';
 import type { NodeView, SeenView } from '../../actors/observation.ts';
@@ -17,7 +17,7 @@ import { type Arrived, asSeen, Groups, nowMs, type Outlet, Viewer } from './view
 
 const tickMs = 100;
 const pointMs = 1000;
-/** A view that is older says nothing about now. */
+/** A view older than this is stale. */
 const freshMs = 3000;
 
 export interface FeedSettings {
@@ -26,10 +26,10 @@ export interface FeedSettings {
   readonly chaos: Chaos | undefined;
   readonly showsActors: boolean;
   readonly needsToken: boolean;
-  /** Viewers have shown it, or they were none. */
+  /** True if all calls need a token, so every viewer has already authenticated. */
   readonly signedIn: boolean;
   readonly nodeUrls: ReadonlyMap<NodeId, string>;
-  /** What a viewer may have untaken before it misses ticks. */
+  /** A viewer with more unread bytes than this misses ticks. */
   readonly maxUnreadBytes: number;
 }
 
@@ -50,7 +50,7 @@ export class Feed {
   #ticking: NodeJS.Timeout | undefined;
   #pointing: NodeJS.Timeout | undefined;
   #hello: SaidHello | undefined;
-  /** Ticks that slow viewers did not get. */
+  /** The number of ticks that slow viewers have missed. */
   skipped = 0;
 
   constructor(settings: FeedSettings) {
@@ -72,7 +72,7 @@ export class Feed {
     }, pointMs).unref();
   }
 
-  /** As the leader measures it, if that is known here. It says 0 for the lack of anything to measure. */
+  /** The latency that the leader measures, if this node knows it. The leader reports 0 when it has no samples. */
   #latency(): readonly [averageMs: number | null, p95Ms: number | null] {
     const { node } = this.#settings;
     const { nodeId, leaderId } = node.status();
@@ -96,7 +96,7 @@ export class Feed {
   enter(outlet: Outlet, end: () => void): Viewer {
     const viewer = new Viewer(outlet, end);
     this.#viewers.add(viewer);
-    viewer.owedFaults = true; // The hello may be a little old.
+    viewer.owedFaults = true; // The cached hello may be slightly out of date.
     if (this.#watch === undefined) this.#forgetOld();
     const { frame, storiesTold } = this.#helloNow();
     viewer.storiesHeard = storiesTold;
@@ -104,7 +104,7 @@ export class Feed {
     return viewer;
   }
 
-  /** Nobody listened meanwhile: what a node said then tells neither how it is now, nor that it is silent. */
+  /** Drops stale views. We were not listening in the meantime, so their age does not mean that a node is silent. */
   #forgetOld(): void {
     const now = nowMs();
     for (const [node, { ageMs, at }] of this.#latest) if (ageMs + now - at > freshMs) this.#latest.delete(node);
@@ -122,7 +122,7 @@ export class Feed {
     this.#look();
   }
 
-  /** F1. */
+  /** Watches the node only while at least one viewer wants something. */
   #look(): void {
     const wanted = this.#groups.union();
     if (wanted === undefined) {
@@ -141,7 +141,7 @@ export class Feed {
     const at = nowMs();
     for (const { ageMs, view } of views) {
       const known = this.#latest.get(view.node)?.view;
-      // Of a peer that is silent the last view comes again and again.
+      // The last view of a silent peer is delivered repeatedly.
       if (known && known.boot === view.boot && known.seq >= view.seq) continue;
       const arrived = { ageMs, at, view: this.#thinned(this.#history.add(view)) };
       this.#latest.set(view.node, { ...arrived, view: withoutLists(view) });
@@ -149,7 +149,7 @@ export class Feed {
     }
   }
 
-  /** All nodes have the same messages: of a peer's only those that this node has not reached, and what it found wrong. */
+  /** All nodes have the same messages, so from a peer's view we keep only violations and messages that this node lacks so far. */
   #thinned(view: NodeView): NodeView {
     const { nodeId, lastId } = this.#settings.node.status();
     const { shown } = view.messages;
@@ -169,7 +169,7 @@ export class Feed {
     }
   }
 
-  /** F3. */
+  /** Caches the hello for one tick, so that a flood of viewers costs little. */
   #helloNow(): SaidHello {
     const now = nowMs();
     if (this.#hello !== undefined && now - this.#hello.at < tickMs) return this.#hello;
@@ -200,11 +200,11 @@ export class Feed {
   }
 }
 
-/** Every node has a link for each other one; all of them follow one chart. */
+/** A node has one link actor per peer, and they all share one statechart. */
 const chartOf = (voters: readonly NodeId[]): Hello['chartOf'] =>
   Object.fromEntries(voters.map((id) => [`link:${id}`, 'link']));
 
-/** As a hello says it: its history has the lists. */
+/** A view for the hello, without the lists that the hello's history already contains. */
 const withoutLists = ({ trace, messages, ...view }: NodeView): NodeView => ({
   ...view,
   story: [],

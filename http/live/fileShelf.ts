@@ -1,4 +1,4 @@
-/** Files that hardly ever change, read one after the other and kept: however many ask, and however slowly they take it, one is open. */
+/** A cache for files that rarely change. It opens one file at a time, however many clients ask and however slowly they read. */
 import { once } from 'node:events';
 import type { ReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
@@ -7,14 +7,14 @@ export class FileShelf {
   readonly #kept = new Map<string, { readonly version: string; readonly content: Buffer }>();
   #last: Promise<unknown> = Promise.resolve();
 
-  /** Whoever opens a file does it in a turn. */
+  /** Runs `act` after all earlier ones. Any code that opens a file must go through this. */
   inTurn<T>(act: () => Promise<T>): Promise<T> {
     const done = this.#last.then(act);
     this.#last = done.catch(() => {});
     return done;
   }
 
-  /** Another `version` of it is read anew. The file is closed when this resolves. */
+  /** Rereads the file only if `version` has changed. The file is closed when this resolves. */
   async contentOf(file: ReadStream, version: string): Promise<Buffer> {
     const path = String(file.path);
     let kept = this.#kept.get(path);

@@ -1,8 +1,8 @@
 /**
- * What a page that opens later still gets to see: bounded, and made of what the node says anyway.
+ * A bounded history for pages that open later, built from what the node reports anyway.
  *
- * T1. Points, four numbers a second for ten minutes, are kept always. All else only grows while somebody looks: it is made
- *     of views, and nobody asks for views otherwise.
+ * The chart points (four numbers a second, for ten minutes) are always recorded. Everything else comes from views, so it is only
+ * recorded while there are viewers.
  */
 import type { MessageView, NodeView, StoryView, TraceEvent } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -19,11 +19,11 @@ export class History {
   readonly #self: NodeId;
   readonly #points: Point[] = [];
   #messages: readonly MessageView[] = [];
-  /** Of each node, of all its lives. */
+  /** The events of each node, across restarts. */
   readonly #stories = new Map<NodeId, readonly StoryView[]>();
-  /** Ever, of all nodes. */
+  /** The total number of events recorded, for all nodes. */
   storiesTold = 0;
-  /** Of its present life: the numbers of events begin anew with each. */
+  /** Each node's trace since its last start, because sequence numbers restart with every boot. */
   readonly #traces = new Map<NodeId, { readonly boot: number; readonly events: readonly TraceEvent[] }>();
 
   constructor(self: NodeId) {
@@ -35,9 +35,9 @@ export class History {
     if (this.#points.length > historyPoints) this.#points.shift();
   }
 
-  /** Gives the view as it is to be sent on: of the story only what is new. */
+  /** Records a view, and returns it for forwarding with only its new events. */
   add(view: NodeView): NodeView {
-    // All nodes have the same messages: those of this one are enough.
+    // All nodes have the same messages, so this node's are enough.
     if (view.node === this.#self && view.messages.shown.length > 0)
       this.#messages = rareFirst(
         historyMessages,
@@ -76,7 +76,7 @@ export class History {
   }
 }
 
-/** Frames about messages, and their commits, push elections and faults out of half of the room at most. */
+/** Keeps the newest events. Replication and client traffic can displace elections and faults from at most half of the list. */
 export const newestEvents = (
   max: number,
   before: readonly TraceEvent[],
@@ -85,5 +85,5 @@ export const newestEvents = (
 const isRare = ({ group, violation }: TraceEvent): boolean =>
   (group !== 'replication' && group !== 'client') || violation === true;
 
-/** A node may say two things at one time, but not the same. */
+/** A node may report two events at the same time, but never two identical ones. */
 const keyOf = ({ wallMs, lamport, event, words }: StoryView): string => `${wallMs} ${lamport} ${event} ${words}`;

@@ -1,6 +1,6 @@
 /**
- * `GET /inspect` as a WebSocket. Only where inspection is switched on, and for whoever sits at this machine; for others it
- * does not exist.
+ * The WebSocket at `GET /inspect`. It exists only if inspection is enabled, and only for callers on this machine. Other callers
+ * get 404.
  */
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
@@ -11,7 +11,7 @@ import { acceptWebSocket, opensReads, type ServerSocket } from '../door/upgrades
 import type { Edge } from '../edge.ts';
 import { brokenBy, outletOf } from './route.ts';
 
-/** Resolves when the listener has gone. */
+/** Resolves when the listener has disconnected. */
 export async function openInspect(edge: Edge, ctx: Context): Promise<void> {
   const { inspector, limits } = edge;
   if (!inspector || !isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
@@ -32,6 +32,6 @@ export async function openInspect(edge: Edge, ctx: Context): Promise<void> {
   await closed;
   unwatch();
   leave();
-  ctx.state.tail = true; // How long somebody listens is no latency.
+  ctx.state.tail = true; // The duration of the connection must not count as latency.
   ctx.state.status = 101;
 }

@@ -1,19 +1,19 @@
 /**
- * What the actors of this node do, in the form of Stately's inspector: JSON texts of the types `@xstate.actor`,
+ * Streams the activity of this node's actors in the format of Stately's inspector: JSON messages of the types `@xstate.actor`,
  * `@xstate.event` and `@xstate.snapshot`.
  *
- * I1. Attached to the actors only while somebody listens. Who cannot keep up loses records, never gets a queue: beyond
- *     `maxUnreadBytes` and `recordsMax` a second they are dropped unmade, and the next one says how many (`dropped`).
+ * It attaches to the actors only while there are listeners. Records are never queued: above `maxUnreadBytes`, or `recordsMax` per
+ * second, they are dropped before they are built, and the next record reports how many in `dropped`.
  */
 import type { Outlet } from './viewers.ts';
 
-/** One thing that happened inside; `make` is costly. Returns what ends it. */
+/** Subscribes to actor activity, and returns a function that unsubscribes. `make` builds a record, which is expensive. */
 export type Inspect = (take: (make: () => object) => void) => () => void;
 
 const recordsMax = 1000;
 const maxUnreadBytes = 1024 * 1024;
 const listenersMax = 4;
-/** Of the form, not of this program. */
+/** The version of Stately's format, not of this program. */
 const formVersion = '0.4.0';
 
 interface Listener {
@@ -40,7 +40,7 @@ export class Inspector {
     for (const { end } of [...this.#listeners.keys()]) end();
   }
 
-  /** Returns what ends it. */
+  /** Adds a listener, and returns a function that removes it. */
   enter(outlet: Outlet, end: () => void): () => void {
     const listener: Listener = { outlet, end, dropped: 0 };
     const detach = this.#inspect((make) => this.#take(listener, make));
@@ -61,7 +61,7 @@ export class Inspector {
     listener.dropped = 0;
   }
 
-  /** Of all listeners together: it is the node's time that is bounded. */
+  /** The rate limit is shared by all listeners, because it protects the node's CPU time. */
   #isTooMuch(): boolean {
     const now = performance.now();
     if (now - this.#window.since >= 1000) this.#window = { since: now, count: 0 };

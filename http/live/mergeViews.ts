@@ -1,9 +1,9 @@
-/** Several views of one node as one, for a viewer who takes them more rarely than they are made. Pure. */
+/** Merges consecutive views of one node, for a viewer that receives them less often than they are produced. Pure. */
 import { maxShownMessages, maxStories, maxTraceEvents, type NodeView } from '../../actors/observation.ts';
 import { newestEvents } from './history.ts';
 import { isViolation, newest, rareFirst } from './newest.ts';
 
-/** Numbers are those of the later view; lists hold what is new since the view before the earlier one, bounded as ever. */
+/** Takes the numbers from the later view, and concatenates the lists within their usual limits. */
 export function mergeViews(earlier: NodeView, later: NodeView): NodeView {
   const story = newest(maxStories, earlier.story, later.story);
   if (earlier.boot !== later.boot) return { ...later, story };
@@ -13,7 +13,7 @@ export function mergeViews(earlier: NodeView, later: NodeView): NodeView {
     story,
     messages: {
       count: earlier.messages.count + later.messages.count,
-      // As in each view: all that are wrong, then the newest of the others.
+      // As in a single view, violations are kept first, then the newest other messages.
       shown: rareFirst(maxShownMessages, 0, [...earlier.messages.shown, ...later.messages.shown], isViolation),
     },
     ...(trace && { trace }),

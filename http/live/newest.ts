@@ -1,14 +1,14 @@
-/** What a bounded list keeps when more comes than it has room for. Pure; the page's lists go by the same rules. */
+/** Decides what a bounded list keeps when it overflows. Pure. The dashboard's lists use the same rules. */
 
-/** The last `max` of both lists, one after the other. */
+/** The last `max` items of the two lists concatenated. */
 export function newest<T>(max: number, before: readonly T[], more: readonly T[]): readonly T[] {
   const all = before.length === 0 ? more : [...before, ...more];
   return all.length > max ? all.slice(-max) : all;
 }
 
 /**
- * `max` of them, in their order: what is rare stays before what is frequent, and of both the last. `room` is the part that
- * is left to the frequent ones however many rare ones there are.
+ * Keeps `max` items in their original order, preferring rare items to frequent ones, and newer to older. `room` places are
+ * reserved for frequent items, however many rare ones there are.
  */
 export function rareFirst<T>(max: number, room: number, all: readonly T[], isRare: (one: T) => boolean): readonly T[] {
   if (all.length <= max) return all;

@@ -1,24 +1,24 @@
 /**
- * Messages as they go to a page: up to fifty a tick, of which each is much like the one before. Pure; both ends are here.
+ * The compact encoding of messages for the dashboard, with its decoder. Pure. A tick has up to fifty, and neighbors are similar.
  *
- * P1. What is lost is nothing: whoever unpacks gets the messages as the node showed them, in that order.
- * P2. Numbers are steps from the message before, or from its own id; what is nearly always the same is said where it is not.
+ * The encoding is lossless and keeps the order. Numbers are deltas from the previous message or from the message's own id, and
+ * fields that have their usual value are omitted.
  */
 import type { MessageView } from '../../actors/observation.ts';
 
 type Steps = readonly [
   idStep: number,
   lamportStep: number,
-  /** By how much less than its own id the newest is that its origin had seen. */
+  /** The message's id minus the newest id that its origin had seen. */
   seenBefore: number,
   msStep: number,
   origin: number,
   content: string,
-  /** Where it is not the length of `content`, and of every violation. */
+  /** Present if it differs from the length of `content`, and for every violation. */
   bytes?: number,
   violation?: true,
 ];
-/** Whole where the clock is finer than a millisecond: sums of fractions are not exact. */
+/** A message stays unpacked if its timestamp is finer than a millisecond, because sums of fractions are not exact. */
 export type PackedMessage = Steps | MessageView;
 
 export function packedMessages(messages: readonly MessageView[]): readonly PackedMessage[] {

@@ -1,15 +1,15 @@
 /**
- * Trace events as they go to a page: a page that shows them is told hundreds a second. Pure; both ends are here.
+ * The compact encoding of trace events for the dashboard, with its decoder. Pure. The trace page receives hundreds a second.
  *
- * P1. What is lost is nothing: whoever unpacks gets the events as the node recorded them. Only a name of a frame that is not
- *     the one its kind and Lamport time make, which no node records, is left out.
- * P2. What many events have in common stands once (`kinds`); times and numbers are steps from the event before.
+ * Fields that many events share are stored once, in `kinds`. Times and numbers are deltas from the previous event. The encoding
+ * is lossless, except that it drops a frame name that does not follow from the event's kind and a Lamport time. Nodes never
+ * record such names.
  */
 import type { TraceEvent } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 
 type EventKind = Omit<TraceEvent, 'seq' | 'lamport' | 'wallMs' | 'frame' | 'ids'>;
-/** `sentBefore`: by how much the Lamport time of its sending is less than its own; null: it has no frame. */
+/** `sentBefore` is the event's Lamport time minus the time at which its frame was sent, or null if it has no frame. */
 type PackedEvent = readonly [
   kind: number,
   seqStep: number,
@@ -19,13 +19,13 @@ type PackedEvent = readonly [
   firstIdStep?: number,
   moreIds?: number,
 ];
-/** Of one node, in their order. */
+/** The events of one node, in order. */
 export interface PackedEvents {
   readonly kinds: readonly EventKind[];
   readonly events: readonly PackedEvent[];
 }
 
-/** A frame's name but for the Lamport time of its sending. */
+/** The prefix of a frame's name. The Lamport time at which it was sent completes the name. */
 const linkOf = (node: NodeId, { kind, peer }: EventKind): string =>
   kind === 'send' ? `${node}>${peer}:` : `${peer}>${node}:`;
 

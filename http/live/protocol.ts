@@ -1,13 +1,16 @@
 /**
- * The feed of the dashboard: JSON texts over the WebSocket `/live`. Version 4.
+ * The protocol of the dashboard's feed: JSON messages over the WebSocket `/live`. Version 4.
  *
- * The server says `hello` once: it is the complete state, a reconnect needs nothing else. Then `tick`, at most ten times a
- * second: the views that are new (A1 of actors/observation.ts), with what is new of the story. Who takes them too slowly
- * gets fewer, never a queue: `missed` says how many ticks those were, messages and trace of them are lost to it, and of
- * the stories it then gets all (`stories`), as does whoever asks for something else or comes back from wanting nothing.
- * Of messages a peer shows only what this node has not reached yet, and violations: all nodes have the same log.
- * A page that shows no messages wants none; violations come to it all the same.
- * The client says `want` whenever what it shows changes; a page that is hidden wants nothing.
+ * The server sends `hello` once. It holds the complete state, so a reconnect needs nothing else. Then the server sends a `tick`
+ * at most ten times a second, with the new views (actors/observation.ts) and their new events.
+ *
+ * Ticks are never queued. A slow client skips some, loses their messages and trace events, and finds their number in `missed`. It
+ * then gets the full event list in `stories`, as does a client that changes its subscription or resumes it.
+ *
+ * All nodes have the same log, so a peer's view contains only violations and messages that this node does not have yet. A page
+ * that shows no messages opts out of them, but still receives violations.
+ *
+ * The client sends `want` whenever what it shows changes. A hidden page subscribes to nothing.
  */
 import type { ChartView, NodeView, StoryView, Wanted } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -16,7 +19,7 @@ import type { PackedMessage } from './packedMessages.ts';
 import type { PackedEvents } from './packedTrace.ts';
 
 export const liveVersion = 4;
-/** Points of the histories of throughput and latency: one a second for ten minutes. */
+/** The length of the throughput and latency history: one point a second for ten minutes. */
 export const historyPoints = 600;
 export const historyMessages = 500;
 export const historyTraceEvents = 500;
@@ -27,26 +30,26 @@ export interface Hello {
   /** The node that serves this page. */
   readonly node: NodeId;
   readonly release: string;
-  /** By its PEERS. Whom it knows by now, its own view says: those that it has links to. */
+  /** The voters according to the node's PEERS setting. The links in its own view show which nodes it knows now. */
   readonly voters: readonly NodeId[];
-  /** What POST /chaos/… and /kill may do here; null where chaos is off. */
+  /** What POST /chaos/… and /kill can do here, or null if chaos is disabled. */
   readonly chaos: ChaosOffer | null;
-  /** Whether the insides of the actors may be asked for. */
+  /** Whether the client may request the internal state of the actors. */
   readonly inspect: boolean;
-  /** A write needs a token: the page asks for it. */
+  /** Whether writes need a token, in which case the page prompts for one. */
   readonly needsToken: boolean;
-  /** Whoever gets this has shown the token already: all calls need it here. */
+  /** Set if all calls need a token, so the receiver has already authenticated. */
   readonly signedIn?: true;
-  /** Where people reach the nodes, `https://name`, as far as this one was told. */
+  /** The public URLs of the nodes (`https://name`), as far as they are configured on this node. */
   readonly nodeUrls: Readonly<Record<NodeId, string>>;
   readonly charts: readonly ChartView[];
-  /** Of which actors: `link:2` -> `link`. */
+  /** Maps actor ids to their statecharts: `link:2` -> `link`. */
   readonly chartOf: Readonly<Record<string, string>>;
   readonly views: readonly SeenView[];
   readonly history: {
     /**
-     * Of this node, a second each, oldest first: wall clock ms, messages a second, average and p95 latency in ms. The leader
-     * measures latency: null where there was nothing to measure, or another node led and nobody looked here.
+     * One point per second for this node, oldest first. The leader measures latency, so it is null if there were no samples, or
+     * if another node was leading while this one had no viewers.
      */
     readonly points: readonly (readonly [
       wallMs: number,
@@ -56,40 +59,40 @@ export interface Hello {
     ])[];
     readonly messages: readonly PackedMessage[];
     readonly stories: StoriesOf;
-    /** `boot`: of which life of the node. */
+    /** `boot` identifies the run of the node that the events belong to. */
     readonly trace: readonly (readonly [node: NodeId, trace: PackedEvents & { readonly boot: number }])[];
   };
 }
 
-/** Of each node the newest, at most 200, oldest first. */
+/** The newest events of each node: at most 200, oldest first. */
 export type StoriesOf = readonly (readonly [node: NodeId, story: readonly StoryView[]])[];
 
 export interface Tick {
   readonly type: 'tick';
   readonly wallMs: number;
-  /** Ticks that this client did not get since the last. */
+  /** The number of ticks that this client has missed since the last one it received. */
   readonly missed: number;
-  /** New ones only; a node that is not among them has said nothing new. */
+  /** Only new views. A node that is missing here has reported nothing new. */
   readonly views: readonly SeenView[];
   readonly stories?: StoriesOf;
   readonly chaos?: readonly ActiveFault[];
-  /** As the serving node knows it; once a second. Older nodes do not say. */
+  /** The cluster as the serving node sees it, sent once a second. Older releases omit it. */
   readonly cluster?: ClusterStatus;
 }
 
-/** A view as it goes to a page. */
+/** A view, encoded for the dashboard. */
 export interface LiveView extends Omit<NodeView, 'messages' | 'trace'> {
   readonly messages: Omit<NodeView['messages'], 'shown'> & { readonly shown: readonly PackedMessage[] };
   readonly trace?: Omit<NonNullable<NodeView['trace']>, 'events'> & PackedEvents;
 }
-/** A view, and how old it was when it was sent on: of this node itself 0. */
+/** A view, and its age when it was forwarded. The serving node's own views arrive with age 0. */
 export interface SeenView {
   readonly ageMs: number;
   readonly view: LiveView;
 }
 
 export interface ChaosOffer {
-  /** Whether a supervisor is there that can kill, pause and revive the other nodes too. */
+  /** Whether there is a supervisor that can also kill, pause and revive the other nodes. */
   readonly supervised: boolean;
   readonly active: readonly ActiveFault[];
 }
@@ -98,17 +101,17 @@ export interface ActiveFault {
   readonly what: 'pause' | 'cut' | 'killed';
   readonly node: NodeId;
   readonly peer?: NodeId;
-  /** When it heals by itself, or null. */
+  /** When the fault heals by itself, or null if it does not. */
   readonly healsAtWallMs: number | null;
 }
 
 export type ToClient = Hello | Tick;
 
-/** `everyMs` 100 to 10,000; 0: nothing until the next `want`. */
+/** A subscription. `everyMs` is 100 to 10,000, or 0 to receive nothing until the next `want`. */
 export interface Want extends Wanted {
   readonly type: 'want';
   readonly everyMs: number;
-  /** False: of messages only how many there were, and violations. */
+  /** If false, the client receives only the number of messages, and violations. */
   readonly messages?: boolean;
 }
 export type ToServer = Want;

@@ -1,4 +1,4 @@
-/** `GET /live` as a WebSocket: from the opening handshake to a viewer, and what it may say. */
+/** The WebSocket at `GET /live`: turns a handshake into a viewer, and validates what the viewer sends. */
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
@@ -7,7 +7,7 @@ import { acceptWebSocket, opensReads, type ServerSocket } from '../door/upgrades
 import type { Edge } from '../edge.ts';
 import { parseWant } from './want.ts';
 
-/** RFC 6455 §7.4.1; a reason goes with each. */
+/** Close codes from RFC 6455 §7.4.1. */
 const closeCodes = {
   normal: 1000,
   stopping: 1001,
@@ -16,10 +16,10 @@ const closeCodes = {
   policy: 1008,
   tooLong: 1009,
 } as const;
-/** A person who clicks has far fewer. */
+/** Far more than a person can cause by clicking. */
 const maxWantsPerSecond = 20;
 
-/** Resolves when the viewer has gone. */
+/** Resolves when the viewer has disconnected. */
 export async function openLive(edge: Edge, ctx: Context): Promise<void> {
   const { feed, limits } = edge;
   if (!opensReads(ctx.req)) return refuse(ctx, new Refusal('UPGRADE_REQUIRED'));
@@ -51,7 +51,7 @@ export async function openLive(edge: Edge, ctx: Context): Promise<void> {
   await closed;
   unwatch();
   feed.leave(viewer);
-  ctx.state.tail = true; // How long somebody looks is no latency.
+  ctx.state.tail = true; // The duration of the connection must not count as latency.
   ctx.state.refusal = goneFor;
   ctx.state.status = goneFor?.status ?? 101;
 }
@@ -65,7 +65,7 @@ export const outletOf = (webSocket: ServerSocket): { readonly bufferedAmount: nu
   },
 });
 
-/** Of a broken frame, what the library found. */
+/** The close code and reason for a frame error that ws reported. */
 export function brokenBy(error: Error & { readonly code?: string }): [code: number, reason: string] {
   if (error.code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH') return [closeCodes.tooLong, 'message too long'];
   return [closeCodes.protocol, 'broken frame'];

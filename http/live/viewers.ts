@@ -1,10 +1,9 @@
 /**
- * Who looks at this node, and what each of them wants.
+ * The viewers of this node's feed, and their subscriptions.
  *
- *   Viewer  one open page        Group  all viewers with the same interest: they get the same bytes
- *
- * V1. A tick is put into words once for each distinct interest; whoever takes it gets the same buffer.
- * V2. A viewer that has not taken `maxUnreadBytes` yet gets no more ticks until it has; it is told how many it missed.
+ * A `Viewer` is one open page. A `Group` holds all viewers with the same subscription, so that each tick is serialized once per
+ * group and they share the buffer. A viewer with more than `maxUnreadBytes` unread gets no ticks until it catches up, and is then
+ * told how many it missed.
  */
 import type { NodeView, Wanted } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -15,7 +14,7 @@ import { packed } from './packedTrace.ts';
 import type { ActiveFault, LiveView, SeenView, StoriesOf, Want } from './protocol.ts';
 import { paceOf } from './want.ts';
 
-/** What a viewer needs of its WebSocket. */
+/** The part of a WebSocket that a viewer needs. */
 export interface Outlet {
   readonly bufferedAmount: number;
   send(frame: Buffer): void;
@@ -27,11 +26,11 @@ export class Viewer {
   group: Group | undefined;
   oneOf = 1;
   missed = 0;
-  /** The faults have changed since it last heard of them. */
+  /** Whether the active faults have changed since this viewer last received them. */
   owedFaults = false;
-  /** How many stories had been told when it heard of them last. */
+  /** The total number of events when this viewer was last brought up to date. */
   storiesHeard = 0;
-  /** It was in no group, or in another one: what was told meanwhile was not for it. */
+  /** Whether it has just joined its group, and so may have missed events. */
   hasMoved = false;
 
   constructor(outlet: Outlet, end: () => void) {
@@ -40,7 +39,7 @@ export class Viewer {
   }
 }
 
-/** A view, and when it came here. */
+/** A view, and when it arrived at this node. */
 interface Arrived {
   readonly ageMs: number;
   readonly at: number;
@@ -59,25 +58,25 @@ export const asSeen = ({ ageMs, at, view }: Arrived, now: number): SeenView => (
 });
 export type { Arrived };
 
-/** What a viewer gets now and then, or only when it is owed to it. */
+/** Data that a viewer gets only occasionally, or only when it is out of date. */
 export interface Owed {
   readonly cluster: () => ClusterStatus;
   readonly faults: readonly ActiveFault[] | undefined;
   readonly stories: () => StoriesOf;
-  /** How many there were ever. */
+  /** The total number of events recorded. */
   readonly storiesTold: number;
 }
 
-/** What viewers of one group have in common, beside their pace. */
+/** What the viewers of a group have in common, apart from their interval. */
 interface Interest {
   readonly trace: boolean;
   readonly actors: boolean;
   readonly messages: boolean;
 }
 
-/** A timer of the same pace may come a little early. */
+/** A timer with the same interval may fire slightly early. */
 const slackMs = 20;
-/** Who votes changes rarely, and how far somebody has copied is a matter of minutes. */
+/** The voters change rarely, and a learner's progress is measured in minutes. */
 const clusterEveryMs = 1000;
 
 export class Group {
@@ -103,7 +102,7 @@ export class Group {
     return now - this.#sentAt >= this.everyMs - slackMs;
   }
 
-  /** Also where nothing is new: it shows that the node is there. Returns how many viewers were passed over. */
+  /** Sends a tick even if nothing is new, to show that the node is alive. Returns how many viewers were skipped. */
   tick(now: number, { cluster, faults, stories, storiesTold }: Owed, maxUnreadBytes: number): number {
     this.#sentAt = now;
     const views = JSON.stringify([...this.#pending.values()].map((arrived) => asSeen(arrived, now)));
@@ -159,7 +158,7 @@ const onlyViolations = ({ count, shown }: NodeView['messages']): NodeView['messa
   shown: shown.filter(({ violation }) => violation),
 });
 
-/** All groups: at most one for each pace and combination of wishes. */
+/** All groups. There is at most one for each combination of interval and options. */
 export class Groups {
   readonly #groups = new Map<string, Group>();
 
@@ -189,12 +188,12 @@ export class Groups {
     for (const [name, one] of this.#groups) if (one === group) this.#groups.delete(name);
   }
 
-  /** What all of them together want; undefined when nobody looks. */
+  /** The union of all subscriptions, or undefined if there are none. */
   union(): Wanted | undefined {
     const groups = [...this.#groups.values()];
     if (groups.length === 0) return undefined;
     const tracers = groups.filter(({ wanted }) => wanted.trace).flatMap(({ members }) => [...members]);
-    // What is divisible by one of several numbers is divisible by their greatest common divisor.
+    // Sampling by the greatest common divisor includes every viewer's own sample.
     const oneOf = tracers.map((viewer) => viewer.oneOf).reduce(greatestCommonDivisor, 0) || 1;
     return { trace: tracers.length > 0, actors: groups.some(({ wanted }) => wanted.actors), oneOf };
   }

@@ -1,25 +1,24 @@
 /**
- * What a viewer may say, checked at the door. Pure.
+ * Validates the subscription messages (`want`) of viewers. Pure.
  *
- * W1. Everything in a `want` is bounded, and a member that nobody knows is refused: what comes in decides how much a node
- *     does for its viewers.
+ * These messages decide how much work a node does for its viewers, so every field is bounded and unknown fields are refused.
  */
 import { maxOneOf } from '../../actors/protocol/watching.ts';
 import type { Want } from './protocol.ts';
 
-/** A `want` has about a hundred. */
+/** A `want` is normally about 100 bytes. */
 export const maxWantBytes = 1024;
-/** Of the viewer's own choice; rarer than it asked is never sent. */
+/** The intervals at which ticks are sent. A viewer never gets them more often than it asked. */
 const paces = [100, 200, 500, 1000, 2000, 5000, 10_000] as const;
 const everyMsMin = paces[0];
 const everyMsMax = paces[6];
 
-/** The next pace that is not quicker than asked: so that few distinct ones are served. 0 stays 0. */
+/** Rounds an interval up to the next supported one, which keeps the number of groups small. 0 stays 0. */
 export const paceOf = (everyMs: number): number => (everyMs === 0 ? 0 : (paces.find((pace) => pace >= everyMs) ?? 0));
 
 const members = new Set(['type', 'everyMs', 'trace', 'actors', 'oneOf', 'messages']);
 
-/** The want, or why it is none: for a close frame, which is cut to what fits (door/upgrades.ts). */
+/** Returns the subscription, or the reason why it is invalid. The reason is truncated to fit a close frame (door/upgrades.ts). */
 export function parseWant(text: string): Want | string {
   let said: unknown;
   try {
