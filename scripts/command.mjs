@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * `distributed-log`: what people type. Says what is missing, then runs scripts/command/main.ts. A checkout is built first,
- * as `npm start` does it; an installed package has no sources, and no bootstrap.mjs.
+ * The entry point of the `distributed-log` command. It checks the prerequisites, then runs scripts/command/main.ts. A checkout is
+ * built first, as with `npm start`. An installed package has neither sources nor bootstrap.mjs.
  */
 import { existsSync } from 'node:fs';
 import { checkNode } from './nodeVersion.mjs';

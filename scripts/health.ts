@@ -1,6 +1,6 @@
 /**
- * `node dist/scripts/health.js`: ends with 0 when the node of this environment serves, else says why not and ends with 1.
- * Images, compose files and units name this path.
+ * `node dist/scripts/health.js` exits with 0 if the node that the environment describes is live. Otherwise it prints the reason
+ * and exits with 1. Images, compose files and systemd units depend on this path.
  */
 import { liveUrl, troubleAt } from './node/health.ts';
 

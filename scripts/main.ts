@@ -1,7 +1,7 @@
 import { realpathSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** True in the module that was started, by `node file.js` or by bootstrap.mjs; false where it is imported. */
+/** Whether the module is the entry point, started by `node file.js` or by bootstrap.mjs, rather than imported. */
 export function isMain(moduleUrl: string): boolean {
   const started = process.argv[1];
   if (started === undefined) return false;

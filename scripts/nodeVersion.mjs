@@ -1,4 +1,4 @@
-/** Built-in modules and old syntax only: whoever has an old version is to read a sentence, not a syntax error. */
+/** Uses only built-in modules and old syntax, so that an old version of Node shows our message instead of a syntax error. */
 import { readFileSync } from 'node:fs';
 
 /** Ends the process unless this version of Node is in `engines`, whose ranges have the form `^1.2.0` or `>=1.2.0`. */

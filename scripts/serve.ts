@@ -1,2 +1,2 @@
-/** `node dist/scripts/serve.js` is one node as a process. Images, compose files and units name this path. */
+/** `node dist/scripts/serve.js` runs one node. Images, compose files and systemd units depend on this path. */
 import './node/main.ts';

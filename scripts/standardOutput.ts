@@ -1,18 +1,17 @@
 /**
- * What a process says on its standard streams, where nobody may be reading: a terminal that is held (Ctrl-S), a pipe whose
- * reader stands still.
+ * Non-blocking output for standard streams that may not be read, such as a terminal paused with Ctrl-S or a stalled pipe.
  *
- * O1. No write waits for the reader: Node's own would to a terminal. (A file is always ready.)
- * O2. At most `waitingBytesMax` wait in memory. Further lines are dropped until the reader has taken those; then
- *     `onRecovered` hears how many are missing.
+ * - No write waits for the reader, whereas Node's own writes to a terminal block. (Files are always ready.)
+ * - At most `waitingBytesMax` are queued in memory. Further lines are dropped until the queue has drained, and `onRecovered` is
+ *   then called with their number.
  */
 import { writeSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 
-/** Thousands of lines: more than a person scrolls back to, and seconds of a collector that restarts. */
+/** Thousands of lines: more than anyone scrolls back through, and enough for a log collector to restart. */
 const waitingBytesMax = 4 * 1024 * 1024;
 
-/** The longest pause between two attempts to write to a terminal that is held. */
+/** The longest delay between two attempts to write to a paused terminal. */
 const retryMsMax = 50;
 
 interface Terminal extends Writable {
@@ -22,7 +21,7 @@ interface Terminal extends Writable {
 }
 
 /**
- * Makes writes to those of these streams that are terminals queue up in memory while the terminal is held.
+ * Makes writes to any of these streams that is a terminal queue up in memory while that terminal is paused.
  *
  * Non-blocking mode alone is not enough. If the user may not open the terminal by its name, as after `su`, libuv retries a
  * refused write in a busy loop. So we write to the file descriptor ourselves, except on Windows, whose console needs libuv.
@@ -38,7 +37,7 @@ export function neverWaitFor(...streams: readonly Terminal[]): void {
   }
 }
 
-/** Writes synchronously what the terminal takes, so that the last words before `process.exit` arrive, and the rest later. */
+/** Writes synchronously as much as the terminal accepts, so that output just before `process.exit` arrives. Retries the rest. */
 function writeAll(fd: number, bytes: Buffer, done: (error?: Error) => void, retryMs = 1): void {
   let written = 0;
   try {
@@ -59,7 +58,7 @@ export class StandardOutput {
   constructor(stream: Writable, onRecovered: (lostLines: number) => void) {
     this.#stream = stream;
     neverWaitFor(stream);
-    stream.on('error', () => {}); // The reader has gone for good.
+    stream.on('error', () => {}); // The reader has closed the stream.
     stream.on('drain', () => {
       const lost = this.#lostLines;
       this.#lostLines = 0;

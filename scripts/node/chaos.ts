@@ -1,7 +1,8 @@
 /**
- * What a node's page may order: by the cluster script, where one has started this node, else of this node alone.
+ * Executes a node's fault injection requests. If the cluster script started this node, it forwards them to that script. Otherwise
+ * it can only inject faults into this node.
  *
- * C1. An order that the cluster script does not answer within `answerMs` is told as refused; it may have been done.
+ * A request that the cluster script does not answer within `answerMs` is reported as refused, although it may have taken effect.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Chaos, ChaosOrder } from '../../http/chaos.ts';
@@ -12,19 +13,19 @@ import type { CuttableLinks } from './cuttableLinks.ts';
 import type { Logger } from './logger.ts';
 
 const answerMs = 5_000;
-/** So that the answer to the order still gets out. */
+/** The delay before a node kills or pauses itself, so that the response can still be sent. */
 const beforeItMs = 50;
 
 export interface NodeChaosOptions {
   readonly nodeId: NodeId;
   readonly links: CuttableLinks;
   readonly logger: Pick<Logger, 'write'>;
-  /** Has all log lines in their file when it returns: who ordered a kill stands there. */
+  /** Flushes the log file synchronously, so that it records who requested a kill. */
   readonly flushLog: () => void;
 }
 
 export class NodeChaos implements Chaos {
-  /** The cluster script has said that it is there. Others may have given this process an IPC channel too. */
+  /** True once the cluster script has announced itself. An IPC channel alone proves nothing, since any parent can provide one. */
   supervised = false;
   readonly #options: NodeChaosOptions;
   readonly #own: Faults;
@@ -96,7 +97,7 @@ export class NodeChaos implements Chaos {
     for (const listener of this.#listeners) listener();
   }
 
-  /** On its own it can end itself, stop for a while, and cut its own links. */
+  /** Without a supervisor, a node can kill itself, pause itself, and cut its own links. */
   #makeOwn(): Faults {
     const { nodeId, links, logger } = this.#options;
     const other = (node: NodeId): string | undefined =>
@@ -124,7 +125,7 @@ const soon = (act: () => void): undefined => {
   setTimeout(act, beforeItMs);
 };
 
-/** A process that has stopped itself cannot continue itself: so it stops its event loop, which comes to the same. */
+/** A process that sends itself SIGSTOP cannot resume itself. Blocking the event loop has the same effect. */
 function blockFor(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }

@@ -1,13 +1,13 @@
 /**
- * Configuration of one node, read once from the environment.
+ * A node's configuration, read once from the environment.
  *
- * Pure: the environment and the reading of a secret's file are given. All faults are reported together, each with its
- * variable, its value and what is accepted; a secret's value is never shown. What there is to set stands in
- * config/variables.ts; config/reader.ts takes single values.
+ * Pure: the caller supplies the environment and a function that reads secret files. All errors are reported together, each with
+ * the variable, its value and what is accepted. Secrets are never shown. config/variables.ts lists the variables, and
+ * config/reader.ts parses single values.
  *
  *   readConfig(process.env, readText)  ->  { ok: Config } | { faults: [...] }
  *
- * C1. A value that was read is in its accepted range, and the relations between values hold; else there is no config.
+ * A configuration is only returned if every value is in range and the values are consistent with each other.
  */
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/timing.ts';
 import type { TokenFor } from '../../http/door/rights.ts';
@@ -42,33 +42,33 @@ export type { Inspection, LogFormat, LogLevel, PeerTls } from './config/variable
 
 export interface Config {
   readonly nodeId: number;
-  /** Where clients connect. */
+  /** The address for clients. */
   readonly host: string;
   readonly port: number;
-  /** Where peers connect. */
+  /** The address for peers. */
   readonly peerHost: string;
   readonly peerPort: number;
-  /** All voters but this node, ascending. */
+  /** All voters except this node, in ascending order of id. */
   readonly peers: readonly PeerAddress[];
-  /** Ids of all voters, this node included, ascending. */
+  /** The ids of all voters, including this node, in ascending order. */
   readonly voters: readonly number[];
   readonly dataDir: string;
-  /** A file in `dataDir` without which the node does not start; null = none is asked for. */
+  /** A file that must exist in `dataDir` for the node to start, or null if none is required. */
   readonly dataMarker: string | null;
   readonly logDir: string;
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;
-  /** Where the other nodes reach this one: `host:port`, or `:port` where nothing says by which address. */
+  /** The address at which other nodes reach this one: `host:port`, or `:port` if the host is unknown. */
   readonly peerAddress: string;
-  /** Null only where every peer address is loopback; two, with a space between them, while it changes. */
+  /** Null only if all peer addresses are loopback. During rotation it holds two secrets, separated by a space. */
   readonly clusterSecret: string | null;
   readonly peerTls: PeerTls;
-  /** Null = nothing needs a token. */
+  /** The token that has all rights, or null if there is none. */
   readonly apiToken: string | null;
   readonly tokenFor: TokenFor;
-  /** A file of named tokens. */
+  /** The path of the file of named tokens. */
   readonly tokensFile: string | null;
-  /** The files of certificate and key; null = clients speak plain HTTP. */
+  /** The paths of the certificate and its key, or null for plain HTTP. */
   readonly tls: { readonly cert: string; readonly key: string } | null;
   readonly priority: number;
   readonly chaos: boolean;
@@ -79,17 +79,17 @@ export interface Config {
   readonly maxConnections: number;
   readonly keepAliveMs: number;
   readonly allowedOrigins: readonly string[];
-  /** Where people reach the nodes over HTTP, as far as it is known. */
+  /** The public HTTP URLs of the nodes, as far as they are configured. */
   readonly nodeUrls: ReadonlyMap<number, string>;
 }
 
 export type ConfigOutcome = { readonly ok: Config } | { readonly faults: readonly ConfigFault[] };
 
-/** One line a fault, for people. */
+/** Formats each configuration error as one readable line. */
 export const faultLines = (faults: readonly ConfigFault[]): string[] =>
   faults.map(({ variable, value, accepted }) => `${variable}: ${value}; accepted: ${accepted}`);
 
-/** Where all peers are on this machine and none was configured: keeps out nobody, only strays. */
+/** The secret used if all peers are on this machine and none is configured. It only keeps out accidental connections. */
 export const loopbackSecret = 'peers-on-loopback-only';
 
 const mib = 1024 * 1024;
@@ -98,7 +98,7 @@ const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::
 const inPortRange = (port: number, min: number): number | undefined =>
   port >= min && port <= 65_535 ? port : undefined;
 
-/** For what is said before there is a configuration, and where there is none. */
+/** Reads the log format on its own, for logging before the configuration is read or when it is invalid. */
 export const logFormatOf = (env: Environment): LogFormat =>
   formats.find((format) => format === env.LOG_FORMAT?.trim().toLowerCase()) ?? 'bunyan';
 
@@ -142,7 +142,7 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
     clusterSecret,
     peerTls: reader.word('PEER_TLS', tlsUses, 'preferred'),
     apiToken: reader.secret('API_TOKEN', tokenAccepted, 1, tokenLengthMax),
-    // Who says what tokens may read wants that to count.
+    // An operator who grants read rights in a token file expects them to be enforced.
     tokenFor: reader.word('API_TOKEN_FOR', tokenUses, tokensFile === null ? 'writes' : 'all'),
     tokensFile,
     tls: reader.pair('TLS_CERT', 'TLS_KEY'),
@@ -158,7 +158,7 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
     nodeUrls: reader.nodeUrls(),
   };
 
-  // Who is not in an odd list joins the cluster of those.
+  // A node that is missing from an odd-sized list of peers joins their cluster.
   const isJoining = own === undefined && peers.length % 2 === 1 && peers.length <= votersMax;
   if (listed !== undefined && idKnown && !isJoining && (voters.length % 2 === 0 || voters.length > votersMax)) {
     reader.fault('PEERS', `${peersAccepted} (with this node these are ${voters.length})`);
@@ -167,7 +167,7 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
   return reader.faults.length > 0 ? { faults: reader.faults } : { ok: Object.freeze(config) };
 }
 
-/** C1: what is wrong between values that are right by themselves. */
+/** Reports values that are valid on their own but inconsistent with each other. */
 function noteRelations(config: Config, remote: boolean, reader: Reader): void {
   const { timing, port, peerPort } = config;
   const sound = (...names: readonly string[]): boolean =>

@@ -1,9 +1,9 @@
 /**
- * Links that can be cut on purpose: the Links port around another one. Without a cut it only passes on.
+ * A wrapper around the Links port that can simulate network partitions. Without a cut, it passes everything through.
  *
- * U1. A cut link has no connection: open ones are closed, new ones refused, dials fail.
- * U2. Cut one way, what this node says is lost and what it hears is not. A connection that has lost a frame says nothing
- *     more, and is closed when the link is mended: a connection keeps the order of its frames or ends.
+ * - A link that is cut both ways has no connection: open ones are closed, incoming ones are refused, and dials fail.
+ * - A one-way cut drops only outgoing frames. A connection must deliver its frames in order or end, so one that has dropped a
+ *   frame sends nothing more, and is closed when the link is restored.
  */
 import type { Caller, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -52,7 +52,7 @@ export class CuttableLinks implements Links {
       opened: (connection) => {
         const wrapped = this.#wrap(connection);
         forget = () => this.#open.delete(wrapped);
-        if (this.#cuts.get(peer) === 'both ways') connection.close(reason); // Cut while it was dialled.
+        if (this.#cuts.get(peer) === 'both ways') connection.close(reason); // The link was cut during the dial.
         handlers.opened(wrapped);
       },
       frame: (frame) => handlers.frame(frame),
@@ -111,7 +111,7 @@ class CuttableConnection implements Connection {
 
   send(frame: Buffer, isFollowed?: boolean): void {
     if (this.hasLost || this.#isCut())
-      this.hasLost = true; // U2.
+      this.hasLost = true; // Later frames must not follow a dropped one.
     else this.#connection.send(frame, isFollowed);
   }
   get bufferedBytes(): number {

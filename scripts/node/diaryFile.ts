@@ -1,9 +1,9 @@
 /**
- * The diary in the node's data folder: a small text file, written behind the node's back.
+ * Stores the incident history in a small text file in the data directory, which is written in the background.
  *
- * F1. Nothing here is synced, and nobody waits for it: a power cut may take the last seconds.
- * F2. No trouble with it keeps a node from anything. It is said once, and what is missing comes with the next whole writing.
- * F3. What is no diary of this node, or of a later release, is put aside, and said.
+ * - Nothing is synced or awaited, so a power failure may lose the last few seconds.
+ * - A write error never affects the node. It is logged once, and the next full rewrite restores what is missing.
+ * - A file that is invalid, belongs to another node or comes from a later release is moved aside, with a warning.
  */
 import { readFileSync, renameSync } from 'node:fs';
 import { appendFile, rename, writeFile } from 'node:fs/promises';
@@ -53,7 +53,7 @@ export class DiaryInFolder implements DiaryFile {
       this.hasLost = false;
     });
   }
-  /** Resolves when all is written. */
+  /** Resolves when all pending writes have finished. */
   close(): Promise<void> {
     return this.#last;
   }

@@ -1,4 +1,4 @@
-/** What stands in files about who may call, and how: certificate and tokens, for the server of the clients. */
+/** Loads the certificate and the tokens of the HTTP server from their files, and reloads them when they change. */
 import type { LogLines } from '../../actors/ports.ts';
 import type { NamedToken } from '../../http/door/access.ts';
 import { type Certificate, describeValidity, isValidAt, validityOf } from '../../http/door/certificate.ts';
@@ -11,11 +11,11 @@ import { followFiles } from './followedFiles.ts';
 export class DoorFiles {
   certificate: Certificate | undefined;
   tokens: readonly NamedToken[] | undefined;
-  /** Set once it is there: from then on it gets what is new. */
+  /** Set once the server exists. From then on it receives every change. */
   server: Pick<HttpServer, 'useCertificate' | 'useTokens'> | undefined;
   readonly #ends: (() => void)[] = [];
 
-  /** Throws where something is wrong in them. */
+  /** Throws if a file is invalid. */
   constructor({ tls, tokensFile }: Pick<Config, 'tls' | 'tokensFile'>, log: LogLines) {
     if (tls) {
       const take = ([cert = '', key = '']: readonly string[]): string => this.#takeCertificate({ cert, key });
@@ -50,7 +50,7 @@ export class DoorFiles {
   }
 }
 
-/** Undefined where nobody on the way can read a token. */
+/** Warns if tokens would cross the network unencrypted. Returns undefined otherwise. */
 export function clearTextWarning({ tls, host, apiToken, tokensFile }: Config): string | undefined {
   const hasToken = apiToken !== null || Boolean(tokensFile);
   if (tls || isLoopback(host) || !hasToken) return undefined;

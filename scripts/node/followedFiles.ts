@@ -11,18 +11,18 @@ import type { LogLines } from '../../actors/ports.ts';
 import { messageOf } from './messageOf.ts';
 import { textIn, textOf } from './textFile.ts';
 
-/** A change counts after two looks, so within some two seconds. */
+/** A change must be seen by two checks, so it takes effect within about two seconds. */
 const lookEveryMs = 1_000;
 
 export interface Followed {
-  /** What is in them, for the log: `the tokens`. */
+  /** What the files contain, for the log, such as `the tokens`. */
   readonly what: string;
   readonly paths: readonly string[];
-  /** Takes their texts; throws where something is wrong, and has changed nothing then. Returns words for the log. */
+  /** Applies the contents and returns a summary for the log. If they are invalid, it throws and changes nothing. */
   take(texts: readonly string[]): string;
 }
 
-/** Takes what is there now, or throws. Returns what ends the looking. */
+/** Applies the current contents, or throws. Returns a function that stops watching. */
 export function followFiles({ what, paths, take }: Followed, log: LogLines, everyMs = lookEveryMs): () => void {
   const judged = (texts: readonly string[]): void => {
     log.write('info', 'settings_read', `${what}: ${take(texts)}`, { files: [...paths] });
@@ -60,7 +60,7 @@ export function followFiles({ what, paths, take }: Followed, log: LogLines, ever
     }
   };
   const timer = setInterval(() => {
-    if (isLooking) return; // A network file system may take its time.
+    if (isLooking) return; // A network file system can be slow.
     isLooking = true;
     void look().finally(() => {
       isLooking = false;

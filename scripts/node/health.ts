@@ -1,14 +1,14 @@
 /**
- * Asks the node of this environment whether it serves (`/health/live`): the health check of the image, which has no curl.
- * A few built-in modules only: it is started every ten seconds.
+ * The health check of the container image, which has no curl: requests `/health/live` from the node that the environment
+ * describes. It runs every ten seconds, so it imports only a few built-in modules.
  */
 import { get } from 'node:http';
 import type { RequestOptions } from 'node:https';
 
-/** Shorter than the five seconds that the image allows, so that it can still say why. */
+/** Shorter than the image's timeout of five seconds, so that the check can still report a reason. */
 const withinMs = 4_000;
 
-/** By the same variables as the node itself (config.ts); an address that stands for all is asked at this machine's own. */
+/** Uses the same variables as the node (config.ts). A wildcard address is replaced by loopback. */
 export function liveUrl(env: Readonly<Record<string, string | undefined>>): string {
   const text = (name: string): string | undefined => env[name]?.trim() || undefined;
   const port = text('PORT') ?? text('NODE_ID') ?? '';
@@ -18,11 +18,11 @@ export function liveUrl(env: Readonly<Record<string, string | undefined>>): stri
   return `${scheme}://${asked.includes(':') ? `[${asked}]` : asked}:${port}/health/live`;
 }
 
-/** Undefined when it is live, else why not. */
+/** Resolves to undefined if the node is live, or to the reason why it is not. */
 export async function troubleAt(url: string): Promise<string | undefined> {
   const isSecure = url.startsWith('https:');
   const getBy = isSecure ? (await import('node:https')).get : get;
-  // The certificate is for other names than this machine's own; nothing secret is said.
+  // The certificate is not issued for this address, and the request contains nothing secret.
   const options: RequestOptions = { agent: false, signal: AbortSignal.timeout(withinMs), rejectUnauthorized: false };
   return new Promise((resolve) => {
     const asked = getBy(url, options, (response) => {

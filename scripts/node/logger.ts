@@ -1,16 +1,16 @@
 /**
- * Logger: the `LogLines` port over bunyan. One JSON line an event, to stdout and to `<folder>/node_<id>.log`.
+ * Implements the `LogLines` port with bunyan. Each event is one JSON line, written to stdout and to `<folder>/node_<id>.log`.
  *
- * Every line has bunyan's fields (`name`, `hostname`, `pid`, `level`, `msg`, `time`, `v`, so that bunyan's viewer reads
- * it), `node_id`, `lamport` (the node's Lamport time when the line was written), `module`, `event`, and the event's own.
- * How often something is logged is for the caller to decide.
+ * Every line has bunyan's fields (`name`, `hostname`, `pid`, `level`, `msg`, `time` and `v`, which bunyan's viewer needs),
+ * `node_id`, `lamport` (the node's Lamport time when the line was written), `module`, `event`, and the event's own fields. Rate
+ * limiting is up to the caller.
  *
- * With the format `gcp` the lines on stdout are as Google Cloud Logging reads them: `severity` and `message` in place of
- * `level` and `msg`. The file stays bunyan's.
+ * With the format `gcp`, stdout follows Google Cloud Logging, with `severity` and `message` instead of `level` and `msg`. The
+ * file always uses bunyan's format.
  *
- * G1. An event's own field never hides one of the line's: it then appears as `event_<name>`.
- * G2. No trouble with stdout or with the file ends the node or makes it wait; trouble with the file is told on stdout.
- *     Where nobody reads stdout, lines are dropped there once too many wait; both are told how many.
+ * - An event's field never overwrites a standard field. On a clash it is renamed to `event_<name>`.
+ * - Errors on stdout or the file never stop or block the node. File errors are reported on stdout. If stdout is not being read,
+ *   lines are dropped there once too many are queued, and their number is later logged to both outputs.
  */
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
@@ -23,29 +23,29 @@ import { RotatingFile } from './rotatingFile.ts';
 export interface LoggerOptions {
   readonly nodeId: number;
   readonly level: LogLevel;
-  /** Of the lines on stdout. */
+  /** The format on stdout. */
   readonly format?: LogFormat;
-  /** Null = no file. */
+  /** The directory of the log file, or null for no file. */
   readonly folder: string | null;
-  /** The node's Lamport time now; 0 before it is known. */
+  /** The node's current Lamport time, or 0 before it is known. */
   lamport(): number;
-  /** Takes lines beside the file. */
+  /** The stream that receives the lines in addition to the file. */
   readonly stdout: Writable;
   readonly maxBytes?: number;
   readonly maxFiles?: number;
 }
 
 export interface Logger extends LogLines {
-  /** The same log under another module's name. */
+  /** Returns the same log under another module name. */
   readonly module: (name: string) => LogLines;
   fatal(event: string, message: string, fields?: LogFields): void;
-  /** What was written is in the file when it calls back. */
+  /** Calls back once all lines so far are in the file. */
   drained(done: () => void): void;
-  /** The same before it returns: for the last words of a process. */
+  /** Writes all pending lines synchronously, before the process exits. */
   flushSync(): void;
 }
 
-/** 50 MB, five of them. */
+/** Five files of 50 MB each. */
 const maxBytesByDefault = 50_000_000;
 const maxFilesByDefault = 5;
 
@@ -89,7 +89,7 @@ export function createLogger(options: LoggerOptions): Logger {
     const record: { [name: string]: unknown; module: unknown } = { lamport: lamport(), module, event };
     for (const [name, value] of Object.entries(fields ?? {})) {
       if (name === 'module')
-        record.module = value; // A caller that speaks for a part of the node.
+        record.module = value; // The caller is logging on behalf of another module.
       else record[reserved.has(name) ? `event_${name}` : name] = value;
     }
     return record;
@@ -100,7 +100,7 @@ export function createLogger(options: LoggerOptions): Logger {
   const linesOf = (module: string): LogLines => ({
     wantsDebug: level === 'debug',
     write: (severity, event, message, fields) => {
-      // Most debug lines are not wanted: nothing is built for them.
+      // Most debug lines are disabled, so we avoid building their fields.
       if (order[severity] >= order[level]) both[severity](fieldsOf(module, event, fields), message);
     },
   });
@@ -113,7 +113,7 @@ export function createLogger(options: LoggerOptions): Logger {
   };
 }
 
-/** bunyan only ever calls `write`; its types ask for a whole stream. */
+/** bunyan only calls `write`, although its types require a full stream. */
 const writable = (target: { write(line: string): unknown }): NodeJS.WritableStream =>
   target as unknown as NodeJS.WritableStream;
 
@@ -125,7 +125,10 @@ const severities: Readonly<Record<number, string>> = {
   [Bunyan.FATAL]: 'CRITICAL',
 };
 
-/** https://cloud.google.com/logging/docs/structured-logging: these three fields are the entry's own, the rest its payload. */
+/**
+ * Cloud Logging reads `severity`, `message` and `time`; the rest is payload.
+ * https://cloud.google.com/logging/docs/structured-logging
+ */
 const cloudLines = (stdout: { write(line: string): unknown }): NodeJS.WritableStream =>
   writable({
     write: (record: unknown) => {

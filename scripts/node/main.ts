@@ -1,14 +1,14 @@
 /**
- * The process of one node: configuration and log, signals, exit codes. `serve.ts` has the node itself.
+ * The node's process: configuration, logging, signals and exit codes. `serve.ts` assembles the node itself.
  *
- * stdout has the JSON log; what a person must know about a start that failed is said on stderr too.
+ * The JSON log goes to stdout. Startup failures are also explained on stderr.
  *
- * M1. A start that fails says what failed and what to do, and ends with exit code 1 (2 for a bad configuration).
- * M2. SIGTERM, SIGINT, SIGHUP, or the end of the parent that started it with an IPC channel: the node lets its clients go,
- *     hands leadership over, and exits 0 within `stopDeadlineMs`; a second signal ends it at once. Signals within
- *     `sameSignalMs` are one: npm passes the terminal's on a second time.
- * M3. An unexpected exception is logged as fatal and ends the process: a node that is in doubt about itself must not
- *     speak (PROTOCOL R-D2).
+ * - A failed start says what failed and what to do, and exits with code 1 (2 for an invalid configuration).
+ * - SIGTERM, SIGINT, SIGHUP, or the exit of a parent with an IPC channel starts a graceful shutdown: the node drains its clients,
+ *   transfers leadership, and exits with 0 within `stopDeadlineMs`. A second signal ends it at once. Signals within
+ *   `sameSignalMs` count as one, because npm forwards the terminal's signal a second time.
+ * - An unexpected exception is logged as fatal and ends the process, because a node whose state is in doubt must not keep talking
+ *   to its peers (PROTOCOL R-D2).
  */
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { NodeReport } from '../cluster/leader.ts';
@@ -21,13 +21,13 @@ import { blockedPortWarning, portAdvice } from './portAdvice.ts';
 import { type Serving, StartFault, serve } from './serve.ts';
 import { textIn } from './textFile.ts';
 
-/** Hand-over, writes under way and answers under way together; a stuck disk must not keep a machine from shutting down. */
+/** The deadline for leadership transfer, pending writes and responses together. A stuck disk must not block a shutdown. */
 const stopDeadlineMs = 10_000;
 const sameSignalMs = 500;
-/** How late the cluster script may hear of a new leader. */
+/** The longest delay before the cluster script learns of a new leader. */
 const reportEveryMs = 50;
 
-/** Tells the cluster script what this node thinks, whenever that changes. */
+/** Reports this node's status to the cluster script whenever it changes. */
 function reportChanges(facade: NodeFacade): void {
   if (process.send === undefined) return;
   let last = '';
@@ -38,7 +38,7 @@ function reportChanges(facade: NodeFacade): void {
     const text = JSON.stringify(report);
     if (text === last || !process.connected) return;
     last = text;
-    process.send?.(report, undefined, undefined, () => {}); // The parent may have ended just now.
+    process.send?.(report, undefined, undefined, () => {}); // The parent may have just exited.
   }, reportEveryMs);
   timer.unref();
 }
@@ -81,7 +81,7 @@ async function main(): Promise<void> {
     tell(`node ${config.nodeId} ends: ${text}`);
     exit(1);
   };
-  process.on('uncaughtException', crash); // M3.
+  process.on('uncaughtException', crash); // The node's state is in doubt, so it must stop.
   process.on('unhandledRejection', crash);
 
   let serving: Serving | undefined;
@@ -97,7 +97,7 @@ async function main(): Promise<void> {
       logger.write('error', 'stop_late', `node ${config.nodeId} did not stop within ${stopDeadlineMs} ms`);
       exit(1);
     }, stopDeadlineMs);
-    if (serving === undefined) exit(0); // Still starting: nothing was promised to anybody.
+    if (serving === undefined) exit(0); // The node is still starting, so there is nothing to finish.
     void serving?.stop().then(() => {
       logger.write('info', 'node_stopped', `node ${config.nodeId} has stopped`);
       logger.drained(() => exit(0));
@@ -106,7 +106,7 @@ async function main(): Promise<void> {
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => stop(signal));
   const isAlone = 'the process that started it has ended, or wants it to end';
   process.on('disconnect', () => stop(isAlone));
-  if (process.connected === false) stop(isAlone); // While this script was being loaded.
+  if (process.connected === false) stop(isAlone); // The parent exited while this script was loading.
 
   logger.write('info', 'node_starting', `node ${config.nodeId} of ${config.voters.join(', ')} starts`, {
     voters: config.voters,

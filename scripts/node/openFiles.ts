@@ -1,17 +1,17 @@
 /**
- * How many connections clients may have, where this process may open only so many files and sockets (`ulimit -n`).
+ * Derives the limit on client connections from the limit on open files (`ulimit -n`).
  *
- * O1. What the log, the peers and the process itself may need at most is kept back: clients are turned away before any of
- *     these lacks a file.
+ * The most that the log, the peers and the process itself can need is reserved, so clients are refused before any of those runs
+ * out of file descriptors.
  */
 
-/** Of the process, its log, what reads that, and its log lines; with some to spare. */
+/** Reserved for the process, the replicated log, its readers and the log file, with some headroom. */
 const ownFiles = 80;
-/** On the peer port: of strangers that have not greeted, and of each peer (webSocketLinks.ts). */
+/** Reserved on the peer port: for connections that have not finished the handshake, and for each peer (webSocketLinks.ts). */
 const strangers = 64;
 const perPeer = 8;
 const clientsMin = 16;
-/** Clients beyond those who are served still hear why they are not. */
+/** Extra connections beyond the limit, which are accepted only to tell their clients why they are refused. */
 const surplusMax = 100;
 
 export interface ClientRoom {
@@ -19,7 +19,7 @@ export interface ClientRoom {
   readonly maxSurplus: number;
 }
 
-/** Throws, with what to do, where there are too few for a node at all. */
+/** Throws an error with advice if the limit is too low to run a node at all. */
 export function roomForClients(wanted: number, peers: number, filesMax: number = openFilesMax()): ClientRoom {
   const kept = ownFiles + strangers + perPeer * peers;
   const room = filesMax - kept;
@@ -32,7 +32,7 @@ export function roomForClients(wanted: number, peers: number, filesMax: number =
   return { maxConnections: Math.min(wanted, room - maxSurplus), maxSurplus };
 }
 
-/** Node itself has raised it as far as it may. Infinite where there is no such limit, as on Windows. */
+/** Node has already raised the soft limit as far as it can. Returns Infinity if there is no limit, as on Windows. */
 function openFilesMax(): number {
   const { userLimits } = process.report.getReport() as {
     readonly userLimits?: { readonly open_files?: { readonly soft: number | string } };

@@ -1,10 +1,10 @@
-/** Why a port of this node cannot be used, and what to do, in a person's words. */
+/** Explains why a node cannot use a port, and what to do about it. */
 
-/** Windows keeps whole ranges for itself, other ones after each boot. */
+/** Windows reserves whole port ranges, which change with each boot. */
 export const reserved =
   'is reserved by the system. Windows lists such ports: netsh interface ipv4 show excludedportrange tcp';
 
-/** Undefined when the error's own words must do. */
+/** Returns undefined if there is no better advice than the error's own message. */
 export function portAdvice(error: unknown, host: string, port: number): string | undefined {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   if (code === 'EADDRINUSE') {

@@ -1,8 +1,8 @@
-/** The ports of a real node that need no adapter of their own: time, chance, and failpoints that nobody uses. */
+/** The production ports that are too simple for an adapter of their own: clocks, randomness, and failpoints that do nothing. */
 import { randomBytes } from 'node:crypto';
 import type { Clock, Dice, Failpoints, WallClock } from '../../actors/ports.ts';
 
-/** Without a delay: "after what has already arrived". Node's setTimeout would make a whole millisecond of it. */
+/** A delay of 0 means "after pending I/O". Node's setTimeout would round it up to a millisecond, so we use setImmediate. */
 export const realClock: Clock = {
   now: () => performance.now(),
   setTimeout: (callback, delayMs) => {
@@ -16,11 +16,11 @@ export const realClock: Clock = {
   clearTimeout: (id) => (id as (() => void) | undefined)?.(),
 };
 
-/** Milliseconds with fractions; follows steps of the system's clock, unlike `performance.timeOrigin + performance.now()`. */
+/** Unix milliseconds. Unlike `performance.timeOrigin + performance.now()`, this follows steps of the system clock. */
 export const realWallClock: WallClock = { now: () => Date.now() };
 
 const randomBits = 48;
-/** From the system's source: incarnations and cluster ids must differ between machines started alike. */
+/** Uses the system's random source, because incarnations and cluster ids must differ between identically started machines. */
 export const realDice: Dice = {
   next: () => randomBytes(randomBits / 8).readUIntBE(0, randomBits / 8) / 2 ** randomBits,
 };

@@ -1,16 +1,13 @@
 /**
- * Rotating file: a stream that appends lines to `<path>` and starts a new file when the next line would make it larger
- * than `maxBytes`; older ones are `<path>.1`, `<path>.2`, … up to `maxFiles` files in all.
+ * A log file that rotates by size; bunyan's own `rotating-file` only rotates by time. It appends lines to `<path>`, and starts a
+ * new file when the next line would exceed `maxBytes`. Older files are `<path>.1`, `<path>.2`, …, up to `maxFiles` in total.
  *
- * bunyan's own `rotating-file` rotates by time only.
- *
- * F1. A line is never cut, and rotation loses none: lines wait in memory while files are renamed. Behind one that a full disk or a
- *     kill cut short, the next begins a line of its own.
- * F2. Trouble with the file (disk full, folder gone) never reaches the caller: the lines are counted and dropped,
- *     `onTrouble` hears of it once, and `onRecovered` when lines can be written again.
- * F2a. A file that cannot be renamed, as on Windows while somebody reads it, takes the next lines too; when as much has come
- *     on top, it is tried again.
- * F3. At most `waitingBytesMax` wait in memory; what comes on top is dropped and counted as in F2.
+ * - Rotation never splits or loses a line: lines wait in memory while files are renamed. If a full disk or a kill has truncated a
+ *   line, the next one starts on a new line.
+ * - File errors (disk full, directory removed) never reach the caller. Lines are counted and dropped, `onTrouble` is called once,
+ *   and `onRecovered` is called when writing works again.
+ * - If the file cannot be renamed, as on Windows while it is being read, it keeps growing. We retry after another `maxBytes`.
+ * - At most `waitingBytesMax` are queued in memory. Further lines are dropped and reported like file errors.
  */
 import { closeSync, fstatSync, mkdirSync, openSync, readSync, renameSync, rmSync, write, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -19,15 +16,15 @@ import { explainDiskError } from '../../storage/diskErrors.ts';
 export interface RotatingFileOptions {
   readonly path: string;
   readonly maxBytes: number;
-  /** The newest file included. */
+  /** The number of files, including the current one. */
   readonly maxFiles: number;
   onTrouble(message: string): void;
   onRecovered(lostLines: number): void;
 }
 
-/** Seconds of debug lines at full speed; a disk that is slower for longer must not take the node's memory. */
+/** A few seconds of debug lines at full speed. A disk that falls further behind must not exhaust the node's memory. */
 const waitingBytesMax = 16 * 1024 * 1024;
-/** How much goes to the file in one call. */
+/** The most that is written in one call. */
 const chunkBytes = 256 * 1024;
 
 export class RotatingFile {
@@ -45,7 +42,7 @@ export class RotatingFile {
     this.#options = options;
   }
 
-  /** Called by bunyan with one whole line, line end included. */
+  /** bunyan calls this with one whole line, including its newline. */
   write(line: string): boolean {
     const bytes = Buffer.from(line);
     if (this.#waitingBytes + bytes.length > waitingBytesMax) {
@@ -58,13 +55,13 @@ export class RotatingFile {
     return true;
   }
 
-  /** Everything written so far is in the file (or was dropped, F2) when `done` is called. */
+  /** Calls `done` once every line so far has been written or dropped. */
   drained(done: () => void): void {
     this.#idle.push(done);
     this.#advance();
   }
 
-  /** Writes what waits before it returns: for the last words of a process. A write under way may then appear twice. */
+  /** Writes all queued lines synchronously, before the process exits. A write that is in flight may then appear twice. */
   flushSync(): void {
     if (this.#writing !== undefined) {
       this.#waiting.unshift(this.#writing);
@@ -77,12 +74,12 @@ export class RotatingFile {
         for (let at = 0; at < chunk.length; ) at += writeSync(descriptor, chunk, at);
         this.#bytes += chunk.length;
       } catch {
-        return; // Nobody is left to be told.
+        return; // The process is exiting, so there is nowhere to report this.
       }
     }
   }
 
-  /** Writes at most one chunk at a time; rotation happens between two of them. */
+  /** Writes one chunk at a time. Rotation happens between chunks. */
   #advance(): void {
     if (this.#writing !== undefined) return;
     const chunk = this.#take();
@@ -95,7 +92,7 @@ export class RotatingFile {
     try {
       descriptor = this.#open(chunk.length);
     } catch (error) {
-      // Later, not now: the caller is in the middle of a write, and a long queue would be a deep recursion.
+      // Report it asynchronously: the caller is in the middle of a write, and a long queue would recurse deeply.
       setImmediate(() => this.#written(chunk, error as NodeJS.ErrnoException));
       return;
     }
@@ -109,19 +106,19 @@ export class RotatingFile {
   }
 
   #written(chunk: Buffer, error: NodeJS.ErrnoException | null): void {
-    if (this.#writing !== chunk) return; // flushSync() took it.
+    if (this.#writing !== chunk) return; // flushSync() has taken over this chunk.
     this.#writing = undefined;
     if (error === null) {
       this.#bytes += chunk.length;
       this.#recovered();
     } else {
-      this.#close(); // The next line tries the path anew: the folder may have been replaced.
+      this.#close(); // The next line reopens the path, in case the directory was replaced.
       this.#trouble(linesIn(chunk), explainDiskError(error, dirname(this.#options.path)));
     }
     this.#advance();
   }
 
-  /** As many whole waiting lines as fit into one chunk and into the current file; one line at least. */
+  /** Takes as many whole lines as fit into one chunk and into the current file, but at least one. */
   #take(): Buffer | undefined {
     const { maxBytes } = this.#options;
     const room = maxBytes - this.#bytes;
@@ -161,9 +158,9 @@ export class RotatingFile {
     this.#close();
     const nameOf = (n: number): string => `${path}.${n}`;
     try {
-      renameSync(path, nameOf(0)); // First, so that the others move only when it does.
+      renameSync(path, nameOf(0)); // Do this first, so that the older files only move if it succeeds.
     } catch (error) {
-      if (codeOf(error) === 'EBUSY') return; // F2a.
+      if (codeOf(error) === 'EBUSY') return; // On Windows, another process is reading the file.
       if (codeOf(error) !== 'ENOENT') throw error;
     }
     rmSync(nameOf(maxFiles - 1), { force: true });
@@ -181,7 +178,7 @@ export class RotatingFile {
       try {
         closeSync(this.#descriptor);
       } catch {
-        // A close that reports an earlier write's failure: the write itself has told.
+        // close() can repeat the failure of an earlier write, which has already been reported.
       }
     }
     this.#descriptor = undefined;

@@ -1,11 +1,11 @@
 /**
- * One node between its disk, its peers and its clients: makes the real ports, starts everything in order, and closes it in
- * the opposite one. The one file that knows everybody.
+ * The composition root of a node: creates the real ports for disk, peers and clients, starts everything in order, and closes it
+ * in reverse order. No other file knows all the parts.
  *
  *   folder lock > peer port > node > client port > serving > stopping
  *
- * S1. Where `DATA_MARKER` names a file, nothing is written unless the data folder holds it: a bare folder in place of a
- *     disk that is not mounted would be a voter that has forgotten everything.
+ * If `DATA_MARKER` names a file, nothing is written unless the data directory contains it. Otherwise the empty mount point of a
+ * missing disk would start as a voter that has forgotten everything.
  */
 import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -37,7 +37,7 @@ export type { Config } from './config.ts';
 export { readConfig } from './config.ts';
 export type { Logger } from './logger.ts';
 
-/** A start that failed for a reason that a person can do something about. */
+/** A startup failure that an operator can fix. */
 export class StartFault extends Error {
   readonly event: string;
 
@@ -49,18 +49,18 @@ export class StartFault extends Error {
 
 export interface Serving {
   readonly facade: NodeFacade;
-  /** Lets its clients go, hands leadership over, closes. Never rejects; call it once. */
+  /** Drains the clients, transfers leadership and closes everything. Never rejects. Call it only once. */
   stop(): Promise<void>;
 }
 
-/** Starts the node; rejects with a `StartFault`, and has then closed what was open. */
+/** Starts the node. On failure it closes what it had opened, and rejects with a `StartFault`. */
 export async function serve(
   config: Config,
   logger: Logger,
   on: { made(facade: NodeFacade): void; failed(reason: string): void },
 ): Promise<Serving> {
   const closers: (() => unknown)[] = [];
-  /** In the opposite order; what fails to close is told and does not keep the rest open. */
+  /** Closes everything in reverse order. A failure is logged and does not keep the rest open. */
   const close = async (): Promise<void> => {
     for (const closer of closers.splice(0).reverse()) {
       try {
@@ -99,7 +99,7 @@ export async function serve(
   if (dataMarker !== null) {
     await step(
       'data_disk_missing',
-      () => onDisk(() => accessSync(resolve(dataDir, dataMarker))), // S1.
+      () => onDisk(() => accessSync(resolve(dataDir, dataMarker))),
       `. DATA_MARKER asks for this file: is the disk for ${dataDir} mounted? On a new disk make the file yourself`,
     );
   }
@@ -177,7 +177,7 @@ export async function serve(
     apiToken: config.apiToken ?? undefined,
     tokens: door.tokens,
     tokenFor: config.tokenFor,
-    // While there are two, all nodes take the same one, in whatever order they stand.
+    // During rotation there are two secrets. Sorting makes all nodes pick the same one.
     sessionSecret: config.clusterSecret?.split(' ').sort()[0],
     certificate: door.certificate,
     ...(chaos && { kill, chaos }),
@@ -185,12 +185,12 @@ export async function serve(
     ...(config.inspect === 'all' && { inspect: (take) => inspectActors(node.root, take) }),
   });
   door.server = http;
-  // Before the node: until it serves, /health says so.
+  // Listen before the node starts, so that /health can report that it is not ready yet.
   await step('client_port_refused', () => http.listen(), '');
   closers.push(() => http.stop());
   node.start();
   closers.push(() => node.stop());
-  // While the node still leads, or knows who does: what clients have sent is done, not refused.
+  // Drain while the node still leads or knows the leader, so that requests in flight complete instead of being refused.
   closers.push(() => http.leave());
 
   const stop = (): Promise<void> => {
@@ -200,7 +200,7 @@ export async function serve(
   return { facade: node.facade, stop };
 }
 
-/** The others' part is in their logs: whoever calls hears why it was refused. */
+/** Describes a refused incoming handshake. The caller is told the reason too, and logs its own side. */
 function wordsOf({ address, claimed, refusal }: RefusedGreeting): string {
   const who = claimed === null ? 'somebody' : `somebody who says to be node ${claimed}`;
   return `${who}, at ${address}, called and was refused: ${refusal}`;

@@ -1,13 +1,13 @@
-/** Settings and secrets in files, in whatever way a person saved them. */
+/** Reads files of settings and secrets, in whichever Unicode encoding an editor saved them. */
 import { readFileSync } from 'node:fs';
 import { Refusal } from '../../http/answer/errors.ts';
 import { utf8Of } from '../../http/door/text.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 
-/** Throws when the file cannot be read, or holds no text. */
+/** Throws if the file cannot be read or is not valid text. */
 export const textIn = (path: string): string => textOf(bytesIn(path));
 
-/** Throws when it is no text. */
+/** Throws if the bytes are not valid text. */
 export function textOf(bytes: Buffer): string {
   const text = utf8Of(bytes);
   if (text instanceof Refusal) throw new Error(`not UTF-8: ${text.detail}`);

@@ -1,9 +1,8 @@
 /**
- * Reader: takes values out of the environment, one kind a method, and notes what is wrong with each.
+ * Parses environment variables, with one method per type, and collects the errors.
  *
- * A1. A fault does not end the reading: something in range is returned, so that all faults are told together.
- * A2. An empty variable counts as unset: compose files and unit files pass empty ones.
- * A3. A secret's value is in no fault.
+ * After an error, a method returns a fallback value so that reading can continue and all errors are reported together. Errors
+ * never contain the value of a secret.
  */
 import { messageOf } from '../messageOf.ts';
 import {
@@ -21,7 +20,7 @@ import {
 } from './variables.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
-/** The text of a file; throws when it cannot be read. */
+/** Returns the text of a file, or throws if it cannot be read. */
 export type ReadText = (path: string) => string;
 
 export interface PeerAddress {
@@ -32,7 +31,7 @@ export interface PeerAddress {
 
 export interface ConfigFault {
   readonly variable: string;
-  /** As given; `(hidden)` for a secret, `(not set)` where nothing was given. */
+  /** The value as given, `(hidden)` for a secret, or `(not set)`. */
   readonly value: string;
   readonly accepted: string;
 }
@@ -45,11 +44,11 @@ const ipv6 = /^[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*$/;
 
 const isHost = (host: string): boolean => host.length <= 255 && (hostName.test(host) || ipv6.test(host));
 
-/** Reached from this machine only. */
+/** Whether the host can only be reached from this machine. */
 export const isLoopback = (host: string): boolean =>
   host === 'localhost' || host === '::1' || /^127(\.\d{1,3}){3}$/.test(host);
 
-/** As browsers send it: no path, no trailing slash. */
+/** Whether this is an origin in the form that browsers send: no path and no trailing slash. */
 function isOrigin(text: string): boolean {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   return url !== undefined && /^https?:$/.test(url.protocol) && url.origin === text;
@@ -85,7 +84,7 @@ export class Reader {
     this.#readText = readText;
   }
 
-  /** A2. */
+  /** An empty variable counts as unset, because compose files and systemd units pass empty values. */
   text(name: string): string | undefined {
     const value = this.#env[name]?.trim();
     return value === '' ? undefined : value;
@@ -95,7 +94,7 @@ export class Reader {
     this.faults.push({ variable, value, accepted });
   }
 
-  /** `byDefault` undefined = required. */
+  /** The variable is required if `byDefault` is undefined. */
   integer(name: IntegerName, byDefault: number | undefined): number {
     const text = this.text(name);
     const value = text === undefined ? byDefault : parseInteger(text, ranges[name]);
@@ -128,7 +127,7 @@ export class Reader {
   secret(name: string, accepted: string, lengthMin: number, lengthMax: number): string | null {
     return this.#secrets(name, accepted, lengthMin, lengthMax, 1);
   }
-  /** Two, with a space between them, while it is being changed. */
+  /** During rotation, this returns two secrets separated by a space. */
   clusterSecret(): string | null {
     return this.#secrets('CLUSTER_SECRET', secretAccepted, secretLengthMin, tokenLengthMax, 2);
   }
@@ -161,7 +160,7 @@ export class Reader {
     return words.join(' ');
   }
 
-  /** Two files that belong together. */
+  /** Two file paths, of which either both or neither must be set. */
   pair(certName: string, keyName: string): { readonly cert: string; readonly key: string } | null {
     const [cert, key] = [this.text(certName), this.text(keyName)];
     if (cert !== undefined && key !== undefined) return Object.freeze({ cert, key });

@@ -1,17 +1,17 @@
 /**
- * The variables that a node reads: what each accepts, its default, and what it is for. The table of docs/configuration.md is
- * made of this one, by scripts/node/configTable.ts.
+ * The environment variables of a node, with their accepted values, defaults and meanings. scripts/node/configTable.ts generates
+ * the table in docs/configuration.md from them.
  */
 import { defaultTiming } from '../../../actors/protocol/timing.ts';
 import type { TokenFor } from '../../../http/door/rights.ts';
 import { defaultLimits } from '../../../http/edge.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
-/** Of the lines on stdout: bunyan's own, or as Google Cloud Logging reads them. */
+/** The format of the log on stdout: bunyan's own, or that of Google Cloud Logging. */
 export type LogFormat = 'bunyan' | 'gcp';
-/** Whether nodes encrypt what they say to each other. */
+/** Whether traffic between nodes is encrypted. */
 export type PeerTls = 'off' | 'preferred' | 'required';
-/** How far people may look into the actors. */
+/** How much of the actors' internal state is exposed. */
 export type Inspection = 'off' | 'actors' | 'all';
 
 interface Variable {
