@@ -103,24 +103,21 @@ Telling('ignores addresses from a peer with an older configuration', () => {
   assert.is(addressAt(world.addresses, 3, 0), 'three:1');
 });
 
-Telling(
-  'keeps a known address when a peer or the log has none, and tries several addresses in turn',
-  () => {
-    const world = aDirectory(changed);
-    world.greets(4, '');
-    assert.is(addressAt(world.addresses, 4, 0), 'four:1');
-    world.greets(4, 'moved:1');
-    world.hears(9, [4, 'by hearsay:1']);
-    assert.is(addressAt(world.addresses, 4, 0), 'moved:1', 'it is connected');
-    world.leaves(4);
-    world.hears(9, [4, 'by hearsay:1']);
-    const tried = [0, 1, 2, 3, 4, 5, 6].map((tries) => addressAt(world.addresses, 4, tries));
-    const [newest, moved, first] = ['by hearsay:1', 'moved:1', 'four:1'];
-    assert.equal(tried, [newest, newest, moved, moved, first, first, newest]);
-    for (const host of ['a', 'b', 'c', 'd']) world.hears(9, [4, `${host}:1`]);
-    assert.equal(world.addresses.get(4), ['d:1', 'c:1', 'b:1']);
-  },
-);
+Telling('keeps a known address when a peer or the log has none, and tries several addresses in turn', () => {
+  const world = aDirectory(changed);
+  world.greets(4, '');
+  assert.is(addressAt(world.addresses, 4, 0), 'four:1');
+  world.greets(4, 'moved:1');
+  world.hears(9, [4, 'by hearsay:1']);
+  assert.is(addressAt(world.addresses, 4, 0), 'moved:1', 'it is connected');
+  world.leaves(4);
+  world.hears(9, [4, 'by hearsay:1']);
+  const tried = [0, 1, 2, 3, 4, 5, 6].map((tries) => addressAt(world.addresses, 4, tries));
+  const [newest, moved, first] = ['by hearsay:1', 'moved:1', 'four:1'];
+  assert.equal(tried, [newest, newest, moved, moved, first, first, newest]);
+  for (const host of ['a', 'b', 'c', 'd']) world.hears(9, [4, `${host}:1`]);
+  assert.equal(world.addresses.get(4), ['d:1', 'c:1', 'b:1']);
+});
 
 Telling('resends the addresses when the revision increases, because the peer may have ignored them before', () => {
   const world = aDirectory(changed);

@@ -107,23 +107,26 @@ function aFormation(identity: Identity, more: Partial<FormationInput> = {}): For
 }
 const persists = (world: FormationWorld) => world.ear.named('writer', 'roster.persist');
 
-Forming('the lowest id forms the cluster once it has heard all voters, and persists the roster before proposing it', () => {
-  const world = aFormation(virgin(1));
-  world.hello(2);
-  assert.equal(persists(world), []);
-  world.hello(3);
-  assert.is(persists(world).length, 1);
-  assert.equal([...(persists(world)[0]?.roster ?? [])], [...roster]);
-  assert.match(persists(world)[0]?.clusterId as string, /^[0-9a-f]{16}$/);
-  assert.equal(world.ear.framesOf('proposal'), []);
-  world.persisted();
-  assert.is(world.state(), 'bound');
-  assert.equal(
-    world.ear.framesOf('proposal').map((frame) => frame.clusterId),
-    Array(2).fill(persists(world)[0]?.clusterId),
-  );
-  assert.is(world.ear.named('election', 'node.bound').length, 1);
-});
+Forming(
+  'the lowest id forms the cluster once it has heard all voters, and persists the roster before proposing it',
+  () => {
+    const world = aFormation(virgin(1));
+    world.hello(2);
+    assert.equal(persists(world), []);
+    world.hello(3);
+    assert.is(persists(world).length, 1);
+    assert.equal([...(persists(world)[0]?.roster ?? [])], [...roster]);
+    assert.match(persists(world)[0]?.clusterId as string, /^[0-9a-f]{16}$/);
+    assert.equal(world.ear.framesOf('proposal'), []);
+    world.persisted();
+    assert.is(world.state(), 'bound');
+    assert.equal(
+      world.ear.framesOf('proposal').map((frame) => frame.clusterId),
+      Array(2).fill(persists(world)[0]?.clusterId),
+    );
+    assert.is(world.ear.named('election', 'node.bound').length, 1);
+  },
+);
 
 Forming('no other node forms the cluster', () => {
   const world = aFormation(virgin(2));

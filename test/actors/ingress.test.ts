@@ -225,21 +225,24 @@ Waiting('backpressure: tells the gateway when the queue crosses its high and low
   assert.equal(flows(), ['flow.high', 'flow.low']);
 });
 
-Waiting('the queue is bounded in bytes regardless of the gate, and refuses until it drains to the low watermark', () => {
-  const desk = new WriteDesk();
-  const text = 'x'.repeat(60_000);
-  let taken = 0;
-  while (desk.ask({ text, timeoutMs: 1000 + (taken % 2) * 1000 }).outcome === 'waits' && taken < 5000) taken++;
-  assert.ok(taken * 60_000 < 34 * 1024 * 1024, `${taken} were taken`);
-  assert.equal(
-    desk.ear.to('gateway').map(({ type }) => type),
-    ['flow.high', 'flow.full'],
-  );
-  desk.advance(1050);
-  assert.is(desk.ask({ text }).outcome, 'OVERLOADED not_done', 'half of it still waits');
-  desk.advance(1050);
-  assert.is(desk.ask({ text }).outcome, 'waits');
-});
+Waiting(
+  'the queue is bounded in bytes regardless of the gate, and refuses until it drains to the low watermark',
+  () => {
+    const desk = new WriteDesk();
+    const text = 'x'.repeat(60_000);
+    let taken = 0;
+    while (desk.ask({ text, timeoutMs: 1000 + (taken % 2) * 1000 }).outcome === 'waits' && taken < 5000) taken++;
+    assert.ok(taken * 60_000 < 34 * 1024 * 1024, `${taken} were taken`);
+    assert.equal(
+      desk.ear.to('gateway').map(({ type }) => type),
+      ['flow.high', 'flow.full'],
+    );
+    desk.advance(1050);
+    assert.is(desk.ask({ text }).outcome, 'OVERLOADED not_done', 'half of it still waits');
+    desk.advance(1050);
+    assert.is(desk.ask({ text }).outcome, 'waits');
+  },
+);
 
 Waiting('the queue is bounded in the number of writes', () => {
   const desk = new WriteDesk();

@@ -227,25 +227,22 @@ Links('a process that redials is accepted immediately, even if its old connectio
   assert.equal(world.told, []);
 });
 
-Links(
-  'a second process with the same identity waits, and is refused once the first proves to be alive',
-  () => {
-    const world = called('new');
-    assert.equal([world.state(), world.ear.story], ['up', ['wire:2:rival.came']]);
-    world.ear.forget();
-    world.send({ type: 'peer.lives', rival: 8 } as never);
-    const double = { node: 2, first: 'at old', second: 'at new' };
-    assert.equal(world.ear.told, [{ to: 'doubles', event: { type: 'double.found', double } }]);
-    assert.match(world.told[0] ?? '', JSON.stringify({ ...double, toSecond: true, kind: 'doubled' }));
-    assert.equal(world.told.slice(1), ['another process runs as this node']);
-    assert.is(world.state(), 'up');
-    // It is now a known duplicate, whether or not the first process is still alive.
-    world.send({ type: 'connection.closed', key: 7, reason: { byThisSide: false, reason: 'reset' } } as never);
-    world.ear.forget();
-    world.send({ type: 'dial.accepted', key: 9, connection: aConnection(2, 'new') } as never);
-    assert.equal([world.state(), world.ear.story], ['waiting', ['doubles:double.found']]);
-  },
-);
+Links('a second process with the same identity waits, and is refused once the first proves to be alive', () => {
+  const world = called('new');
+  assert.equal([world.state(), world.ear.story], ['up', ['wire:2:rival.came']]);
+  world.ear.forget();
+  world.send({ type: 'peer.lives', rival: 8 } as never);
+  const double = { node: 2, first: 'at old', second: 'at new' };
+  assert.equal(world.ear.told, [{ to: 'doubles', event: { type: 'double.found', double } }]);
+  assert.match(world.told[0] ?? '', JSON.stringify({ ...double, toSecond: true, kind: 'doubled' }));
+  assert.equal(world.told.slice(1), ['another process runs as this node']);
+  assert.is(world.state(), 'up');
+  // It is now a known duplicate, whether or not the first process is still alive.
+  world.send({ type: 'connection.closed', key: 7, reason: { byThisSide: false, reason: 'reset' } } as never);
+  world.ear.forget();
+  world.send({ type: 'dial.accepted', key: 9, connection: aConnection(2, 'new') } as never);
+  assert.equal([world.state(), world.ear.story], ['waiting', ['doubles:double.found']]);
+});
 
 Links('a second process is reported as a duplicate even if it disconnects before the first one answers', () => {
   const world = called('new');
@@ -568,20 +565,17 @@ Wires('confirm that the peer is alive by a ping sent after a second process dial
   assert.equal(about(), ['link:2:peer.lives']);
 });
 
-Wires(
-  'give up on a peer with many unanswered pings when a second process dials in, and hear that process',
-  () => {
-    const world = aWire();
-    const ping = (): void => world.wire.receive({ type: 'frame.out', frame: aPing(), lamport: 0 });
-    for (let i = 0; i < 21; i++) ping();
-    assert.equal(world.story(), [], 'there is nobody else');
-    world.wire.receive({ type: 'rival.came', key: 2 });
-    assert.equal(world.story(), ['link:2:peer.fell-silent']);
-    world.arrive(encodeFrame(hello, 0), 2);
-    world.wire.receive({ type: 'wire.attach', key: 2, connection: world.connection as unknown as Connection });
-    assert.equal(world.story().slice(1), ['clock:frame.received'], 'its HELLO has waited');
-  },
-);
+Wires('give up on a peer with many unanswered pings when a second process dials in, and hear that process', () => {
+  const world = aWire();
+  const ping = (): void => world.wire.receive({ type: 'frame.out', frame: aPing(), lamport: 0 });
+  for (let i = 0; i < 21; i++) ping();
+  assert.equal(world.story(), [], 'there is nobody else');
+  world.wire.receive({ type: 'rival.came', key: 2 });
+  assert.equal(world.story(), ['link:2:peer.fell-silent']);
+  world.arrive(encodeFrame(hello, 0), 2);
+  world.wire.receive({ type: 'wire.attach', key: 2, connection: world.connection as unknown as Connection });
+  assert.equal(world.story().slice(1), ['clock:frame.received'], 'its HELLO has waited');
+});
 
 Wires('forget the pings of an earlier connection', () => {
   const world = aWire();

@@ -54,17 +54,14 @@ Writes('report their outcome when no node accepts them in time', async () => {
   is(await errorOf(connect(a, { fetch: falseNodes(cutOff).fetch }).append('x', within)), 'UNREACHABLE', 'done');
 });
 
-Writes(
-  'are not_done without a leader, because no node is asked to wait longer than the caller',
-  async () => {
-    const { fetch, asked } = falseNodes(async ({ query }) => {
-      await new Promise((resolve) => setTimeout(resolve, Number(query.get('timeout'))));
-      return says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
-    });
-    is(await errorOf(connect([a, b], { fetch }).append('x', { timeoutMs: 600 })), 'NO_LEADER', 'not_done');
-    assert.ok(asked.length >= 1);
-  },
-);
+Writes('are not_done without a leader, because no node is asked to wait longer than the caller', async () => {
+  const { fetch, asked } = falseNodes(async ({ query }) => {
+    await new Promise((resolve) => setTimeout(resolve, Number(query.get('timeout'))));
+    return says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
+  });
+  is(await errorOf(connect([a, b], { fetch }).append('x', { timeoutMs: 600 })), 'NO_LEADER', 'not_done');
+  assert.ok(asked.length >= 1);
+});
 
 Writes('fail with an error that lists each address and its reason', async () => {
   const error = await errorOf(connect([a, b], { fetch: falseNodes(refuses).fetch }).append('x', { timeoutMs: 400 }));

@@ -253,22 +253,25 @@ Particular('a file that a killed process created can vanish in a power cut, unle
   }
 });
 
-Particular('a write syncs only its own data, and an empty write syncs everything that a killed process left in the file', () => {
-  for (const parts of [[Buffer.alloc(512, 2)], []]) {
-    const left = new Set<number | undefined>();
-    for (let seed = 0; seed < 20; seed++) {
-      const { platter, clock } = aDiskWorld(seed);
-      platter.disk.create('a', 1024, (outcome) => got(outcome).write(0, [Buffer.alloc(512, 1)], () => {}));
-      while (!platter.has('a') || platter.content('a')[0] === 0) clock.runNext();
-      platter.crash('kill');
-      platter.restart().open('a', (outcome) => got(outcome).write(512, parts, () => {}));
-      clock.advance(100);
-      platter.crash('power');
-      left.add(platter.content('a')[0]);
+Particular(
+  'a write syncs only its own data, and an empty write syncs everything that a killed process left in the file',
+  () => {
+    for (const parts of [[Buffer.alloc(512, 2)], []]) {
+      const left = new Set<number | undefined>();
+      for (let seed = 0; seed < 20; seed++) {
+        const { platter, clock } = aDiskWorld(seed);
+        platter.disk.create('a', 1024, (outcome) => got(outcome).write(0, [Buffer.alloc(512, 1)], () => {}));
+        while (!platter.has('a') || platter.content('a')[0] === 0) clock.runNext();
+        platter.crash('kill');
+        platter.restart().open('a', (outcome) => got(outcome).write(512, parts, () => {}));
+        clock.advance(100);
+        platter.crash('power');
+        left.add(platter.content('a')[0]);
+      }
+      assert.equal([...left].sort(), parts.length === 0 ? [1] : [0, 1]);
     }
-    assert.equal([...left].sort(), parts.length === 0 ? [1] : [0, 1]);
-  }
-});
+  },
+);
 
 Particular('data dropped by a failed fsync is not saved by a later fsync', () => {
   const found = new Set<number | undefined>();

@@ -323,31 +323,34 @@ const identityAt = (promised: number): Identity => ({
 
 const Identities = suite('any damage: identity');
 
-Identities('a promise never goes back: one intact slot yields the newest promise, and an older one is never returned', () => {
-  const inSlot = record({ slot: fc.nat(1), damage: anyDamage });
-  holds(
-    fc.property(fc.integer({ min: 1, max: 5 }), fc.array(inSlot, { maxLength: 4 }), (saves, damages) => {
-      const { clock, platter } = aDiskWorld();
-      const first = new IdentityFile(platter.restart());
-      call<IdentityOutcome>(clock, (done) => first.read(done));
-      for (let n = 1; n <= saves; n++) call<SaveOutcome>(clock, (done) => first.save(identityAt(n), done));
-      const whole = platter.content(identityName);
-      for (const { slot, damage } of damages) {
-        const at = slot * slotBytes;
-        const changed = damaged(platter.content(identityName).subarray(at, at + slotBytes), [damage]);
-        platter.overwrite(identityName, at, changed.subarray(0, slotBytes));
-      }
-      const isWhole = (slot: number): boolean => {
-        const [from, to] = [slot * slotBytes, (slot + 1) * slotBytes];
-        return platter.content(identityName).subarray(from, to).equals(whole.subarray(from, to));
-      };
-      const again = new IdentityFile(platter.restart());
-      const outcome = call<IdentityOutcome>(clock, (done) => again.read(done));
-      if (outcome.kind === 'found') assert.equal(outcome.identity, identityAt(saves));
-      else assert.ok(!isWhole(0) && !isWhole(1), `${outcome.kind} although a slot is whole`);
-      if (outcome.kind !== 'found') assert.ok(outcome.kind === 'lost' || outcome.kind === 'empty disk', outcome.kind);
-    }),
-    2,
-  );
-});
+Identities(
+  'a promise never goes back: one intact slot yields the newest promise, and an older one is never returned',
+  () => {
+    const inSlot = record({ slot: fc.nat(1), damage: anyDamage });
+    holds(
+      fc.property(fc.integer({ min: 1, max: 5 }), fc.array(inSlot, { maxLength: 4 }), (saves, damages) => {
+        const { clock, platter } = aDiskWorld();
+        const first = new IdentityFile(platter.restart());
+        call<IdentityOutcome>(clock, (done) => first.read(done));
+        for (let n = 1; n <= saves; n++) call<SaveOutcome>(clock, (done) => first.save(identityAt(n), done));
+        const whole = platter.content(identityName);
+        for (const { slot, damage } of damages) {
+          const at = slot * slotBytes;
+          const changed = damaged(platter.content(identityName).subarray(at, at + slotBytes), [damage]);
+          platter.overwrite(identityName, at, changed.subarray(0, slotBytes));
+        }
+        const isWhole = (slot: number): boolean => {
+          const [from, to] = [slot * slotBytes, (slot + 1) * slotBytes];
+          return platter.content(identityName).subarray(from, to).equals(whole.subarray(from, to));
+        };
+        const again = new IdentityFile(platter.restart());
+        const outcome = call<IdentityOutcome>(clock, (done) => again.read(done));
+        if (outcome.kind === 'found') assert.equal(outcome.identity, identityAt(saves));
+        else assert.ok(!isWhole(0) && !isWhole(1), `${outcome.kind} although a slot is whole`);
+        if (outcome.kind !== 'found') assert.ok(outcome.kind === 'lost' || outcome.kind === 'empty disk', outcome.kind);
+      }),
+      2,
+    );
+  },
+);
 Identities.run();

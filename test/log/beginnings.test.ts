@@ -170,25 +170,28 @@ Beginnings('in a trimmed log, only the part after the damage is quarantined (R-D
   assert.equal([again.log.beginning, again.recovered.last], [beginning, recovered.last]);
 });
 
-Beginnings('a segment that is missing without having been dropped is damage, whether first or in the middle (R-D3)', () => {
-  for (const dropped of [0, 60])
-    for (const lost of [0, 1]) {
-      const story = aLog();
-      if (dropped) drop(story, story.log, dropped);
-      story.clock.advance(100);
-      const names = story.platter.names.filter((name) => name.startsWith('segment-'));
-      story.platter.wipe(names[lost] as string);
-      const { recovered, log } = open(story);
-      assert.is(recovered.verdict.kind, 'damaged', `${names[lost]} of ${names[0]}…`);
-      quarantine(story, log);
-      const { author } = story;
-      author.items = author.items.filter(({ batch }) => batch.endIndex <= recovered.last.index);
-      author.resume(recovered.last);
-      assert.is(writeGroup(story.clock, log, author.group(9, 900), recovered.last.index).kind, 'written');
-      const again = open(story);
-      assert.is(again.recovered.verdict.kind, 'clean');
-      assert.equal(again.recovered.last, author.end);
-    }
-});
+Beginnings(
+  'a segment that is missing without having been dropped is damage, whether first or in the middle (R-D3)',
+  () => {
+    for (const dropped of [0, 60])
+      for (const lost of [0, 1]) {
+        const story = aLog();
+        if (dropped) drop(story, story.log, dropped);
+        story.clock.advance(100);
+        const names = story.platter.names.filter((name) => name.startsWith('segment-'));
+        story.platter.wipe(names[lost] as string);
+        const { recovered, log } = open(story);
+        assert.is(recovered.verdict.kind, 'damaged', `${names[lost]} of ${names[0]}…`);
+        quarantine(story, log);
+        const { author } = story;
+        author.items = author.items.filter(({ batch }) => batch.endIndex <= recovered.last.index);
+        author.resume(recovered.last);
+        assert.is(writeGroup(story.clock, log, author.group(9, 900), recovered.last.index).kind, 'written');
+        const again = open(story);
+        assert.is(again.recovered.verdict.kind, 'clean');
+        assert.equal(again.recovered.last, author.end);
+      }
+  },
+);
 
 Beginnings.run();

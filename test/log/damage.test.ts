@@ -125,23 +125,20 @@ Damage('corruption in the padding or in the unused rest of a sealed segment is h
   assert.equal(namesOf(reported), namesOf(story.author.batches));
 });
 
-Damage(
-  'any flipped bit yields the whole log, a torn last write or damage, but never a silently wrong log',
-  () => {
-    for (let seed = 0; seed < 120; seed++) {
-      const story = aLogOf(30);
-      const dice = aDiskWorld(`flip ${seed}`).dice;
-      const numbers = [1, 2, 3].filter((number) => story.platter.names.includes(segment(number)));
-      const number = dice.pick(numbers);
-      story.platter.flip(segment(number), dice.int(smallSegments.segmentBytes), dice.int(8));
-      const { recovered, reported } = open(story);
-      const all = namesOf(story.author.batches);
-      assert.equal(namesOf(reported), all.slice(0, reported.length));
-      const lastGroup = reported.length >= all.length - 3;
-      assert.ok(recovered.verdict.kind === 'damaged' || lastGroup, `seed ${seed}: ${reported.length}`);
-    }
-  },
-);
+Damage('any flipped bit yields the whole log, a torn last write or damage, but never a silently wrong log', () => {
+  for (let seed = 0; seed < 120; seed++) {
+    const story = aLogOf(30);
+    const dice = aDiskWorld(`flip ${seed}`).dice;
+    const numbers = [1, 2, 3].filter((number) => story.platter.names.includes(segment(number)));
+    const number = dice.pick(numbers);
+    story.platter.flip(segment(number), dice.int(smallSegments.segmentBytes), dice.int(8));
+    const { recovered, reported } = open(story);
+    const all = namesOf(story.author.batches);
+    assert.equal(namesOf(reported), all.slice(0, reported.length));
+    const lastGroup = reported.length >= all.length - 3;
+    assert.ok(recovered.verdict.kind === 'damaged' || lastGroup, `seed ${seed}: ${reported.length}`);
+  }
+});
 
 Damage('a crash at any point of the quarantine leaves a log that can be opened or quarantined again', () => {
   for (let seed = 0; seed < 60; seed++) {

@@ -185,25 +185,22 @@ Identities('if one slot is corrupt, a crash during the next save still leaves a 
   }
 });
 
-Identities(
-  'a power cut soon after a kill leaves one slot intact, because the page cache is synced first',
-  () => {
-    for (let seed = 0; seed < 400; seed++) {
-      const world = aPromise(seed);
-      const { file } = read(world);
-      file.save({ ...virgin, ...ofSeven, promised: 21 }, () => {});
-      world.clock.advance(world.dice.between(0, 1));
-      world.platter.crash('kill');
-      const next = read(world);
-      const found = promiseOf(next.outcome) as number;
-      next.file.save({ ...virgin, ...ofSeven, promised: 22 }, () => {});
-      world.clock.advance(world.dice.between(0, 1));
-      world.platter.crash('power');
-      const kept = promiseOf(read(world).outcome);
-      assert.ok(kept === found || kept === 22, `seed ${seed}: ${found}, then ${kept}`);
-    }
-  },
-);
+Identities('a power cut soon after a kill leaves one slot intact, because the page cache is synced first', () => {
+  for (let seed = 0; seed < 400; seed++) {
+    const world = aPromise(seed);
+    const { file } = read(world);
+    file.save({ ...virgin, ...ofSeven, promised: 21 }, () => {});
+    world.clock.advance(world.dice.between(0, 1));
+    world.platter.crash('kill');
+    const next = read(world);
+    const found = promiseOf(next.outcome) as number;
+    next.file.save({ ...virgin, ...ofSeven, promised: 22 }, () => {});
+    world.clock.advance(world.dice.between(0, 1));
+    world.platter.crash('power');
+    const kept = promiseOf(read(world).outcome);
+    assert.ok(kept === found || kept === 22, `seed ${seed}: ${found}, then ${kept}`);
+  }
+});
 
 Identities('a promise never goes backwards over 500 crashes, each followed by a corrupt slot', () => {
   for (let seed = 0; seed < 25; seed++) {

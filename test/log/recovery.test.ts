@@ -180,71 +180,65 @@ function sameLog(items: readonly LogItem[], batches: readonly Batch[]): boolean 
   return true;
 }
 
-PowerCuts(
-  '1,000 power cuts during group commits lose nothing acknowledged and are never mistaken for damage',
-  () => {
-    let torn = 0;
-    for (let seed = 0; seed < 50; seed++) {
-      const world = aDiskWorld(`cuts ${seed}`, { createMs: [0.5, 3] });
-      const { clock, dice, platter } = world;
-      const author = new Author();
-      let commit = 0;
-      let durableCommit = 0;
-      let { log } = open(world);
-      for (let cut = 0; cut < 20; cut++) {
-        let durable = [...author.items];
-        let inFlight: LogItem[] = [];
-        const write = (): void => {
-          durable = [...author.items];
-          inFlight = [];
-          commit = dice.chance(0.7) ? dice.pick([commit, author.end.index]) : commit;
-          if (dice.chance(0.2)) {
-            log.mark(commit, write);
-            return;
-          }
-          const replaceable = author.items.filter(({ previous }) => previous.index >= commit).length;
-          if (dice.chance(0.3)) author.cut(dice.int(replaceable + 1));
-          for (let i = dice.int(6); i >= 0; i--) inFlight.push(author.next(1 + dice.int(3), dice.int(750)));
-          const sent = commit;
-          log.write(inFlight, commit, ({ kind }) => {
-            assert.is(kind, 'written');
-            durableCommit = sent;
-            write();
-          });
-        };
-        write();
-        clock.advance(dice.between(0, 6));
-        platter.crash(dice.chance(0.8) ? 'power' : 'kill');
-        if (dice.chance(0.3)) {
-          // Cut the power again during the recovery.
-          new SegmentedLog(platter.restart(), smallSegments).recover({}, () => {});
-          clock.advance(dice.between(0, 3));
-          platter.crash('power');
+PowerCuts('1,000 power cuts during group commits lose nothing acknowledged and are never mistaken for damage', () => {
+  let torn = 0;
+  for (let seed = 0; seed < 50; seed++) {
+    const world = aDiskWorld(`cuts ${seed}`, { createMs: [0.5, 3] });
+    const { clock, dice, platter } = world;
+    const author = new Author();
+    let commit = 0;
+    let durableCommit = 0;
+    let { log } = open(world);
+    for (let cut = 0; cut < 20; cut++) {
+      let durable = [...author.items];
+      let inFlight: LogItem[] = [];
+      const write = (): void => {
+        durable = [...author.items];
+        inFlight = [];
+        commit = dice.chance(0.7) ? dice.pick([commit, author.end.index]) : commit;
+        if (dice.chance(0.2)) {
+          log.mark(commit, write);
+          return;
         }
-        const opened = open(world);
-        const { verdict, last, commit: found } = opened.recovered;
-        assert.is.not(verdict.kind, 'damaged', `seed ${seed} cut ${cut}: ${JSON.stringify(verdict)}`);
-        if (verdict.kind === 'torn') torn++;
-        const { reported } = opened;
-        const isPossible = possibleLogs(durable, inFlight).some((items) => sameLog(items, reported));
-        assert.ok(isPossible, `seed ${seed} cut ${cut}: ${reported.length} batches, end ${last.index}`);
-        assert.ok(
-          found >= durableCommit && found <= commit,
-          `commit ${found}, durable ${durableCommit}, was ${commit}`,
-        );
-        author.items = opened.reported.map((batch, i) => ({
-          previous: opened.reported[i - 1]?.end ?? { epoch: 0, index: 0 },
-          batch,
-        }));
-        author.resume(last);
-        if (cut % 4 === 0) assert.ok(sameLog(author.items, readAll(clock, opened.log, 0, 100_000)));
-        commit = found;
-        durableCommit = found;
-        log = opened.log;
+        const replaceable = author.items.filter(({ previous }) => previous.index >= commit).length;
+        if (dice.chance(0.3)) author.cut(dice.int(replaceable + 1));
+        for (let i = dice.int(6); i >= 0; i--) inFlight.push(author.next(1 + dice.int(3), dice.int(750)));
+        const sent = commit;
+        log.write(inFlight, commit, ({ kind }) => {
+          assert.is(kind, 'written');
+          durableCommit = sent;
+          write();
+        });
+      };
+      write();
+      clock.advance(dice.between(0, 6));
+      platter.crash(dice.chance(0.8) ? 'power' : 'kill');
+      if (dice.chance(0.3)) {
+        // Cut the power again during the recovery.
+        new SegmentedLog(platter.restart(), smallSegments).recover({}, () => {});
+        clock.advance(dice.between(0, 3));
+        platter.crash('power');
       }
+      const opened = open(world);
+      const { verdict, last, commit: found } = opened.recovered;
+      assert.is.not(verdict.kind, 'damaged', `seed ${seed} cut ${cut}: ${JSON.stringify(verdict)}`);
+      if (verdict.kind === 'torn') torn++;
+      const { reported } = opened;
+      const isPossible = possibleLogs(durable, inFlight).some((items) => sameLog(items, reported));
+      assert.ok(isPossible, `seed ${seed} cut ${cut}: ${reported.length} batches, end ${last.index}`);
+      assert.ok(found >= durableCommit && found <= commit, `commit ${found}, durable ${durableCommit}, was ${commit}`);
+      author.items = opened.reported.map((batch, i) => ({
+        previous: opened.reported[i - 1]?.end ?? { epoch: 0, index: 0 },
+        batch,
+      }));
+      author.resume(last);
+      if (cut % 4 === 0) assert.ok(sameLog(author.items, readAll(clock, opened.log, 0, 100_000)));
+      commit = found;
+      durableCommit = found;
+      log = opened.log;
     }
-    assert.ok(torn > 150, `only ${torn} were torn`);
-  },
-);
+  }
+  assert.ok(torn > 150, `only ${torn} were torn`);
+});
 
 PowerCuts.run();

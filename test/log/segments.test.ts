@@ -266,24 +266,21 @@ Segments(
   },
 );
 
-Segments(
-  'a full disk is reported while half a segment is still free, and so is the return of free space',
-  () => {
-    const { clock, platter } = aDiskWorld(1, { totalBytes: 20 * 1024 });
-    const author = new Author();
-    const { log } = openLog(clock, platter.disk);
-    const heard: boolean[] = [];
-    log.onRoomChanged = () => heard.push(log.hasRoom);
-    for (; log.hasRoom; clock.advance(10)) assert.is(writeGroup(clock, log, author.group(1, 1000)).kind, 'written');
-    assert.ok(log.bytes < 10_000, `${log.bytes} bytes of 16 KiB`);
-    for (const freeBytes of [1000, 100_000]) {
-      platter.faults.freeBytes = freeBytes;
-      log.seekRoom();
-      clock.advance(100);
-    }
-    assert.equal(heard, [false, true]);
-  },
-);
+Segments('a full disk is reported while half a segment is still free, and so is the return of free space', () => {
+  const { clock, platter } = aDiskWorld(1, { totalBytes: 20 * 1024 });
+  const author = new Author();
+  const { log } = openLog(clock, platter.disk);
+  const heard: boolean[] = [];
+  log.onRoomChanged = () => heard.push(log.hasRoom);
+  for (; log.hasRoom; clock.advance(10)) assert.is(writeGroup(clock, log, author.group(1, 1000)).kind, 'written');
+  assert.ok(log.bytes < 10_000, `${log.bytes} bytes of 16 KiB`);
+  for (const freeBytes of [1000, 100_000]) {
+    platter.faults.freeBytes = freeBytes;
+    log.seekRoom();
+    clock.advance(100);
+  }
+  assert.equal(heard, [false, true]);
+});
 
 Segments('a full disk reserves room for the markers that are needed to delete segments', () => {
   const { clock, platter } = aDiskWorld(1, { totalBytes: 40 * 1024 });

@@ -66,32 +66,35 @@ Batches('a write survives encoding and decoding', () => {
   }
 });
 
-Batches('a batch survives encoding and decoding byte for byte, including the ids and Lamport times of its messages', () => {
-  const dice = new SeededDice('batch');
-  for (let i = 0; i < 200; i++) {
-    const { batch, writes } = randomBatch(dice);
-    const again = decodeBatch(Buffer.from(batch.bytes));
-    if (again === 'malformed') throw new Error('malformed');
-    assert.ok(again.bytes.equals(batch.bytes));
-    assert.equal(
-      [...again.writes()].map(({ write }) => write),
-      writes,
-    );
-    let offset = 0;
-    for (const { write, firstId, firstLamport } of again.writes()) {
-      assert.is(firstId, again.firstId + offset);
-      assert.is(firstLamport, again.baseLamport + offset);
-      offset += write.contents.length;
+Batches(
+  'a batch survives encoding and decoding byte for byte, including the ids and Lamport times of its messages',
+  () => {
+    const dice = new SeededDice('batch');
+    for (let i = 0; i < 200; i++) {
+      const { batch, writes } = randomBatch(dice);
+      const again = decodeBatch(Buffer.from(batch.bytes));
+      if (again === 'malformed') throw new Error('malformed');
+      assert.ok(again.bytes.equals(batch.bytes));
+      assert.equal(
+        [...again.writes()].map(({ write }) => write),
+        writes,
+      );
+      let offset = 0;
+      for (const { write, firstId, firstLamport } of again.writes()) {
+        assert.is(firstId, again.firstId + offset);
+        assert.is(firstLamport, again.baseLamport + offset);
+        offset += write.contents.length;
+      }
+      assert.is(offset, again.count);
+      assert.is(again.endIndex, again.baseIndex + offset - 1);
+      assert.is(again.nextId, again.firstId + offset);
+      assert.is(
+        again.hasKeys,
+        writes.some(({ key }) => key !== undefined),
+      );
     }
-    assert.is(offset, again.count);
-    assert.is(again.endIndex, again.baseIndex + offset - 1);
-    assert.is(again.nextId, again.firstId + offset);
-    assert.is(
-      again.hasKeys,
-      writes.some(({ key }) => key !== undefined),
-    );
-  }
-});
+  },
+);
 
 Batches('a barrier is one entry and holds no message', () => {
   const barrier = aBatch(nothingBefore, e(1, 1), 'barrier');

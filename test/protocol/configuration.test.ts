@@ -124,15 +124,18 @@ Bytes.run();
 
 const Entries = suite('configurations in a log (R26)');
 
-Entries('are decoded from their batch, and the switch to format 2 is an empty entry that format 1 can store (R40)', () => {
-  const [full, empty] = [entry(3, exchange), entry(3, null)];
-  assert.equal([full.version, empty.version], [2, 1]);
-  const read = [full, empty].map((batch) => decodeBatch(batch.bytes));
-  assert.equal(
-    read.map((batch) => batch !== 'malformed' && batch.configuration),
-    [exchange, null],
-  );
-});
+Entries(
+  'are decoded from their batch, and the switch to format 2 is an empty entry that format 1 can store (R40)',
+  () => {
+    const [full, empty] = [entry(3, exchange), entry(3, null)];
+    assert.equal([full.version, empty.version], [2, 1]);
+    const read = [full, empty].map((batch) => decodeBatch(batch.bytes));
+    assert.equal(
+      read.map((batch) => batch !== 'malformed' && batch.configuration),
+      [exchange, null],
+    );
+  },
+);
 
 Entries('apply from when they are appended until they are truncated', () => {
   const roster = new Map([1, 2, 3].map((id) => [id, `disk ${id}`]));

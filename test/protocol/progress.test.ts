@@ -51,29 +51,26 @@ Sending('sends a batch that is larger than the window on its own', () => {
   assert.is(progress.room, windowBytesMin);
 });
 
-Sending(
-  'the window grows while it is full and pings are fast, and shrinks when pings are delayed',
-  () => {
-    const progress = new Progress(1, 0);
-    progress.acknowledged(0, false, 0);
-    let end = 0;
-    const fill = (): void => {
-      while (progress.room > 0) progress.sent(++end, 32 * 1024, 0);
-      progress.acknowledged(end, false, 1);
-    };
-    progress.noteRoundTrip(100);
-    assert.is(progress.room, windowBytesMin, 'it was not full: nothing was learned');
-    for (let i = 0; i < 8; i++) {
-      fill();
-      progress.noteRoundTrip(110);
-    }
-    assert.is(progress.room, 4 * 1024 * 1024);
-    progress.noteRoundTrip(200); // Neither fast nor delayed.
-    assert.is(progress.room, 4 * 1024 * 1024);
-    for (let i = 0; i < 8; i++) progress.noteRoundTrip(300);
-    assert.is(progress.room, windowBytesMin);
-  },
-);
+Sending('the window grows while it is full and pings are fast, and shrinks when pings are delayed', () => {
+  const progress = new Progress(1, 0);
+  progress.acknowledged(0, false, 0);
+  let end = 0;
+  const fill = (): void => {
+    while (progress.room > 0) progress.sent(++end, 32 * 1024, 0);
+    progress.acknowledged(end, false, 1);
+  };
+  progress.noteRoundTrip(100);
+  assert.is(progress.room, windowBytesMin, 'it was not full: nothing was learned');
+  for (let i = 0; i < 8; i++) {
+    fill();
+    progress.noteRoundTrip(110);
+  }
+  assert.is(progress.room, 4 * 1024 * 1024);
+  progress.noteRoundTrip(200); // Neither fast nor delayed.
+  assert.is(progress.room, 4 * 1024 * 1024);
+  for (let i = 0; i < 8; i++) progress.noteRoundTrip(300);
+  assert.is(progress.room, windowBytesMin);
+});
 
 Sending('limits the number of empty frames in flight', () => {
   const progress = new Progress(1, 0);

@@ -183,24 +183,21 @@ Resolving('a write never has two unresolved sends, and no n is used twice', () =
   }
 });
 
-Resolving(
-  'after the log is replaced, keyed writes are resent, and stay unknown if the resend is refused (R36)',
-  () => {
-    const desk = aDesk();
-    const key = { key: 'order 7', bodyHash: Buffer.alloc(16) };
-    const [refused, late, repeated] = [desk.ask({ key }), desk.ask({ key }), desk.ask({ key })];
-    desk.receive({ type: 'log.begun' });
-    desk.advance(0);
-    assert.equal(desk.sends, [1, 2, 3, 4, 5, 6]);
-    desk.no(4, true, 'overloaded');
-    assert.is(refused.outcome, 'OVERLOADED unknown');
-    desk.ok(6);
-    assert.is(repeated.outcome, 'done');
-    desk.no(5, true);
-    desk.lead(null, 0);
-    desk.advance(2000);
-    assert.is(late.outcome, 'NO_LEADER unknown');
-  },
-);
+Resolving('after the log is replaced, keyed writes are resent, and stay unknown if the resend is refused (R36)', () => {
+  const desk = aDesk();
+  const key = { key: 'order 7', bodyHash: Buffer.alloc(16) };
+  const [refused, late, repeated] = [desk.ask({ key }), desk.ask({ key }), desk.ask({ key })];
+  desk.receive({ type: 'log.begun' });
+  desk.advance(0);
+  assert.equal(desk.sends, [1, 2, 3, 4, 5, 6]);
+  desk.no(4, true, 'overloaded');
+  assert.is(refused.outcome, 'OVERLOADED unknown');
+  desk.ok(6);
+  assert.is(repeated.outcome, 'done');
+  desk.no(5, true);
+  desk.lead(null, 0);
+  desk.advance(2000);
+  assert.is(late.outcome, 'NO_LEADER unknown');
+});
 
 Resolving.run();

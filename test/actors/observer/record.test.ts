@@ -113,32 +113,35 @@ Recording('counts actor events only while a viewer wants them', () => {
   assert.is(counts.delivered, null);
 });
 
-Recording('records the state changes of a statechart and their events, however many other events come in between', () => {
-  const machine = createMachine({
-    id: 'door',
-    initial: 'shut',
-    on: { knock: {}, lock: '.shut' },
-    states: { shut: { on: { push: 'open' } }, open: { initial: 'ajar', states: { ajar: {} }, on: { push: 'shut' } } },
-  });
-  const world = new ObserverWorld();
-  world.want(everything);
-  const { counts } = world.record;
-  let snapshot = getInitialSnapshot(machine);
-  for (const type of ['knock', 'push', ...Array(50).fill('knock'), 'push', 'push', 'lock', 'lock']) {
-    const before = snapshot;
-    [snapshot] = transition(machine, snapshot, { type });
-    counts.delivered?.({ from: null, to: 'door', event: { type }, before, after: snapshot, waiting: 0 });
-  }
-  assert.equal(
-    counts.of('door').changes?.map(({ from, to, event, times }) => [from, to, event, times]),
-    [
-      ['door.open.ajar', 'door.shut', 'push', 1],
-      ['door.shut', 'door.open.ajar', 'push', 2],
-      ['door.open.ajar', 'door.shut', 'lock', 1],
-    ],
-  );
-  assert.is(counts.of('clock').changes, undefined, 'a service has no states');
-});
+Recording(
+  'records the state changes of a statechart and their events, however many other events come in between',
+  () => {
+    const machine = createMachine({
+      id: 'door',
+      initial: 'shut',
+      on: { knock: {}, lock: '.shut' },
+      states: { shut: { on: { push: 'open' } }, open: { initial: 'ajar', states: { ajar: {} }, on: { push: 'shut' } } },
+    });
+    const world = new ObserverWorld();
+    world.want(everything);
+    const { counts } = world.record;
+    let snapshot = getInitialSnapshot(machine);
+    for (const type of ['knock', 'push', ...Array(50).fill('knock'), 'push', 'push', 'lock', 'lock']) {
+      const before = snapshot;
+      [snapshot] = transition(machine, snapshot, { type });
+      counts.delivered?.({ from: null, to: 'door', event: { type }, before, after: snapshot, waiting: 0 });
+    }
+    assert.equal(
+      counts.of('door').changes?.map(({ from, to, event, times }) => [from, to, event, times]),
+      [
+        ['door.open.ajar', 'door.shut', 'push', 1],
+        ['door.shut', 'door.open.ajar', 'push', 2],
+        ['door.open.ajar', 'door.shut', 'lock', 1],
+      ],
+    );
+    assert.is(counts.of('clock').changes, undefined, 'a service has no states');
+  },
+);
 
 // ------------------------------------------------------------------------------------------------------------- trace
 

@@ -86,61 +86,64 @@ Leading('does not count a learner (R-D3)', () => {
   assert.is(world.log.commit, 1);
 });
 
-Leading('once a batch is on its own disk, tells each follower that it is committed as soon as they have it (R8a)', () => {
-  const world = aLeader();
-  const toldTo = (peer: NodeId): number[] => world.ear.framesOf('append', peer).map(({ commit }) => commit);
-  world.ack(2, e1, 1);
-  world.ack(3, e1, 1);
-  world.turn();
-  world.forget();
-  forward(world, 2, { n: 5 });
-  world.turn();
-  assert.equal([toldTo(2), toldTo(3)], [[1], [1]], 'nothing ahead of its own disk');
-  world.forget();
-  world.persist();
-  assert.equal([toldTo(2), toldTo(3)], [[2], [2]]);
-  world.forget();
-  world.ack(2, e1, 2);
-  assert.equal(world.ear.framesOf('forwardOk', 2), [], 'it finds its write in its own log');
-  world.turn(1);
-  assert.equal([toldTo(2), toldTo(3)], [[], []], 'each once');
-
-  forward(world, 2, { n: 6 });
-  world.persist();
-  world.ack(3, e1, 3);
-  assert.is(world.ear.framesOf('forwardOk', 2).length, 1, 'its own disk is slow');
-});
-
-Leading('sends only the real commit index to a learner, or to a follower that has not acknowledged anything (R8a)', () => {
-  const world = aLeader();
-  world.ack(2, e1, 1, { learner: true });
-  world.disconnect(3);
-  world.connect(3);
-  world.forget();
-  for (const peer of [2, 3]) forward(world, peer, { n: 5 });
-  world.persist();
-  world.turn();
-  const frames = [2, 3].flatMap((peer) => world.ear.framesOf('append', peer));
-  assert.ok(frames.length > 0);
-  for (const { commit } of frames) assert.is(commit, 1);
-});
-
 Leading(
-  'sends no early commit index before its barrier is committed, or older entries could commit (R8a)',
+  'once a batch is on its own disk, tells each follower that it is committed as soon as they have it (R8a)',
   () => {
-    const epoch = e(4, 1);
-    const world = anElected({ batches: aLogOf([e1, 0], [e1, 1]), commit: 1 }, epoch);
-    world.ack(2, epoch, 2);
+    const world = aLeader();
+    const toldTo = (peer: NodeId): number[] => world.ear.framesOf('append', peer).map(({ commit }) => commit);
+    world.ack(2, e1, 1);
+    world.ack(3, e1, 1);
+    world.turn();
+    world.forget();
+    forward(world, 2, { n: 5 });
+    world.turn();
+    assert.equal([toldTo(2), toldTo(3)], [[1], [1]], 'nothing ahead of its own disk');
     world.forget();
     world.persist();
-    forward(world, 2, { n: 5 }, epoch);
+    assert.equal([toldTo(2), toldTo(3)], [[2], [2]]);
+    world.forget();
+    world.ack(2, e1, 2);
+    assert.equal(world.ear.framesOf('forwardOk', 2), [], 'it finds its write in its own log');
+    world.turn(1);
+    assert.equal([toldTo(2), toldTo(3)], [[], []], 'each once');
+
+    forward(world, 2, { n: 6 });
     world.persist();
-    const told = (): number[] => world.ear.framesOf('append', 2).map(({ commit }) => commit);
-    assert.equal([...new Set(told())], [1], 'it would commit entry 2, which a later leader may not have (figure 8)');
-    world.ack(2, epoch, 3);
-    assert.is(told().at(-1), 4);
+    world.ack(3, e1, 3);
+    assert.is(world.ear.framesOf('forwardOk', 2).length, 1, 'its own disk is slow');
   },
 );
+
+Leading(
+  'sends only the real commit index to a learner, or to a follower that has not acknowledged anything (R8a)',
+  () => {
+    const world = aLeader();
+    world.ack(2, e1, 1, { learner: true });
+    world.disconnect(3);
+    world.connect(3);
+    world.forget();
+    for (const peer of [2, 3]) forward(world, peer, { n: 5 });
+    world.persist();
+    world.turn();
+    const frames = [2, 3].flatMap((peer) => world.ear.framesOf('append', peer));
+    assert.ok(frames.length > 0);
+    for (const { commit } of frames) assert.is(commit, 1);
+  },
+);
+
+Leading('sends no early commit index before its barrier is committed, or older entries could commit (R8a)', () => {
+  const epoch = e(4, 1);
+  const world = anElected({ batches: aLogOf([e1, 0], [e1, 1]), commit: 1 }, epoch);
+  world.ack(2, epoch, 2);
+  world.forget();
+  world.persist();
+  forward(world, 2, { n: 5 }, epoch);
+  world.persist();
+  const told = (): number[] => world.ear.framesOf('append', 2).map(({ commit }) => commit);
+  assert.equal([...new Set(told())], [1], 'it would commit entry 2, which a later leader may not have (figure 8)');
+  world.ack(2, epoch, 3);
+  assert.is(told().at(-1), 4);
+});
 
 Leading('answers a write when it is committed, with ids and Lamport times (R10)', () => {
   const world = aLeader();

@@ -54,19 +54,22 @@ function someFrames(dice: SeededDice): Buffer[] {
   ]);
 }
 
-Frames('give the same result as ws when whole, fragmented, invalid or sent after close, however they are split', async () => {
-  let count = 0;
-  for (let seed = 0; seed < 300; seed++) {
-    const dice = new SeededDice(`frames ${seed}`);
-    const frames = Array.from({ length: 12 }, () => someFrames(dice)).flat();
-    const all = Buffer.concat(frames);
-    const cuts = [0, ...Array.from({ length: dice.int(12) }, () => dice.int(all.length))].sort((a, b) => a - b);
-    const pieces = dice.chance(0.3) ? frames : cuts.map((at, i) => all.subarray(at, cuts[i + 1]));
-    const heard = await heardOf(pieces, true);
-    assert.equal(heard, await heardOf(pieces, false), `seed ${seed}`);
-    count += heard.length;
-  }
-  assert.ok(count > 2000);
-});
+Frames(
+  'give the same result as ws when whole, fragmented, invalid or sent after close, however they are split',
+  async () => {
+    let count = 0;
+    for (let seed = 0; seed < 300; seed++) {
+      const dice = new SeededDice(`frames ${seed}`);
+      const frames = Array.from({ length: 12 }, () => someFrames(dice)).flat();
+      const all = Buffer.concat(frames);
+      const cuts = [0, ...Array.from({ length: dice.int(12) }, () => dice.int(all.length))].sort((a, b) => a - b);
+      const pieces = dice.chance(0.3) ? frames : cuts.map((at, i) => all.subarray(at, cuts[i + 1]));
+      const heard = await heardOf(pieces, true);
+      assert.equal(heard, await heardOf(pieces, false), `seed ${seed}`);
+      count += heard.length;
+    }
+    assert.ok(count > 2000);
+  },
+);
 
 Frames.run();

@@ -282,37 +282,40 @@ Door('closes with 1001 when the node stops, and records chart points even withou
   await later.ends();
   await stopped;
 });
-Door('records only measured latencies: the leader measures them, and shares them while a viewer is watching', async () => {
-  const { anHttpWorld } = await import('../../support/httpWorld.ts');
-  const world = await anHttpWorld();
-  const { node } = world;
-  node.metricsPatch = { averageLatencyMs: 0, p95LatencyMs: 0 };
-  /** Polls until the history has more than `count` points. */
-  const pointsBehind = async (count: number) => {
-    for (;;) {
-      const client = await new LiveClient(world.port).opened();
-      client.hangUp();
-      const points = client.hello?.history.points ?? [];
-      if (points.length > count) return points;
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
-  };
-  const idle = await pointsBehind(0);
-  assert.equal(idle[0]?.slice(1), [10, null, null], 'it leads, and nothing went in');
-  node.statusPatch = { leaderId: 8002 };
-  const away = await pointsBehind(idle.length);
-  assert.equal(away.at(-1)?.slice(1), [10, null, null], 'nobody looks');
-  const client = (await new LiveClient(world.port).opened()).want();
-  await until(() => node.watchers.size === 1, 'a watch');
-  const metrics = { ...aView().metrics, averageMs: 1.25, p95Ms: 4 };
-  let seq = 0;
-  const showing = setInterval(() => node.show(seen(aView({ node: 8002, seq: ++seq, metrics }))), 50);
-  // Connecting and showing may have taken a second or two. The second point after this one surely covers a watched period.
-  const since = await pointsBehind(0);
-  const watched = await pointsBehind(since.length + 1);
-  clearInterval(showing);
-  assert.equal(watched.at(-1)?.slice(1), [10, 1.25, 4]);
-  client.hangUp();
-  await world.stop();
-});
+Door(
+  'records only measured latencies: the leader measures them, and shares them while a viewer is watching',
+  async () => {
+    const { anHttpWorld } = await import('../../support/httpWorld.ts');
+    const world = await anHttpWorld();
+    const { node } = world;
+    node.metricsPatch = { averageLatencyMs: 0, p95LatencyMs: 0 };
+    /** Polls until the history has more than `count` points. */
+    const pointsBehind = async (count: number) => {
+      for (;;) {
+        const client = await new LiveClient(world.port).opened();
+        client.hangUp();
+        const points = client.hello?.history.points ?? [];
+        if (points.length > count) return points;
+        await new Promise((resolve) => setTimeout(resolve, 200));
+      }
+    };
+    const idle = await pointsBehind(0);
+    assert.equal(idle[0]?.slice(1), [10, null, null], 'it leads, and nothing went in');
+    node.statusPatch = { leaderId: 8002 };
+    const away = await pointsBehind(idle.length);
+    assert.equal(away.at(-1)?.slice(1), [10, null, null], 'nobody looks');
+    const client = (await new LiveClient(world.port).opened()).want();
+    await until(() => node.watchers.size === 1, 'a watch');
+    const metrics = { ...aView().metrics, averageMs: 1.25, p95Ms: 4 };
+    let seq = 0;
+    const showing = setInterval(() => node.show(seen(aView({ node: 8002, seq: ++seq, metrics }))), 50);
+    // Connecting and showing may have taken a second or two. The second point after this one surely covers a watched period.
+    const since = await pointsBehind(0);
+    const watched = await pointsBehind(since.length + 1);
+    clearInterval(showing);
+    assert.equal(watched.at(-1)?.slice(1), [10, 1.25, 4]);
+    client.hangUp();
+    await world.stop();
+  },
+);
 Door.run();

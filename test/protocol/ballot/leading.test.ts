@@ -40,17 +40,20 @@ Leaders('a leader does not step down during its first TS, or right after it was 
   assert.ok(asleep.lostQuorum(5000 + asleep.timing.heartbeatMs));
 });
 
-Leaders('a leader renews its epoch only if it has led for TS, has a quorum, and the higher epoch has no leader (R18)', () => {
-  const ballot = aLeader();
-  const higher = nextEpoch(3, ballot.promised);
-  const later = 1000 + TS;
-  see(ballot, later);
-  assert.ok(ballot.mustRenew(higher, 0, later));
-  assert.not.ok(ballot.mustRenew(ballot.promised, 0, later));
-  assert.not.ok(ballot.mustRenew(higher, higher, later));
-  assert.not.ok(ballot.mustRenew(higher, 0, later - 1));
-  assert.not.ok(ballot.mustRenew(higher, 0, later + TS + 1), 'nobody has answered');
-});
+Leaders(
+  'a leader renews its epoch only if it has led for TS, has a quorum, and the higher epoch has no leader (R18)',
+  () => {
+    const ballot = aLeader();
+    const higher = nextEpoch(3, ballot.promised);
+    const later = 1000 + TS;
+    see(ballot, later);
+    assert.ok(ballot.mustRenew(higher, 0, later));
+    assert.not.ok(ballot.mustRenew(ballot.promised, 0, later));
+    assert.not.ok(ballot.mustRenew(higher, higher, later));
+    assert.not.ok(ballot.mustRenew(higher, 0, later - 1));
+    assert.not.ok(ballot.mustRenew(higher, 0, later + TS + 1), 'nobody has answered');
+  },
+);
 
 Leaders('a ping identifies a leader only if it is another node and its epoch is at least the promised one', () => {
   const ballot = aBallot({ promised: e(2, 1) });

@@ -39,24 +39,21 @@ Starts('a node probes only if it has a quorum, is bound, is undamaged and is not
   assert.not.ok(led.mayProbe(TS + 1));
 });
 
-Starts(
-  'a node does not probe before it has measured round trips to a majority, or it would time out too early',
-  () => {
-    const ballot = aBallot({ self: 3 });
-    for (const peer of [1, 2]) ballot.pinged(peer, aPing(), TS, TS);
-    ballot.retime();
-    assert.ok(ballot.quorumConnected(TS));
-    assert.not.ok(ballot.mayProbe(TS));
-    ballot.noteRtt(2, 252, TS);
-    assert.not.ok(ballot.mayProbe(TS), 'its waits do not follow yet');
-    ballot.retime();
-    assert.ok(ballot.mayProbe(TS) && ballot.timing.probingMs > 252);
-    // When this side closes a connection, it forgets the round trips, but the peer still counts as up.
-    ballot.forgetRtt(2);
-    ballot.retime();
-    assert.not.ok(ballot.mayProbe(TS));
-  },
-);
+Starts('a node does not probe before it has measured round trips to a majority, or it would time out too early', () => {
+  const ballot = aBallot({ self: 3 });
+  for (const peer of [1, 2]) ballot.pinged(peer, aPing(), TS, TS);
+  ballot.retime();
+  assert.ok(ballot.quorumConnected(TS));
+  assert.not.ok(ballot.mayProbe(TS));
+  ballot.noteRtt(2, 252, TS);
+  assert.not.ok(ballot.mayProbe(TS), 'its waits do not follow yet');
+  ballot.retime();
+  assert.ok(ballot.mayProbe(TS) && ballot.timing.probingMs > 252);
+  // When this side closes a connection, it forgets the round trips, but the peer still counts as up.
+  ballot.forgetRtt(2);
+  ballot.retime();
+  assert.not.ok(ballot.mayProbe(TS));
+});
 
 Starts(
   'the first candidate of a new cluster waits for a higher node, even one that is up but has no quorum yet',
@@ -147,19 +144,16 @@ Starts('a grey node waits an extra n·D, and stays grey for longer each time (R2
   assert.not.equal(ballot.unelectable(late + 10 * TS), 'grey');
 });
 
-Starts(
-  'a node with a full disk lets others go first, and does not run while a promise waits for space (R18)',
-  () => {
-    const ballot = aBallot({ self: 3, voters: [3] });
-    ballot.diskFull = true;
-    assert.is(ballot.probeAt(0), TS + D);
-    assert.ok(ballot.mayProbe(10_000));
-    const epoch = ballot.openEpoch();
-    assert.not.ok(ballot.mayProbe(10_000));
-    ballot.notePromised(epoch, 5);
-    assert.ok(ballot.mayProbe(10_000));
-  },
-);
+Starts('a node with a full disk lets others go first, and does not run while a promise waits for space (R18)', () => {
+  const ballot = aBallot({ self: 3, voters: [3] });
+  ballot.diskFull = true;
+  assert.is(ballot.probeAt(0), TS + D);
+  assert.ok(ballot.mayProbe(10_000));
+  const epoch = ballot.openEpoch();
+  assert.not.ok(ballot.mayProbe(10_000));
+  ballot.notePromised(epoch, 5);
+  assert.ok(ballot.mayProbe(10_000));
+});
 
 Starts('binding to a cluster restarts the boot grace period, but only once (R25)', () => {
   const ballot = aBallot({ self: 3, bound: false });
