@@ -1,35 +1,35 @@
-/** Whether this page may ask at all: where every call needs the API token, a person shows it once (http/door/access.ts). */
+/** Signs the page in. If the node requires a token for all calls, the user enters it once (http/door/access.ts). */
 
 import { signal } from '@preact/signals';
 import { basePath } from './basePath.ts';
 import { isObject } from './json.ts';
 
-/** True while the node wants the token before it shows anything. */
+/** True while the node requires a token before it shows anything. */
 export const isShut = signal(false);
 
-/** The name of a token that was shown, but may not read what a page needs. */
+/** The name of the signed-in token, if it lacks the right to read. */
 export const mayNotRead = signal<string | null>(null);
 
-/** How often the token was right: an answer to what was asked before is not about now. */
+/** Counts successful sign-ins, so that we can ignore a response to a request made before the latest one. */
 let opened = 0;
 
-/** A WebSocket that was refused does not say why; this does. No answer says nothing. */
+/** Checks whether the page must sign in, since a refused WebSocket gives no reason. If the check fails, nothing changes. */
 export async function lookForLock(): Promise<void> {
   const before = opened;
   try {
     const said: unknown = await (await fetch(`${basePath}/session`)).json();
     if (before !== opened || !isObject(said)) return;
     const { token_for: tokenFor, signed_in: isKnown, may, name } = said;
-    // Releases before 0.6.0 do not say what a token may do: everything.
+    // Older releases do not list rights, because their token may do everything.
     const lacksRight = tokenFor === 'all' && isKnown === true && Array.isArray(may) && !may.includes('read');
     mayNotRead.value = lacksRight ? String(name) : null;
     isShut.value = lacksRight || (tokenFor === 'all' && isKnown === false);
   } catch {
-    // The node is away: the header says so.
+    // The node is unreachable, which the header already shows.
   }
 }
 
-/** The token goes out once; a cookie that no script can read stands for it then. */
+/** Sends the token once, in exchange for an HttpOnly session cookie. */
 export async function showToken(token: string): Promise<'in' | 'wrong' | 'silent'> {
   try {
     const { ok } = await fetch(`${basePath}/session`, {

@@ -1,13 +1,13 @@
-/** What stands behind # in the address: the page, and a place in it. */
+/** Parses the URL fragment into a page and a place within that page. */
 import { computed, signal } from '@preact/signals';
 
 export const routes = ['overview', 'incidents', 'network', 'cluster', 'trace', 'actors'] as const;
 export type Route = (typeof routes)[number];
 
-/** Links of earlier releases. */
+/** Redirects for links from earlier releases. */
 const moved: Readonly<Record<string, string>> = { '#network/timeline': '#incidents' };
 const hashNow = (): string => moved[location.hash] ?? location.hash;
-/** #trace/8002:1043 -> trace, and 8002:1043 for the page itself. */
+/** #trace/8002:1043 has the route `trace` and the place `8002:1043`, which the page interprets. */
 const hash = signal(hashNow());
 addEventListener('hashchange', () => {
   hash.value = hashNow();

@@ -1,6 +1,6 @@
 /**
- * What the live region says to those who do not see the page: leader, nodes, violations, the connection. Never figures.
- * Pure: it compares two pictures of the same cluster.
+ * Announcements for screen readers (the ARIA live region): changes of leader, nodes, violations and the connection, but never
+ * metrics. Pure: it compares two snapshots of the cluster.
  */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { Member } from './cluster.ts';
@@ -9,7 +9,7 @@ import type { Words } from './words.ts';
 
 export interface Picture {
   readonly connection: Connection['kind'];
-  /** Undefined: not told yet. */
+  /** Undefined until the node has reported. */
   readonly leader: NodeId | null | undefined;
   readonly unheard: readonly NodeId[];
   readonly violations: number;

@@ -1,6 +1,6 @@
 /**
- * Messages that the feed does not tell of, because they were there before anybody looked: the newest are read once after
- * each greeting, older ones when somebody scrolls back or searches, by GET /messages like any client.
+ * Fetches messages that the feed does not deliver because they predate the subscription. It uses GET /messages like any client:
+ * the newest messages once after each hello, and older ones when the user scrolls back or searches.
  */
 
 import type { MessageView } from '../actors/observation.ts';
@@ -10,14 +10,14 @@ import { Missing } from './missing.ts';
 import { judged } from './rings.ts';
 
 export const backlogRows = 100;
-/** Of one answer; more is asked for again, from where it ended. */
+/** The most that we read of one response. The rest is fetched with another request. */
 const bytesMost = 512 * 1024;
-/** As much as the feed shows of a message. */
+/** The feed truncates messages to the same length. */
 const shownCharacters = 200;
 
 const numberOf = (value: unknown): number => (typeof value === 'number' ? value : 0);
 
-/** One line of NDJSON; null for what is no message. */
+/** Parses one line of NDJSON. Returns null if it is not a message. */
 export function messageOf(line: string): MessageView | null {
   let said: unknown;
   try {
@@ -38,7 +38,7 @@ export function messageOf(line: string): MessageView | null {
   };
 }
 
-/** The whole lines that came before the end or the bound; at least two, however long they are: one may be known already. */
+/** Reads whole lines up to the size limit, but at least two however long they are, because the first may be known already. */
 async function linesOf(response: Response): Promise<readonly string[]> {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let text = '';
@@ -67,12 +67,12 @@ async function readBy(place: string): Promise<readonly MessageView[]> {
   return (await linesOf(response)).flatMap((line) => messageOf(line) ?? []);
 }
 
-/** Whether the first is a violation shows only beside the one in front of it: that is read too, and left out. */
+/** Detecting a violation needs the previous message, so we read one more and then drop it. */
 const inFrontOf = (after: number): number => Math.max(0, after - 1);
 const judgedAfter = (after: number, rows: readonly MessageView[]): readonly MessageView[] =>
   judged(rows).filter(({ id }) => id > after);
 
-/** What does not come is no harm. Just behind a rescue there may be nothing yet: then it is the end of what was left. */
+/** Failures are harmless and ignored. Just after a rescue the range may be a gap; we then read the last surviving messages. */
 export const readBacklog = (after: number): Promise<readonly MessageView[]> =>
   read(inFrontOf(after), backlogRows + 1)
     .then((rows) => judgedAfter(after, rows))
@@ -80,8 +80,8 @@ export const readBacklog = (after: number): Promise<readonly MessageView[]> =>
     .catch(() => []);
 
 /**
- * All messages with ids in (after, upTo], oldest first; rejects when the node does not give them, and with `Missing` where the log
- * has none of them.
+ * Reads all messages with ids in (after, upTo], oldest first. Rejects if the request fails, and with `Missing` if the range ends
+ * in a gap of the log.
  */
 export async function readRange(after: number, upTo: number): Promise<readonly MessageView[]> {
   const rows: MessageView[] = [];
@@ -102,7 +102,7 @@ export async function readRange(after: number, upTo: number): Promise<readonly M
   return judgedAfter(after, rows);
 }
 
-/** After which id to read, or null when the rows are up to date. */
+/** The id after which to read, or null if the rows are up to date. */
 export function backlogAfter(lastId: number, newestShown: number): number | null {
   if (lastId <= newestShown) return null;
   return Math.max(newestShown, lastId - backlogRows);

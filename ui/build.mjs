@@ -1,12 +1,12 @@
 /**
- * Builds the dashboard: `ui/` -> `dist/ui/` (or the folder that is given), as a node serves it.
+ * Builds the dashboard from `ui/` into `dist/ui/` (or a given directory), in the form in which a node serves it.
  *
- *   index.html          served at /dashboard, never kept by the browser
- *   assets/name-HASH.*  served at /dashboard/assets/, may be kept for ever: another content has another name
+ *   index.html          served at /dashboard, revalidated on every load
+ *   assets/name-HASH.*  served at /dashboard/assets/, cached forever because the name changes with the content
  *   icon.svg            served at /dashboard/icon.svg
  *
- * Plain JavaScript: it runs before anything else is built. Each page of the dashboard is a chunk of its own, loaded when it
- * is first shown. The files of the build before are removed, other files in the folder are not touched.
+ * This is plain JavaScript because it runs before anything is compiled. Each page is a separate chunk, loaded when it is first
+ * shown. The previous build's files are removed; other files in the directory are left alone.
  */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -26,7 +26,7 @@ export async function buildPage(out) {
     bundle: true,
     splitting: true,
     format: 'esm',
-    target: ['chrome123', 'firefox128', 'safari17.5'], // The first ones with light-dark() and @property.
+    target: ['chrome123', 'firefox128', 'safari17.5'], // The first versions with light-dark() and @property.
     jsx: 'automatic',
     jsxImportSource: 'preact',
     minify: true,
@@ -37,7 +37,7 @@ export async function buildPage(out) {
   });
   const made = Object.entries(metafile.outputs);
   const nameOf = (source) => basename(made.find(([, { entryPoint }]) => entryPoint === source)?.[0] ?? '');
-  // All at once, not one round trip after the other.
+  // Preload the entry point's imports in parallel, to save round trips.
   const parts = made
     .filter(([, { entryPoint }]) => entryPoint === 'main.tsx')
     .flatMap(([, { imports }]) => imports.filter(({ kind }) => kind === 'import-statement'))

@@ -1,8 +1,8 @@
 /**
- * What follows from the views of the nodes: who is heard, who leads, whether they agree. Pure.
+ * Derives the cluster's state from the nodes' views: which nodes are reachable, which one leads, and whether they agree. Pure.
  *
- * C1. All is as the serving node knows it. Whom it does not hear may live, and lead: others may hear it, and say so. Whether
- *     a node is dead nobody can know from outside.
+ * Everything is from the serving node's perspective. A node that it cannot reach may still be running and even leading, and other
+ * nodes may report that they reach it. An observer can never be sure that a node is dead.
  */
 
 import type { StoryView } from '../actors/observation.ts';
@@ -11,42 +11,42 @@ import type { Role } from '../actors/status.ts';
 import type { LiveView } from '../http/live/protocol.ts';
 import { oldViewMs, type SeenNode } from './state.ts';
 
-/** A node that stands still is missed by all, but not by all at once: what others said so soon after its last word is no proof. */
+/** Peers notice a stalled node at different times, so a report that it is up only counts this long after its last view. */
 const provenMs = 2000;
 const idsInEpoch = 65_536;
 
-/** `unheard`: the serving node does not hear it any more. `unknown`: it has not heard it yet. */
+/** `unheard`: the serving node has lost contact with it. `unknown`: the serving node has not heard from it yet. */
 export type Standing = Role | 'copying' | 'unheard' | 'unknown';
 
 export interface Facts {
   readonly self: NodeId;
-  /** Whom the serving node began with: they count until its first view. */
+  /** The voters that the serving node started with. They are used until its first view arrives. */
   readonly voters: readonly NodeId[];
   readonly nodes: ReadonlyMap<NodeId, SeenNode>;
-  /** When the feed spoke last: while it is silent nobody grows old. */
+  /** When the feed last delivered a message. Views do not age while the feed is silent. */
   readonly asOfMs: number;
-  /** Since when it speaks without a break: who was not listened to was not silent. */
+  /** Since when the feed has run without a gap. A node does not count as silent for time in which we were not listening. */
   readonly sinceMs: number;
 }
 export interface Member {
   readonly node: NodeId;
   readonly standing: Standing;
-  /** The last one; of a node that is not heard it tells how things were. */
+  /** The latest view. For an unreachable node it is out of date. */
   readonly view: LiveView | null;
   readonly madeAtMs: number | null;
-  /** Other nodes that hear it now, by their own word. */
+  /** The other nodes that report that they currently reach it. */
   readonly heardBy: readonly NodeId[];
 }
 
-/** Rounds count from 1, and are what people call an epoch; the id of its owner is said beside it. */
+/** The round, counted from 1, is what the dashboard shows as the epoch. The id of the epoch's owner is shown separately. */
 export const roundOf = (epoch: Epoch): number => Math.floor(epoch / idsInEpoch);
 export const ownerOf = (epoch: Epoch): NodeId => epoch % idsInEpoch;
 
-/** Who does not vote follows, too, but nothing hangs on it. */
+/** A follower that does not vote is shown as a learner (`copying`). */
 export const standingOf = ({ role, trouble }: LiveView['status']): Standing =>
   role === 'follower' && (trouble === 'NOT_A_VOTER' || trouble === 'IDENTITY_LOST') ? 'copying' : role;
 
-/** All that the serving node knows: who votes, and behind them who only copies the log. */
+/** All nodes that the serving node knows: first the voters, then the learners. */
 export function membersOf(facts: Facts): readonly Member[] {
   const all = allOf(facts);
   const heard = all.filter(isHeard);
@@ -88,7 +88,7 @@ export interface Opinion {
   readonly epoch: Epoch;
 }
 const opinionOf = (node: NodeId, { status: { leader, epoch } }: LiveView): Opinion => ({ node, leader, epoch });
-/** What those who can be heard say; empty where they agree, or where only one speaks. Who knows no leader contradicts nobody. */
+/** The opinions of all reachable nodes, if they name different leaders; otherwise empty. Knowing no leader is not a conflict. */
 export function disagreement(members: readonly Member[]): readonly Opinion[] {
   const opinions = members.flatMap((member) =>
     isHeard(member) && member.view !== null ? [opinionOf(member.node, member.view)] : [],
@@ -98,8 +98,8 @@ export function disagreement(members: readonly Member[]): readonly Opinion[] {
 }
 
 /**
- * Since when a node knows no leader, by its own clock: since it lost the last one, at the latest since it began. Null while it
- * knows one.
+ * Since when a node has been without a leader, by its own clock: since it lost the last one, or else since it started. Null while
+ * it has a leader.
  */
 export function leaderlessSince(story: readonly StoryView[], { wallMs, status }: LiveView): number | null {
   if (status.leader !== null) return null;
@@ -107,7 +107,7 @@ export function leaderlessSince(story: readonly StoryView[], { wallMs, status }:
   return Math.max(lost?.wallMs ?? 0, wallMs - status.uptimeSeconds * 1000);
 }
 
-/** Who leads by the word of others, where the serving node knows nobody: the newest one that they name. */
+/** The leader with the highest epoch that other nodes report, for when the serving node knows of none. */
 export function leaderByOthers(members: readonly Member[], self: NodeId): Opinion | undefined {
   return members
     .flatMap((member) =>

@@ -1,4 +1,4 @@
-/** Gives the reader a file. */
+/** Saves text as a file through the browser's download mechanism. */
 export function download(name: string, type: string, text: string): void {
   const url = URL.createObjectURL(new Blob([text], { type }));
   const link = document.createElement('a');

@@ -1,19 +1,20 @@
 /**
- * The connection of this page with its node: the WebSocket `/live` (http/live/protocol.ts), held for ever.
+ * The page's connection to its node: the WebSocket `/live` (http/live/protocol.ts), which reconnects indefinitely.
  *
  *   connecting --hello--> live --no tick for 3 s--> stale --tick--> live
  *       |                   +----------closed---------+
  *       +------closed------>+                         v
  *                           reconnecting --hello--> live          any --hello of another version--> mismatch, for good
  *
- * F1. Who waits longer each time does so by chance too: a node that comes back is not met by all its pages at once.
- * F2. A hidden page wants nothing, and is not called stale for getting nothing.
- * F3. A socket that says nothing for long although something is wanted is given up: it may be dead without knowing.
- * Outside it meets the world by ports only, so that tests turn its clock.
+ * - Reconnects use exponential backoff with jitter, so that a restarted node is not hit by all its pages at once.
+ * - A hidden page subscribes to nothing, so silence does not make it stale.
+ * - A socket that stays silent for long despite a subscription is abandoned, because it may be half-open.
+ *
+ * All I/O goes through ports, so that tests can control the clock.
  */
 import type { liveVersion, ToClient, Want } from '../http/live/protocol.ts';
 
-/** Does not compile when the node has moved on to another version. */
+/** This stops compiling when the server moves to another protocol version. */
 export const understoodVersion: typeof liveVersion = 4;
 
 export const firstRetryMs = 250;
@@ -35,15 +36,15 @@ export interface FeedSocket {
 export interface SocketListener {
   opened(): void;
   received(text: string): void;
-  /** Once, whatever ended it; also what never opened. */
+  /** Called once, for any reason, even if the socket never opened. */
   closed(): void;
 }
 export interface FeedPorts {
   open(listener: SocketListener): FeedSocket;
   now(): number;
-  /** 0 to 1. */
+  /** A random number from 0 to 1. */
   dice(): number;
-  /** Returns what takes it back. */
+  /** Returns a function that cancels the task. */
   later(delayMs: number, task: () => void): () => void;
 }
 export interface FeedListener {
@@ -58,7 +59,7 @@ export class Feed {
   readonly #listener: FeedListener;
   #connection: Connection;
   #socket: FeedSocket | undefined;
-  /** Calls of an older socket are nobody's. */
+  /** The current socket's generation. Callbacks from older sockets are ignored. */
   #life = 0;
   #attempt = 0;
   #greeted = false;
@@ -79,19 +80,19 @@ export class Feed {
     this.#dial();
   }
 
-  /** What the page shows now; said again to each new connection. */
+  /** Sets the subscription, which is sent again on each new connection. */
   want(want: Omit<Want, 'type'>): void {
     this.#want = { type: 'want', ...want };
     this.#sayWant();
   }
 
-  /** F2. */
+  /** Suspends the subscription while the page is hidden. */
   hide(hidden: boolean): void {
     if (this.#hidden === hidden) return;
     this.#hidden = hidden;
     this.#heardAtMs = this.#ports.now();
     this.#sayWant();
-    if (!hidden && this.#connection.kind === 'reconnecting') this.#dial(); // Somebody looks again: at once.
+    if (!hidden && this.#connection.kind === 'reconnecting') this.#dial(); // The page is visible again, so retry at once.
   }
 
   retryNow(): void {
@@ -115,7 +116,7 @@ export class Feed {
     this.#greeted = false;
     this.#heardAtMs = this.#ports.now();
     this.#socket = this.#ports.open({
-      opened: () => undefined, // Only the greeting proves that a node is there.
+      opened: () => undefined, // Only the hello proves that a node is there.
       received: (text) => {
         if (isCurrent()) this.#receive(text);
       },
@@ -156,19 +157,19 @@ export class Feed {
     this.#abandon();
     this.#cancelWatch?.();
     const longest = Math.min(lastRetryMs, firstRetryMs * 2 ** this.#attempt);
-    const delayMs = longest * (0.5 + 0.5 * this.#ports.dice()); // F1.
+    const delayMs = longest * (0.5 + 0.5 * this.#ports.dice()); // Jitter.
     this.#attempt++;
     this.#become({ kind: 'reconnecting', attempt: this.#attempt, nextAtMs: this.#ports.now() + delayMs });
     this.#cancelRetry = this.#ports.later(delayMs, () => this.#dial());
   }
 
-  /** Looks at the silence; the answer is the same however often it looks. */
+  /** Checks periodically how long the socket has been silent. The check is idempotent. */
   #watch(): void {
     this.#cancelWatch?.();
     this.#cancelWatch = this.#ports.later(500, () => {
       const silentMs = this.#ports.now() - this.#heardAtMs;
       const isAwaited = !this.#greeted || (!this.#hidden && this.#want.everyMs > 0);
-      if (isAwaited && silentMs >= giveUpAfterMs) return this.#lose(); // F3.
+      if (isAwaited && silentMs >= giveUpAfterMs) return this.#lose(); // The socket may be half-open.
       if (isAwaited && silentMs >= staleAfterMs && this.#connection.kind === 'live') {
         this.#become({ kind: 'stale', sinceMs: this.#heardAtMs });
       }

@@ -1,26 +1,26 @@
 /**
- * Numbers, times and durations as the reader writes them. Pure; formatters are slow to make, so each is
- * made once a language, and not before it is used.
+ * Formats numbers, times and durations for the user's language. Pure. Formatters are slow to create, so each is created lazily,
+ * once per language.
  */
 import type { Language } from './words.ts';
 
 export interface Formats {
   count(value: number): string;
-  /** At most four characters or so: 1.2 k, 34 M. */
+  /** About four characters at most: 1.2 k, 34 M. */
   short(value: number): string;
-  /** Milliseconds with two digits that mean something: 0.42 ms, 12 ms, 1.3 s. */
+  /** Formats milliseconds with about two significant digits: 0.42 ms, 12 ms, 1.3 s. */
   duration(ms: number): string;
-  /** Whole seconds, minutes or hours: how long something lasts that a person waits for. */
+  /** Formats a longer time in seconds, minutes, hours or days. */
   span(ms: number): string;
   clock(wallMs: number): string;
   clockMs(wallMs: number): string;
   share(part: number): string;
-  /** N of "1 of N": one place behind the point as long as it tells anything. */
+  /** The N in "1 of N", with one decimal place below 10. */
   ratio(value: number): string;
 }
 
 type Format = (value: number) => string;
-/** Made when it is first used: all of them at once hold up the first paint for 50 ms. */
+/** Creates the formatter on first use. Creating all of them at once would delay the first paint by 50 ms. */
 function when(make: () => { format(value: number): string }): Format {
   let made: ReturnType<typeof make> | undefined;
   return (value) => {
@@ -44,7 +44,7 @@ function formatsOf(language: Language): Formats {
           ...options,
         }),
     );
-  // Spanish leaves 1234 together by rule; in columns of figures that reads as a mistake.
+  // Spanish does not group four-digit numbers by default, which looks like a mistake in a column.
   const count = number({ maximumFractionDigits: 0, useGrouping: 'always' });
   const tenths = number({ maximumFractionDigits: 1 });
   const fine = unit('millisecond', 2);

@@ -1,4 +1,4 @@
-/** The head of every page: which node this is, who leads, how the connection stands, active faults; language and colours. */
+/** The header of every page: this node, the leader, the connection state, active faults, and the language and theme switches. */
 import type { ActiveFault } from '../http/live/protocol.ts';
 import { route, routes } from './address.ts';
 import { roundOf, standingOf } from './cluster.ts';

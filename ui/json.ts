@@ -1,3 +1,3 @@
-/** What came from outside is nothing until it is looked at. */
+/** The first step in validating untrusted JSON. */
 export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null;

@@ -1,11 +1,11 @@
 /**
  * Lays out the statecharts: `node ui/layout.mjs [folder of the build]` writes ui/actors/layouts.json.
  *
- * Machines change seldom and a layout engine is big: it runs here, and the page gets coordinates. Each chart is laid out
- * twice: `small`, without words at the arrows except timers, for the nodes side by side; and `whole`, with events and guards.
- * A test compares the digests of the charts with those in the file, and names this command.
+ * Machines rarely change and a layout engine is large, so the layout is computed here and the page only gets coordinates. Each
+ * chart is laid out twice: `small`, with only timers labeled, for showing nodes side by side; and `whole`, with events and
+ * guards. A test compares the charts' digests with those in the file, and names this command if they differ.
  *
- * Plain JavaScript: it runs beside the build, not in it.
+ * This is plain JavaScript because it is not part of the build.
  */
 import { writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -13,14 +13,14 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import Elk from 'elkjs';
 
 const here = dirname(fileURLToPath(import.meta.url));
-/** Of a fixed-width font, per pixel of its size: the widest of the common ones, and a little. */
+/** The width of a monospace character relative to its font size: slightly more than in the widest common font. */
 const characterWidth = 0.61;
 const stateFont = 12;
 const edgeFont = 11;
 const lineHeight = 14;
-/** From top to bottom reads best; what gets wider than this may go from left to right. */
+/** Top to bottom is easiest to read. A chart wider than this may be laid out from left to right instead. */
 const roomy = { small: 400, whole: 1100 };
-/** Words at one arrow, at most; the table under the chart has all. */
+/** The most label lines per arrow. The table under the chart lists all transitions. */
 const maxLines = 4;
 const maxLineLength = 40;
 
@@ -52,7 +52,7 @@ const lineOf = (edge) => {
 };
 const timerOf = (edge) => (isTimer(edge) ? cut(`◷ ${edge.event.slice(6)}`) : null);
 
-/** Transitions that leave a state for the same other one are one arrow. */
+/** Merges transitions with the same source and target into one arrow. */
 function arrowsOf(chart) {
   const arrows = new Map();
   for (const edge of chart.edges) {
@@ -119,7 +119,7 @@ function graphOf(chart, kind, { direction, placement }) {
   return { id: '', layoutOptions, children: childrenOf(null), edges };
 }
 
-/** Coordinates of ELK are relative to the container of each part; ours are of the drawing. */
+/** Converts ELK's coordinates, which are relative to each container, to absolute ones. */
 function drawingOf(laid) {
   const origins = new Map([['', [0, 0]]]);
   const states = {};
@@ -164,7 +164,7 @@ export async function layoutsOf(charts) {
       for (const direction of ['DOWN', 'RIGHT'])
         for (const placement of placements)
           tries.push(drawingOf(await elk.layout(graphOf(chart, kind, { direction, placement }))));
-      // The first that has room; else the narrowest.
+      // Take the first layout that fits, or else the narrowest.
       return tries.find(({ width }) => width <= roomy[kind]) ?? tries.reduce((a, b) => (b.width < a.width ? b : a));
     };
     layouts[chart.id] = { hash: chart.hash, small: await best('small'), whole: await best('whole') };
@@ -173,7 +173,7 @@ export async function layoutsOf(charts) {
 }
 
 const lineWidth = 120;
-/** As the formatter of this project writes JSON: on one line what fits into one. */
+/** Formats JSON as this project's formatter does: anything that fits on one line stays on one line. */
 function textOf(value, indent = '', used = indent.length) {
   if (typeof value !== 'object') return JSON.stringify(value);
   const isList = Array.isArray(value);

@@ -1,7 +1,7 @@
 /**
- * The one state of this page and its feed, and what pages ask of them.
+ * The dashboard's shared state and feed, and the values that pages derive from them.
  *
- * Messages of the feed are taken together once a frame; a hidden page has no frames and takes them as they come.
+ * Feed messages are applied in one batch per animation frame. A hidden page gets no frames, so it applies them as they arrive.
  */
 
 import { batch, computed, effect, signal } from '@preact/signals';
@@ -20,7 +20,7 @@ import { LiveState } from './state.ts';
 export const state = new LiveState();
 
 type Wish = Omit<Want, 'type' | 'messages'>;
-/** Of the overview, and of a page that is still being loaded. */
+/** The default subscription, for the overview and for pages that are still loading. */
 const calm: Wish = { trace: false, actors: false, oneOf: 1, everyMs: 200 };
 const wish = signal(calm);
 const isHidden = signal(document.hidden);
@@ -35,27 +35,29 @@ const facts = computed<Facts>(() => ({
 }));
 export const members = computed(() => membersOf(facts.value));
 export const own = computed(() => members.value.find(({ node }) => node === facts.value.self));
-/** Whom the serving node calls its leader; null: nobody; undefined: it has not said so yet. */
+/** The leader according to the serving node: null if it knows none, undefined if it has not reported yet. */
 export const leader = computed(() => own.value?.view?.status.leader);
-/** Who leads by the word of another node, where the serving one knows nobody. */
+/** The leader according to another node, if the serving node knows none. */
 export const otherWord = computed(() =>
   leader.value === null ? leaderByOthers(members.value, facts.value.self) : undefined,
 );
 export const knownLeader = computed(() => leader.value ?? otherWord.value?.leader ?? null);
 export const isLive = computed(() => state.connection.value.kind === 'live');
-/** What the page says holds for this moment: now, or when the node spoke last. */
+/** The time at which the displayed data was valid: now or, if the feed is down, when it last delivered. */
 export const asOfMs = computed(() => (isLive.value ? state.now.value : state.heardAtMs.value));
-/** The same by the clock of the node. */
+/** The same time by the node's clock. */
 export const asOfNodeMs = computed(() => asOfMs.value + state.clockOffsetMs.value);
 
-/** Of the tab: three nodes are three tabs. Who leads is said only while that is known: a hidden page hears of no change. */
+/**
+ * Sets the tab's title, to tell nodes apart. The leader's star appears only while we get updates, which a hidden page does not.
+ */
 effect(() => {
   const node = state.hello.value?.node;
   const isLeader = leader.value === node && isLive.value && !isHidden.value;
   if (node !== undefined) document.title = `${isLeader ? '★ ' : ''}${node} · distributed-log`;
 });
 
-/** Since when something has been so, by the clock of this page; null while it is not so. */
+/** Tracks since when a condition has held, by the page's clock. The value is null while it does not hold. */
 function sinceWhen(isSo: () => boolean): { readonly value: number | null } {
   const since = signal<number | null>(null);
   effect(() => {
@@ -64,21 +66,21 @@ function sinceWhen(isSo: () => boolean): { readonly value: number | null } {
   });
   return since;
 }
-/** For how long the serving node has known no leader; null while it knows one, or has not said so. */
+/** How long the serving node has been without a leader. Null if it has one, or has not reported yet. */
 export const leaderlessMs = computed(() => {
   const view = own.value?.view;
   const since = view ? leaderlessSince(state.stories.value.get(view.node) ?? [], view) : null;
   return since === null ? null : Math.max(0, asOfNodeMs.value - since);
 });
 const splitSinceMs = sinceWhen(() => disagreement(members.value).length > 0);
-/** Views are a moment old, so a change of leaders looks like a quarrel for that long. */
+/** Views lag slightly, so an ordinary leader change looks like a disagreement for up to this long. */
 const quarrelMs = 1000;
 export const split = computed(() => {
   const since = splitSinceMs.value;
   return since !== null && asOfMs.value - since >= quarrelMs ? disagreement(members.value) : [];
 });
 
-/** While the component is shown the feed brings this; afterwards the calm rest again. */
+/** Sets the feed's subscription while the component is mounted, and restores the default afterwards. */
 export function useWish(wanted: Partial<Wish>): void {
   const { trace = false, actors = false, oneOf = 1, everyMs = 100 } = wanted;
   useEffect(() => {
@@ -91,7 +93,7 @@ export function useWish(wanted: Partial<Wish>): void {
 
 // ---------------------------------------------------------------------------------------------------- the live region
 
-/** Sentences for the live region, newest last; spoken at most once a second. */
+/** The text of the ARIA live region, newest sentence last. It changes at most once a second. */
 export const spoken = signal('');
 function speakChanges(): void {
   let before: Picture | undefined;
@@ -162,7 +164,7 @@ export const feed = new Feed(
   },
 );
 
-/** Messages from before anybody looked, and from while this page was away or showed none. */
+/** Fetches the messages that were committed before the page subscribed, or while it was disconnected or not showing them. */
 async function catchUp(): Promise<void> {
   const lastId = own.value?.view?.status.lastId ?? 0;
   const after = backlogAfter(lastId, state.messages.rows.at(-1)?.id ?? 0);
@@ -170,8 +172,8 @@ async function catchUp(): Promise<void> {
 }
 
 export function startFeed(): void {
-  // With the greeting or the wish for them, and with the first view behind it: of what was committed between the two
-  // nobody tells.
+  // Catch up after a hello or a new subscription to messages, and again after the first view that follows, because the feed does
+  // not deliver what was committed between the two.
   let isOwed = false;
   const owe = (): void => {
     isOwed = true;

@@ -1,4 +1,4 @@
-/** The dashboard: draws the frame and opens the feed. */
+/** The dashboard's entry point: renders the shell and opens the feed. */
 import { render } from 'preact';
 import { startFeed } from './live.ts';
 import { Shell } from './shell.tsx';

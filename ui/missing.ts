@@ -1,6 +1,6 @@
-/** Messages that the log lacks: between what was left at a rescue and what came behind it, or before its start. */
+/** The log has no messages in this range: it is a gap left by a rescue, or lies before the start of the log. */
 export class Missing extends Error {
-  /** The last one before them, 0 for none, and the first one behind. */
+  /** The last id before the gap (0 if there is none), and the first id after it. */
   readonly before: number;
   readonly behind: number;
 

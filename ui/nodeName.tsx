@@ -1,4 +1,4 @@
-/** The number of a node; where its address is known, the way to the same page of its own dashboard. */
+/** A node's id. If its URL is known, it links to the same page of that node's dashboard. */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import { route } from './address.ts';
 import { state } from './live.ts';

@@ -1,4 +1,4 @@
-/** Language and colours: by `?lang=`, else as chosen before, else as the browser is set. */
+/** The language and theme. The language comes from `?lang=`, then from the saved choice, then from the browser's settings. */
 import { computed, effect, signal } from '@preact/signals';
 import { type Formats, formats } from './format.ts';
 import { type Dictionary, type Language, type Like, languageFrom, languages, words as pageWords } from './words.ts';
@@ -6,7 +6,7 @@ import { type Dictionary, type Language, type Like, languageFrom, languages, wor
 export const themes = ['auto', 'light', 'dark'] as const;
 export type Theme = (typeof themes)[number];
 
-/** Storage may be forbidden: then a choice lasts as long as the page. */
+/** Storage may be blocked, in which case a choice lasts only until the page is reloaded. */
 function stored(key: string): string | null {
   try {
     return localStorage.getItem(key);
@@ -18,7 +18,7 @@ function store(key: string, value: string): void {
   try {
     localStorage.setItem(key, value);
   } catch {
-    // As above.
+    // Storage may be blocked.
   }
 }
 
@@ -32,10 +32,10 @@ export const language = signal<Language>(firstLanguage());
 export const theme = signal<Theme>(themes.find((one) => one === stored('theme')) ?? 'auto');
 export const words = computed(() => pageWords[language.value]);
 export const format = computed<Formats>(() => formats(language.value));
-/** Words of a page of its own. */
+/** Picks the current language from a page's own dictionary. */
 export const wordsOf = <T>(dictionary: Dictionary<T>): Like<T> => dictionary[language.value];
 
-/** Rises when colours have changed, also by the system: for what draws on a canvas. */
+/** Increments whenever the colors change, including by the system theme, so that canvases can redraw. */
 export const coloursVersion = signal(0);
 
 export function chooseLanguage(chosen: Language): void {

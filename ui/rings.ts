@@ -1,8 +1,8 @@
 /**
- * What the page keeps of what passes by: bounded. Pure.
+ * Bounded buffers for the messages and chart points that the page receives. Pure.
  *
- * U1. Messages stand in the order of the log, (Lamport time, id), each once, whatever order and however often nodes show
- *     them. The oldest go first, but for violations: others push them out of half of the room at most.
+ * Messages are kept in log order, by (Lamport time, id) and without duplicates, however nodes deliver them. The oldest are
+ * evicted first, except that ordinary messages can displace violations from at most half of the buffer.
  */
 import type { MessageView } from '../actors/observation.ts';
 import { isViolation, rareFirst } from '../http/live/newest.ts';
@@ -10,14 +10,14 @@ import { isViolation, rareFirst } from '../http/live/newest.ts';
 export class MessageRing {
   #rows: readonly MessageView[] = [];
   readonly #capacity: number;
-  /** Rows that came in since the beginning, for "250 new". */
+  /** The total number of rows ever added, for the "250 new" counter. */
   #added = 0;
 
   constructor(capacity: number) {
     this.#capacity = capacity;
   }
 
-  /** In order, oldest first. Another array after each change: who keeps one keeps what was shown. */
+  /** The rows, oldest first. Each change creates a new array, so callers can keep one as a snapshot. */
   get rows(): readonly MessageView[] {
     return this.#rows;
   }
@@ -25,7 +25,7 @@ export class MessageRing {
     return this.#added;
   }
 
-  /** True when anything changed. */
+  /** Returns true if anything changed. */
   add(rows: readonly MessageView[]): boolean {
     if (rows.length === 0) return false;
     const all = [...this.#rows];
@@ -39,13 +39,13 @@ export class MessageRing {
     this.#rows = [];
   }
 
-  /** From the end: nearly every row is the newest, or a few places away from it. */
+  /** Searches from the end, because nearly every row belongs at or near it. */
   #insert(all: MessageView[], row: MessageView): boolean {
     let at = all.length;
     while (at > 0 && compareRows(all[at - 1] as MessageView, row) > 0) at--;
     const before = all[at - 1];
     if (before !== undefined && compareRows(before, row) === 0) {
-      // A violation is a finding of the node that shows it; the other nodes do not take it back.
+      // Once any node has reported a violation, reports from other nodes do not clear it.
       if (before.violation || !row.violation) return false;
       all[at - 1] = { ...before, violation: true };
       return true;
@@ -59,8 +59,8 @@ export class MessageRing {
 export const compareRows = (a: MessageView, b: MessageView): number => a.lamport - b.lamport || a.id - b.id;
 
 /**
- * What the feed does not judge, in the order of the log: a Lamport time that is not above all before it is a violation.
- * `lamport`: the highest of what is before these.
+ * Marks violations in messages that did not come from the feed. In log order, each Lamport time must exceed all earlier ones.
+ * `lamport` is the highest Lamport time before these rows.
  */
 export function judged(rows: readonly MessageView[], lamport = 0): readonly MessageView[] {
   let highest = lamport;
@@ -73,12 +73,12 @@ export function judged(rows: readonly MessageView[], lamport = 0): readonly Mess
 
 export interface Sample {
   readonly rows: number;
-  /** Messages that the log has from the oldest row to its end: ids have no gaps. */
+  /** The number of messages from the oldest row to the end of the log, assuming that ids have no gaps. */
   readonly span: number;
-  /** "1 of N"; 1: nothing is left out. */
+  /** The N in "1 of N". It is 1 if nothing is left out. */
   readonly oneOf: number;
 }
-/** `lastId`: the newest of the log, as far as that is known. */
+/** `lastId` is the newest id in the log, if known. */
 export function sampleOf(rows: readonly MessageView[], lastId = 0): Sample {
   const first = oldestOf(rows)?.id ?? 0;
   const ids = rows.flatMap(({ id }) => (id >= first ? id : []));
@@ -87,19 +87,19 @@ export function sampleOf(rows: readonly MessageView[], lastId = 0): Sample {
   return { rows: ids.length, span, oneOf: span / ids.length };
 }
 
-/** Where the rows begin: a violation may have stayed from long before them. */
+/** The oldest ordinary row. Violations are skipped, because they may be left over from much earlier. */
 export const oldestOf = (rows: readonly MessageView[]): MessageView | undefined =>
   rows.find((row) => !isViolation(row)) ?? rows[0];
 
 export interface Point {
   readonly wallMs: number;
   readonly perSecond: number;
-  /** Null: nothing was measured. */
+  /** Null if there were no samples. */
   readonly averageMs: number | null;
   readonly p95Ms: number | null;
 }
 
-/** One point a second; what comes sooner replaces the newest. */
+/** Keeps one point per second. Points that arrive sooner are ignored. */
 export class PointRing {
   #points: Point[] = [];
   readonly #capacity: number;
@@ -113,7 +113,7 @@ export class PointRing {
   replace(points: readonly Point[]): void {
     this.#points = points.slice(-this.#capacity);
   }
-  /** True when a new second has begun. */
+  /** Returns true if the point was added, because a new second has begun. */
   add(point: Point): boolean {
     const newest = this.#points.at(-1);
     if (newest !== undefined && point.wallMs - newest.wallMs < 950) return false;
@@ -123,7 +123,7 @@ export class PointRing {
   }
 }
 
-/** Columns for a chart; where seconds are missing a gap, never a line across it. */
+/** Converts points to chart columns. Missing seconds become a gap, so that no line is drawn across them. */
 export function columnsOf(
   points: readonly Point[],
   values: readonly ((point: Point) => number | null)[],

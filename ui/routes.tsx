@@ -1,4 +1,4 @@
-/** The pages; each is loaded when it is first shown. */
+/** The pages. Each is loaded when it is first shown. */
 import { effect, signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
 import { type Route, route } from './address.ts';
@@ -14,13 +14,13 @@ const loaders: Readonly<Record<Route, Load>> = {
   cluster: async () => (await import('./membership/page.tsx')).ClusterPage,
 };
 
-/** The style of all pages but the first. A browser does not fetch it before it is enabled. */
+/** The style sheet for all pages except the overview. The browser does not fetch it until it is enabled. */
 let style: Promise<unknown> | undefined;
 function styled(): Promise<unknown> {
   style ??= new Promise((done) => {
     const link = document.querySelector<HTMLLinkElement>('#pages-style');
     if (link === null) return done(null);
-    link.onload = link.onerror = done; // A page without its style is better than none.
+    link.onload = link.onerror = done; // An unstyled page is better than none.
     link.disabled = false;
   });
   return style;
@@ -40,7 +40,7 @@ async function load(wanted: Route): Promise<void> {
   loaded.value = { ...loaded.value, [wanted]: result };
 }
 
-// Asked for before the frame is drawn, not after.
+// Start loading the page before the shell is rendered.
 effect(() => {
   const wanted = route.value;
   if (loaded.peek()[wanted] === undefined) void load(wanted);

@@ -1,4 +1,4 @@
-/** The frame around every page: header, banners of what is wrong, the page, the live region. */
+/** The shell around every page: the header, warning banners, the page itself, and the ARIA live region. */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import { isShut } from './access.ts';
 import { route } from './address.ts';
@@ -95,7 +95,7 @@ function Troubles() {
   );
 }
 
-/** While the node says nothing, all on the page is of the past. */
+/** Warns that the page shows old data while the feed is down. */
 function Old() {
   const self = state.hello.value?.node;
   if (self === undefined || isLive.value) return null;
@@ -106,7 +106,7 @@ export function Shell() {
   const w = words.value;
   return (
     <>
-      {/* A button: the address names the page, not the place in it. */}
+      {/* This is a button, not a link, because the URL fragment is used for routing. */}
       <button type="button" class="skip" onClick={() => document.getElementById('main')?.focus()}>
         {w.skip}
       </button>

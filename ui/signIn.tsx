@@ -1,4 +1,4 @@
-/** Asks for the API token, in place of every page, where the node shows nothing without it. */
+/** The sign-in form. It replaces every page while the node requires a token. */
 import { useSignal } from '@preact/signals';
 import { mayNotRead, showToken } from './access.ts';
 import { feed } from './live.ts';

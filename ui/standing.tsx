@@ -1,4 +1,4 @@
-/** How a node stands, as a word and a mark: never by colour alone. */
+/** Shows a node's role or reachability as a word and a symbol, never by color alone. */
 import type { Standing } from './cluster.ts';
 import { words } from './preferences.ts';
 import type { Words } from './words.ts';

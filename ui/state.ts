@@ -1,9 +1,9 @@
 /**
- * What the page knows, as signals: from the feed's hello and ticks. Nothing here knows a browser.
+ * The dashboard's state as signals, built from the feed's hello and ticks. It does not depend on the browser.
  *
- * S1. `take` is called once for each message of the feed, in order, within a batch: whoever draws, draws once.
- * S2. What was shown stays: a new hello replaces figures and adds to messages and stories. Only if the node has another log
- *     now, or an id another Lamport time, the messages begin anew.
+ * - `take` is called once per feed message, in order, and applies it in one batch, so that components render once.
+ * - A new hello replaces the metrics, but only adds to the messages and events. The messages are cleared only if the node now has
+ *   a different log, or a known id has a different Lamport time.
  */
 import { batch, signal } from '@preact/signals';
 import type { MessageView, StoryView } from '../actors/observation.ts';
@@ -16,15 +16,15 @@ import { MessageRing, type Point, PointRing } from './rings.ts';
 
 export const maxRows = 5000;
 const maxPoints = 600;
-/** A view that is older than this, while the feed goes on, says nothing about now. */
+/** A view older than this is stale, provided that the feed is running. */
 export const oldViewMs = 3000;
 const maxStories = 300;
-/** The feed ticks several times a second: after more than this it was not listened to, or could not speak. */
+/** The feed ticks several times a second, so a longer silence means that it was suspended or disconnected. */
 const breakMs = 1000;
 
 export interface SeenNode {
   readonly view: LiveView;
-  /** By the clock of this page: when the view was made. */
+  /** When the view was produced, by the page's clock. */
   readonly madeAtMs: number;
 }
 export type Stories = ReadonlyMap<NodeId, readonly StoryView[]>;
@@ -35,27 +35,27 @@ export class LiveState {
   readonly nodes = signal<ReadonlyMap<NodeId, SeenNode>>(new Map());
   readonly stories = signal<Stories>(new Map());
   readonly faults = signal<readonly ActiveFault[]>([]);
-  /** Who belongs to the cluster, as the serving node knows it; null until it has said so. */
+  /** The cluster's membership as the serving node sees it, or null until it has reported. */
   readonly cluster = signal<ClusterStatus | null>(null);
-  /** Rises with every change of `messages`. */
+  /** Increments with every change of `messages`. */
   readonly messagesVersion = signal(0);
   readonly messages = new MessageRing(maxRows);
-  /** Rises with every new second of `points`. */
+  /** Increments with every change of `points`. */
   readonly pointsVersion = signal(0);
   readonly points = new PointRing(maxPoints);
-  /** When the feed spoke last, by the clock of this page. */
+  /** When the feed last delivered a message, by the page's clock. */
   readonly heardAtMs = signal(0);
-  /** Since when it speaks without a break. */
+  /** Since when the feed has run without a gap. */
   readonly heardSinceMs = signal(0);
-  /** The clock of this page, twice a second: for everything that counts up or down on the screen. */
+  /** The page's clock, updated twice a second, for timers on the screen. */
   readonly now = signal(0);
-  /** The clock of the node less that of this page: for times that the node names. */
+  /** The node's clock minus the page's clock, for converting the node's timestamps. */
   readonly clockOffsetMs = signal(0);
   readonly #listeners = new Set<(message: ToClient) => void>();
-  /** Of the messages that are shown. */
+  /** The id of the log that the shown messages belong to. */
   #log: string | null = null;
 
-  /** For pages that keep more than this: each message of the feed, after the state has taken it. */
+  /** Subscribes to feed messages, for pages that keep their own state. Listeners run after this state is updated. */
   onMessage(listener: (message: ToClient) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -71,7 +71,7 @@ export class LiveState {
     });
   }
 
-  /** Messages that were read some other way; they have their place among the others. */
+  /** Merges in messages that were fetched outside the feed. */
   addMessages(rows: readonly MessageView[]): void {
     this.#show(rows);
   }
@@ -112,7 +112,7 @@ export class LiveState {
     this.nodes.value = nodes;
   }
 
-  /** S2. A log that has no entry yet is not known to be another one. */
+  /** Clears the messages if the node now has a different log. An empty log has no id yet, so it proves nothing. */
   #belongTo(log: string | null): void {
     if (log === null) return;
     if (this.#log !== null && this.#log !== log) this.#beginAnew();
@@ -144,7 +144,7 @@ export class LiveState {
 const isNewer = (view: LiveView, before: LiveView): boolean =>
   view.boot > before.boot || (view.boot === before.boot && view.seq > before.seq);
 const keyOf = ({ wallMs, lamport, event, words }: StoryView): string => `${wallMs} ${lamport} ${event} ${words}`;
-/** Who leads times the replication; whom nobody hears tells nothing of now. */
+/** The leader's view, which has the replication latency. Undefined if that view is stale. */
 function leaderOf({ status }: LiveView, nodes: ReadonlyMap<NodeId, SeenNode>, nowMs: number): LiveView | undefined {
   const leading = status.leader === null ? undefined : nodes.get(status.leader);
   return leading !== undefined && nowMs - leading.madeAtMs <= oldViewMs ? leading.view : undefined;
@@ -152,7 +152,7 @@ function leaderOf({ status }: LiveView, nodes: ReadonlyMap<NodeId, SeenNode>, no
 const pointOf = ({ wallMs, metrics }: LiveView, leading: LiveView | undefined): Point => ({
   wallMs,
   perSecond: metrics.perSecond,
-  // 0: there was nothing to measure.
+  // The leader reports 0 when it has no samples.
   averageMs: leading?.metrics.averageMs || null,
   p95Ms: leading?.metrics.p95Ms || null,
 });

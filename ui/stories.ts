@@ -1,8 +1,8 @@
-/** What happened to a node, in the reader's language. Pure. */
+/** Translates the names of node events. Pure. */
 import type { StoryEvent } from '../actors/observation.ts';
 import type { Language } from './words.ts';
 
-/** In English they are said as they are. */
+/** In English, the event names are shown unchanged. */
 const storiesEs: Readonly<Record<StoryEvent, string>> = {
   started: 'arrancó',
   joined: 'se unió',

@@ -1,19 +1,19 @@
 /**
- * What the page says, in English and Spanish: a key that one of them lacks does not compile. Pure.
+ * The dashboard's shared texts, in English and Spanish. A key that is missing from a language is a compile error. Pure.
  *
- * Pages with many words of their own keep them beside themselves, made the same way. What nodes say of themselves
- * (stories, errors) and what the API answers stays English.
+ * Pages with many texts have their own dictionary in the same form. Text that comes from the nodes (event details, errors and API
+ * responses) stays English.
  */
 export const languages = ['en', 'es'] as const;
 export type Language = (typeof languages)[number];
 
-/** The same keys, each a text or a function of the same arguments. */
+/** A type with the same keys, each a string or a function with the same parameters. */
 export type Like<T> = { readonly [K in keyof T]: T[K] extends string ? string : T[K] };
 export type Dictionary<T> = Readonly<Record<Language, Like<T>>>;
-/** `en` says which keys there are. */
+/** `en` defines the keys. */
 export const dictionary = <T extends object>(en: T, es: Like<NoInfer<T>>): Dictionary<T> => ({ en: en as Like<T>, es });
 
-/** `es-MX` is Spanish; who likes neither reads English. */
+/** Picks the first supported language. `es-MX` counts as Spanish, and the default is English. */
 export function languageFrom(liked: readonly string[]): Language {
   for (const tag of liked) {
     const found = languages.find((language) => language === tag.toLowerCase().split('-', 1)[0]);

@@ -1,4 +1,4 @@
-/** A statechart as SVG: small with its active states lit, or whole with the nodes that are in each state. */
+/** Draws a statechart as SVG: either small with its active states highlighted, or in full with the nodes in each state. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Drawing, DrawnArrow, DrawnState } from './drawing.ts';
 
@@ -38,7 +38,7 @@ function State({ drawn, nodes }: { readonly drawn: DrawnState; readonly nodes: r
   const { state, box, isOuter } = drawn;
   const [x, y, width, height] = box;
   const isRoot = state.parent === null;
-  // The whole machine is active as long as it runs: that says nothing.
+  // The root state is always active, so highlighting it would say nothing.
   const isActive = !isRoot && nodes !== null && nodes.length > 0;
   const textX = isOuter ? x + 12 : x + width / 2;
   const lines = [state.label, ...state.invokes.map((name) => `▷ ${name}`)];
@@ -61,7 +61,7 @@ function State({ drawn, nodes }: { readonly drawn: DrawnState; readonly nodes: r
   );
 }
 
-/** The numbers of the nodes that are in a state, at its lower edge. */
+/** The ids of the nodes that are in a state, shown at its lower edge. */
 function Chips({ box, nodes }: { readonly box: DrawnState['box']; readonly nodes: readonly NodeId[] }) {
   const [x, y, width, height] = box;
   const text = nodes.join(' ');
@@ -79,10 +79,10 @@ function Chips({ box, nodes }: { readonly box: DrawnState['box']; readonly nodes
 export interface ChartProps {
   readonly drawing: Drawing;
   readonly name: string;
-  /** Of each state the nodes that are in it. */
+  /** Maps each state to the nodes that are in it. */
   readonly active: ReadonlyMap<string, readonly NodeId[]>;
   readonly showsNodes: boolean;
-  /** The keys of the arrows by which it came where it is. */
+  /** The keys of the arrows that led to the current state. */
   readonly taken?: ReadonlySet<string>;
 }
 

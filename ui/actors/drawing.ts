@@ -1,7 +1,7 @@
 /**
- * Drawing of a statechart: what stands where, from a chart and the layout that was made for it (ui/layout.mjs). Pure.
+ * Computes the geometry of a statechart from the chart and its precomputed layout (ui/layout.mjs). Pure.
  *
- * D1. A layout for another version of the machine is not used: then there is no drawing, and lists tell it all.
+ * A layout for another version of the machine is ignored. The page then shows only the lists, which have the same information.
  */
 import type { ActorView, ChartEdge, ChartState, ChartView } from '../../actors/observation.ts';
 
@@ -23,7 +23,7 @@ export interface LaidArrow {
 }
 export interface Layout {
   readonly hash: string;
-  /** Without words at the arrows, except timers. */
+  /** A layout without labels on the arrows, except for timers. */
   readonly small: LaidOut;
   readonly whole: LaidOut;
 }
@@ -38,9 +38,9 @@ export interface DrawnState {
 export interface DrawnArrow {
   readonly key: string;
   readonly path: string;
-  /** Of the tip: three corners. */
+  /** The three corners of the arrowhead. */
   readonly tip: string;
-  /** A timer of the state it leaves fires it, alone or among others. */
+  /** Whether at least one of the arrow's transitions is triggered by a timer. */
   readonly isTimed: boolean;
   readonly from: string;
   readonly lines: readonly string[];
@@ -49,7 +49,7 @@ export interface DrawnArrow {
 export interface Drawing {
   readonly width: number;
   readonly height: number;
-  /** Outer ones first: what lies in them is drawn over them. */
+  /** Outer states come first, so that their children are drawn on top. */
   readonly states: readonly DrawnState[];
   readonly arrows: readonly DrawnArrow[];
 }
@@ -95,12 +95,13 @@ export type Change = NonNullable<ActorView['changes']>[number];
 
 const isIn = (id: string, outer: string): boolean => id === outer || id.startsWith(`${outer}.`);
 
-/** A machine that went on by itself more often than this is not followed. */
+/** The longest chain of transitions that we try to reconstruct. */
 const mostSteps = 4;
 
 /**
- * The transitions by which it changed. The innermost state that hears an event answers it; where none leads on by that event,
- * the machine told itself another one meanwhile. Then `always` may lead further. Empty: it cannot be told.
+ * Reconstructs the transitions behind a state change, or returns an empty list if it cannot. The innermost state that handles the
+ * event wins. If no transition for that event fits, the machine must have raised another event in between. `always` transitions
+ * may then lead further.
  */
 export function takenBy(
   { from, to, event }: Omit<Change, 'wallMs'>,
@@ -124,16 +125,16 @@ export function takenBy(
   return [];
 }
 
-/** What follows one another so quickly is one story: an election takes a few round trips. */
+/** Changes within this time are shown as one sequence, because an election takes a few round trips. */
 const storyMs = 2000;
-/** The keys of the arrows by which it came where it is: of the last change, and of those shortly before. */
+/** The keys of the arrows that led to the current state: those of the last change, and of the changes shortly before it. */
 export function wayOf(changes: readonly Change[], chart: ChartView): ReadonlySet<string> {
   const since = (changes.at(-1)?.wallMs ?? 0) - storyMs;
   const edges = changes.filter(({ wallMs }) => wallMs >= since).flatMap((change) => takenBy(change, chart));
   return new Set(edges.map(({ from, to }) => `${from}>${to}`));
 }
 
-/** States as a list in a list, as the machine nests them. */
+/** States as nested lists, following the machine's hierarchy. */
 export interface Nested {
   readonly state: ChartState;
   readonly children: readonly Nested[];
@@ -144,7 +145,7 @@ export function nestedOf(chart: ChartView, parent: string | null = null): readon
     .map((state) => ({ state, children: nestedOf(chart, state.id) }));
 }
 
-/** Of the active states those that say the most: the innermost, as a path without the machine's own name. */
+/** The innermost active states, as paths without the machine's name. */
 export function pathsOf(active: readonly string[]): readonly string[] {
   const isInner = (id: string): boolean => !active.some((other) => other !== id && other.startsWith(`${id}.`));
   return active.filter(isInner).map((id) => id.split('.').slice(1).join('.') || id);

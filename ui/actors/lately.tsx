@@ -1,4 +1,4 @@
-/** What an actor was told lately, and how that changed it. */
+/** Shows an actor's recent events and state changes. */
 import type { ActorView, ChartView } from '../../actors/observation.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { type Change, takenBy } from './drawing.ts';
@@ -10,7 +10,7 @@ const Times = ({ times = 1 }: { readonly times?: number | undefined }) =>
 
 const leafOf = (id: string): string => id.slice(id.lastIndexOf('.') + 1);
 
-/** The event that was delivered, then what the machine made of it: an event of its own, a condition. */
+/** The reason for a change: the delivered event, then any event that the machine raised itself, and the guards. */
 function Reason({ change, chart }: { readonly change: Change; readonly chart: ChartView }) {
   const w = wordsOf(actorWords);
   const way = takenBy(change, chart);

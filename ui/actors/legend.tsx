@@ -1,4 +1,4 @@
-/** What the colours of a small chart mean. */
+/** The legend for the small statecharts. */
 import { wordsOf } from '../preferences.ts';
 import { actorWords } from './words.ts';
 

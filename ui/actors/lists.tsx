@@ -1,4 +1,4 @@
-/** The text twin of a chart: its states as a nested list with what is active, its transitions as a table. */
+/** The text alternative to a statechart: a nested list of states, with the active ones marked, and a table of transitions. */
 import type { ChartState, ChartView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { wordsOf } from '../preferences.ts';
@@ -49,7 +49,7 @@ export function ChartLists({ chart, active }: { readonly chart: ChartView; reado
       </section>
       <section aria-labelledby="transitions-title">
         <h4 id="transitions-title">{w.transitions}</h4>
-        {/* Scrolls sideways on a phone: whoever has no pointer walks to it. */}
+        {/* This scrolls sideways on a phone, so it must be focusable for keyboard users. */}
         <div class="sideways" {...scrollable('transitions-title')}>
           <table class="transitions">
             <thead>

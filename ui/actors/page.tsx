@@ -1,4 +1,4 @@
-/** The machines: every actor of every node, and of the chosen one its chart at all nodes side by side. */
+/** The actors page: every actor of every node, and the selected actor's statechart on all nodes side by side. */
 import { computed, signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { ActorView, ChartView } from '../../actors/observation.ts';
@@ -18,9 +18,9 @@ import { actorWords, purposes } from './words.ts';
 
 const layouts = laidOut as unknown as Layouts;
 const everyMs = 250;
-/** Wider ones get wider places: three beside each other would be too small to read. */
+/** Charts wider than this get more room, because three side by side would be too small to read. */
 const bigChart = 450;
-/** So much of the chosen actor tells that it is there. */
+/** How many pixels of the selected actor's panel must be visible for the user to notice it. */
 const seenHeight = 300;
 
 const views = computed(() => members.value.flatMap((member) => (member.view && isHeard(member) ? [member.view] : [])));
@@ -29,7 +29,7 @@ const rows = computed(() =>
 );
 const nodes = computed(() => members.value.map(({ node }) => node));
 const fallback = signal<string | null>(null);
-/** #actors/link:2 names one; else the one that most want to see. */
+/** The actor named in the URL, as in #actors/link:2, or else the default one. */
 const chosen = computed<ActorRow | undefined>(() => {
   const wanted = place.value === '' ? (fallback.value ?? firstChoice(rows.value)) : place.value;
   return rows.value.find(({ id }) => id === wanted);
@@ -43,7 +43,7 @@ function purposeOf(actor: string): string {
   return Object.hasOwn(words, kind) ? (words[kind] ?? '') : '';
 }
 
-/** All actors of a node share one queue: the figure is that of the topmost one. */
+/** All actors of a node share one event queue, whose length the root actor reports. */
 function waitingAt(node: NodeId): string {
   const queue = rows.value.find(({ id }) => id === 'node')?.at.get(node)?.figures.queue;
   return typeof queue === 'number' ? wordsOf(actorWords).waited(format.value.count(queue)) : '–';
@@ -134,7 +134,7 @@ function Figures({ actor, node }: { readonly actor: ActorView; readonly node: No
   );
 }
 
-/** How many of so many are drawn: one more with each frame, since all at once hold the page up for a tenth of a second. */
+/** Counts up to `count`, one per frame. Drawing all charts at once would block the page for a tenth of a second. */
 function useOneByOne(count: number): number {
   const drawn = useSignal(0);
   const shown = drawn.value;
@@ -189,7 +189,7 @@ function AtNode({
   );
 }
 
-/** Of each state the nodes whose instance is in it. */
+/** Maps each state to the nodes whose instance of the actor is in it. */
 function activeAt(row: ActorRow): ReadonlyMap<string, readonly NodeId[]> {
   const active = new Map<string, NodeId[]>();
   for (const [node, { states = [] }] of [...row.at].sort(([a], [b]) => a - b))
@@ -223,7 +223,7 @@ function Chosen({ row }: { readonly row: ActorRow }) {
   const drawn = useOneByOne(nodes.value.length + 1);
   const panel = useRef<HTMLElement>(null);
   const shown = useRef(row.id);
-  // Whoever chose another one would see nothing happen where it stands below the screen.
+  // Scroll the panel into view if it is below the screen. Otherwise selecting an actor would seem to do nothing.
   useEffect(() => {
     const { top = 0 } = panel.current?.getBoundingClientRect() ?? {};
     if (shown.current !== row.id && top > innerHeight - seenHeight) panel.current?.scrollIntoView();

@@ -1,4 +1,4 @@
-/** The actors of all nodes as one tree: a row an actor, beside it how it is at each node. Pure. */
+/** Merges the actors of all nodes into one tree, with a row per actor that holds its state on each node. Pure. */
 import type { ActorView, ChartView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { LiveView } from '../../http/live/protocol.ts';
@@ -6,12 +6,12 @@ import type { LiveView } from '../../http/live/protocol.ts';
 export interface ActorRow {
   readonly id: string;
   readonly depth: number;
-  /** Null: a service, which has no states. */
+  /** Null for a service, which has no states. */
   readonly chart: string | null;
   readonly at: ReadonlyMap<NodeId, ActorView>;
 }
 
-/** Parents before their children, brothers by name; an actor whose parent nobody shows stands at the top. */
+/** Parents come before their children, and siblings are sorted by name. An actor whose parent is unknown becomes a root. */
 export function treeOf(views: readonly LiveView[], chartOf: (actor: string) => string | null): readonly ActorRow[] {
   const at = new Map<string, Map<NodeId, ActorView>>();
   for (const { node, actors = [] } of views)
@@ -37,8 +37,8 @@ export function treeOf(views: readonly LiveView[], chartOf: (actor: string) => s
 }
 
 /**
- * Which chart an actor runs: as the serving node says, which names its own actors only; else by its name, since actors of
- * one machine are named after it: `election`, `link:2`.
+ * Finds the statechart that an actor runs. The serving node's mapping covers only its own actors. For the others we use the name,
+ * since actors are named after their machine: `election`, `link:2`.
  */
 export function chartNamer(
   charts: readonly Pick<ChartView, 'id'>[],
@@ -53,12 +53,12 @@ export function chartNamer(
 const collator = new Intl.Collator('en', { numeric: true });
 const byName = (a: string, b: string): number => collator.compare(a, b);
 
-/** What is shown when nobody has chosen: the one that most want to see. */
+/** The actor shown by default: preferably the election, which interests most users. */
 export function firstChoice(rows: readonly ActorRow[]): string | null {
   return (rows.find(({ id }) => id === 'election') ?? rows.find(({ chart }) => chart !== null) ?? rows[0])?.id ?? null;
 }
 
-/** What happens often stands below what is rare; within that nothing moves, so that it can be read. */
+/** Sorts rare events above frequent ones, by order of magnitude and then by name, so that the list stays still enough to read. */
 export const rareFirst = (last: ActorView['last']): ActorView['last'] =>
   last.toSorted(
     (a, b) => magnitude(a) - magnitude(b) || byName(`${a.event} ${a.from ?? ''}`, `${b.event} ${b.from ?? ''}`),
@@ -70,7 +70,7 @@ export interface TransitionRow {
   readonly from: string;
   readonly event: string;
   readonly guard: string | null;
-  /** Null: it stays where it is. */
+  /** Null if the transition does not change the state. */
   readonly to: string | null;
   readonly actions: readonly string[];
 }

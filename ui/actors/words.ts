@@ -1,4 +1,4 @@
-/** What the page of the actors says. Names of actors, states, events and guards are the source's, in English. Pure. */
+/** The texts of the actors page. Names of actors, states, events and guards come from the source and stay English. Pure. */
 import { dictionary } from '../words.ts';
 
 export const actorWords = dictionary(
@@ -99,7 +99,7 @@ export const actorWords = dictionary(
   },
 );
 
-/** What an actor is there for, by the first part of its name. */
+/** The purpose of each actor, keyed by the first part of its name. */
 export const purposes = dictionary(
   {
     node: 'starts all the others, and stops them in order',

@@ -1,4 +1,4 @@
-/** Where the node takes each order. Pure. */
+/** The API path for each kind of fault injection request. Pure. */
 export const paths = {
   kill: '/kill',
   pause: '/chaos/pause',

@@ -1,5 +1,5 @@
 /**
- * Faults on purpose, where the node offers them. Each asks first, and says what will happen and how it ends.
+ * The fault injection panel, shown if chaos is enabled. A fault needs a confirmation, which says what happens and how it ends.
  */
 
 import { signal, useSignal } from '@preact/signals';
@@ -44,7 +44,7 @@ function Confirm({ asked }: { readonly asked: Question }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
   const close = (): void => {
-    dialog.current?.close(); // Gives the focus back to the button that opened it.
+    dialog.current?.close(); // This returns the focus to the button that opened it.
     question.value = null;
   };
   return (
@@ -72,7 +72,7 @@ function Confirm({ asked }: { readonly asked: Question }) {
   );
 }
 
-/** What a node's absence means now. */
+/** Warnings about what losing this node would cause right now. */
 function warningsFor(node: NodeId, self: NodeId): readonly string[] {
   const w = words.value;
   const voters = members.value.filter(votes);

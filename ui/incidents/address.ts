@@ -1,21 +1,21 @@
 /**
- * What stands behind `#incidents` in the address: the time that is shown, and what is chosen in it. Pure.
+ * Parses and builds the URL fragment of the incidents page: the time range, and the selection within it. Pure.
  *
- *   #incidents                                              the last ten minutes, going on
- *   #incidents/1h                                           the last hour, going on
- *   #incidents/2026-12-21T03:00:00Z/2026-12-21T03:10:00Z    these minutes, for everybody who gets the link
- *   …/no_leader@2026-12-21T03:00:30.000Z                    and what began then
- *   …/writes-8001@2026-12-21T03:00:31.000Z                  or what clients of 8001 had then
+ *   #incidents                                              the last ten minutes, live
+ *   #incidents/1h                                           the last hour, live
+ *   #incidents/2026-12-21T03:00:00Z/2026-12-21T03:10:00Z    a fixed range, the same for everyone who gets the link
+ *   …/no_leader@2026-12-21T03:00:30.000Z                    selects the incident that began then
+ *   …/writes-8001@2026-12-21T03:00:31.000Z                  selects the write latency at 8001 at that time
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 
 export const minuteMs = 60_000;
-/** Nodes keep no more. */
+/** Nodes keep their history for this long. */
 export const longestMs = 7 * 24 * 60 * minuteMs;
 const shortestMs = 1000;
 const lastByDefaultMs = 10 * minuteMs;
 
-/** `lastMs`: until now, whenever that is. */
+/** `lastMs` is a sliding range that ends now. */
 export type Asked = { readonly lastMs: number } | { readonly from: number; readonly to: number };
 export interface Chosen {
   readonly kind: string;
@@ -44,7 +44,7 @@ export function placeIn(text: string): Place {
   return { asked: spanOf(Math.min(from, to), Math.max(from, to)), chosen: chosenIn(parts[2]) };
 }
 
-/** Some programs that pass links on write `:` as `%3A`. */
+/** Some programs encode `:` as `%3A` when they pass on a link. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -66,7 +66,7 @@ export const spanOf = (from: number, to: number): { readonly from: number; reado
 });
 
 const iso = (at: number): string => new Date(at).toISOString();
-/** Without a fraction that is none. */
+/** Omits the milliseconds if they are zero. */
 const short = (at: number): string => iso(at).replace('.000Z', 'Z');
 
 export function textOf({ asked, chosen }: Place): string {

@@ -1,4 +1,4 @@
-/** What the page says of the moment that somebody chose: a peak of a chart, or something that happened. Pure. */
+/** Explains the moment that the user selected: a peak in a chart, or an incident. Pure. */
 import { explain } from '../../http/incidents/judge.ts';
 import type { Incident, IncidentsView, NodePast, Slice } from '../../http/incidents/view.ts';
 import type { Calls } from '../../http/incidents/waits.ts';
@@ -7,11 +7,11 @@ import { isCall } from './drawing.ts';
 
 export interface Answer {
   readonly incident: Incident;
-  /** Of a chart: what the clients of the node had at that moment. */
+  /** For a selection in a chart, the latencies that the node's clients saw at that moment. */
   readonly slice: Slice | null;
 }
 
-/** As more nodes tell of it, a time is known better. */
+/** An incident's time can shift as more nodes report it, so a link matches within this tolerance. */
 const movesMs = 2000;
 
 export function answerFor(view: IncidentsView, { kind, node, at }: Chosen): Answer | null {
@@ -35,13 +35,13 @@ function waitAt(view: IncidentsView, node: number, at: number, kind: Calls): Ans
 }
 
 const briefMs = 1000;
-/** A node, disk or link that was slow for a moment: each explains something, or nothing, and there are many of them. */
+/** Whether a node, disk or link was slow only briefly. Such incidents are frequent, and often have no effect. */
 export const isBrief = (one: Incident): boolean =>
   one.kind === 'node_paused' || one.kind === 'link_lost'
     ? one.to - one.from < briefMs
     : (one.kind === 'disk_slow' || one.kind === 'link_slow') && Math.max(one.max_ms, one.to - one.from) < briefMs;
 
-/** How the address names it; of a time in which clients waited its worst moment. */
+/** Identifies an incident in the URL. A period of slow requests is identified by its worst moment. */
 export function nameOf(incident: Incident, nodes: readonly NodePast[]): Chosen {
   const { kind, from, to } = incident;
   const node = 'node' in incident ? incident.node : null;

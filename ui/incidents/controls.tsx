@@ -1,4 +1,4 @@
-/** Which time is shown; and ways to give it to somebody else, as a link or as a file. */
+/** The controls for choosing the time range, and for sharing it as a link or a file. */
 import { useSignal } from '@preact/signals';
 import { format } from '../preferences.ts';
 import { longestMs, minuteMs, spanOf } from './address.ts';
@@ -15,7 +15,7 @@ export function Controls({ span }: { readonly span: Span }) {
   const goesOn = 'lastMs' in asked;
   const lengthMs = goesOn ? asked.lastMs : asked.to - asked.from;
   const move = (from: number, ms = lengthMs): void => look(spanOf(from, from + ms));
-  /** What is spoken of stays in the picture. */
+  /** Changes the length of the range, and keeps the selection in view. */
   const resize = (ms: number): void => {
     if (goesOn) return look({ lastMs: ms });
     const middle = chosen?.at ?? (span.from + span.to) / 2;
@@ -100,7 +100,7 @@ export function OpenFile() {
         onChange={({ currentTarget }) => {
           const [chosen] = currentTarget.files ?? [];
           if (chosen) void open(chosen);
-          currentTarget.value = ''; // The same one may be chosen again.
+          currentTarget.value = ''; // Allow the same file to be chosen again.
         }}
       />
       <span class="faint">{w.dropHere}</span>

@@ -1,8 +1,7 @@
 /**
- * Where everything stands on the one line of time: the waits of clients as columns, what happened as bars in lanes. Pure.
+ * The layout of the timeline: client latencies as columns, and incidents as bars in lanes. Pure.
  *
- * D1. A column has the longest wait of its time: no peak is lost by drawing less than there is.
- * D2. Of what nobody told nothing is drawn.
+ * Each column shows the longest wait in its interval, so downsampling never hides a peak. Periods without data are left empty.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Incident, IncidentsView, NodePast, Slice } from '../../http/incidents/view.ts';
@@ -12,13 +11,13 @@ export interface Span {
   readonly from: number;
   readonly to: number;
 }
-/** 0 to 1, and beyond for what is not shown. */
+/** The position of a time in the span, from 0 to 1. Times outside the span fall outside that range. */
 export const shareOf = ({ from, to }: Span, at: number): number => (at - from) / Math.max(1, to - from);
 
-/** On a screen there is no room for more. */
+/** More columns would not fit on a screen. */
 const columnsMost = 400;
 
-/** In the order of time. */
+/** Downsamples the slices to columns, in time order. */
 export function columnsOf(slices: readonly Slice[], calls: Calls, span: Span): readonly Slice[] {
   const columns: (Slice | undefined)[] = [];
   for (const slice of slices) {
@@ -31,11 +30,11 @@ export function columnsOf(slices: readonly Slice[], calls: Calls, span: Span): r
   return columns.filter((slice) => slice !== undefined);
 }
 
-/** A millisecond and a minute have to fit beside each other: each power of ten is as high as the others. */
+/** The scale is logarithmic, because a millisecond and a minute must fit in the same chart. */
 const leastMs = 1;
 export const heightOf = (ms: number, mostMs: number): number =>
   Math.min(1, Math.log10(Math.max(ms, leastMs) / leastMs) / Math.log10(mostMs / leastMs));
-/** The power of ten above all that is shown. */
+/** The top of the scale: the next power of ten above every p99 shown. */
 export const topOf = (columns: readonly (readonly Slice[])[], calls: readonly Calls[]): number => {
   const waits = columns.flatMap((all, i) => all.map((slice) => slice[calls[i] ?? 'writes'].p99_ms ?? 0));
   return 10 ** Math.ceil(Math.log10(waits.reduce((most, ms) => Math.max(most, ms), 100)));
@@ -44,7 +43,7 @@ export const topOf = (columns: readonly (readonly Slice[])[], calls: readonly Ca
 const width = 1000;
 const height = 100;
 const round = (value: number): string => value.toFixed(1);
-/** As the path of an SVG of 1000 by 100: steps, with a gap wherever there were no requests. */
+/** A step line, as a path for an SVG of 1000 by 100, with gaps where there were no requests. */
 export function pathOf(
   columns: readonly Slice[],
   msOf: (slice: Slice) => number | null,
@@ -67,7 +66,7 @@ export function pathOf(
   return { line, area };
 }
 
-/** The highest peak about there; null where there were no requests. */
+/** The highest peak near a position, or null if there were no requests. */
 export function peakAt(columns: readonly Slice[], calls: Calls, span: Span, share: number): Slice | null {
   const reach = 0.012;
   const near = columns.filter(({ from, ms }) => {
@@ -82,13 +81,13 @@ export function peakAt(columns: readonly Slice[], calls: Calls, span: Span, shar
 
 export interface Bar extends Span {
   readonly tone: 'lead' | 'none' | 'bad' | 'warn' | 'mark';
-  /** What it stands for; a time of leading is none. */
+  /** The incident that the bar shows, or null for a leader term. */
   readonly incident: Incident | null;
 }
 export interface Lane {
   readonly kind: 'node' | 'link' | 'changes';
   readonly name: string;
-  /** Later ones are drawn above. */
+  /** Later bars are drawn on top. */
   readonly bars: readonly Bar[];
 }
 
@@ -97,7 +96,7 @@ const toneOf = ({ kind }: Incident): Bar['tone'] =>
 
 const lostAbove = (a: Bar, b: Bar): number => Number(a.tone === 'bad') - Number(b.tone === 'bad');
 
-/** When each node led and what became of it, which links were lost or slow, and what people changed. */
+/** The lanes: each node's leader terms and failures, lost or slow links, and administrative changes. */
 export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly Lane[] {
   const troubles = new Map<string, Bar[]>();
   const links = new Map<string, Bar[]>();
@@ -113,7 +112,7 @@ export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly 
     if (incident.kind === 'no_leader') vacancies.push(bar);
     else if ('peer' in incident) into(links, `${incident.node}–${incident.peer}`, bar);
     else if (isCall(incident.kind))
-      continue; // They have their charts.
+      continue; // These have their own charts.
     else if ('node' in incident && incident.kind !== 'upgraded') into(troubles, `${incident.node}`, bar);
     else changes.push({ ...bar, tone: 'mark' });
   }
@@ -130,7 +129,7 @@ export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly 
 }
 export const isCall = (kind: string): kind is Calls => kind === 'writes' || kind === 'reads';
 
-/** Of those that would stand in the same place one is enough: a week may have ten thousand. */
+/** Keeps only one of the bars that would be drawn in the same place, since a week may have ten thousand. */
 export function drawnOf(bars: readonly Bar[], span: Span): readonly Bar[] {
   const places = new Map<string, Bar>();
   for (const bar of bars) {
@@ -141,7 +140,7 @@ export function drawnOf(bars: readonly Bar[], span: Span): readonly Bar[] {
   return [...places.values()];
 }
 
-/** What stands there, or nearest to it within a finger's breadth. */
+/** The bar at a position, or the nearest one within a finger's width. */
 export function barAt(bars: readonly Bar[], span: Span, share: number): Bar | null {
   const reach = 0.02;
   const away = ({ from, to }: Bar): number => Math.max(0, shareOf(span, from) - share, share - shareOf(span, to));
@@ -151,14 +150,14 @@ export function barAt(bars: readonly Bar[], span: Span, share: number): Bar | nu
   return found[0] ?? null;
 }
 
-/** Of which times nothing is known of a node: before it kept a record, and all while it does not answer. */
+/** The period without data for a node: before its history begins, or the whole span if it did not respond. */
 export const untoldOf = ({ since }: NodePast, { from, to }: Span): Span | null =>
   since === null ? { from, to } : since > from ? { from, to: Math.min(since, to) } : null;
 
 const steps = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 43_200, 86_400].map(
   (seconds) => seconds * 1000,
 );
-/** Round times, at most so many. `zoneMs`: what the reader's clock is ahead of UTC. */
+/** At most `most` round times for the axis. `zoneMs` is the user's offset from UTC. */
 export function ticksOf({ from, to }: Span, most: number, zoneMs: number): readonly number[] {
   const step = steps.find((one) => (to - from) / one <= most) ?? 2 * 86_400_000;
   const first = Math.ceil((from + zoneMs) / step) * step - zoneMs;

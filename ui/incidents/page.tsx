@@ -1,4 +1,6 @@
-/** Why was it slow, or without a leader, at three o'clock? Everything that the nodes kept of it, on one line of time. */
+/**
+ * The incidents page: why was the cluster slow, or without a leader, at three o'clock? Shows all nodes' history on one timeline.
+ */
 import { useSignal } from '@preact/signals';
 import type { Incident, IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
@@ -97,7 +99,7 @@ function File() {
 
 const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** One sentence, whose view it is, and the figures behind it. */
+/** Explains the selection in one sentence, with the numbers behind it and the nodes that reported it. */
 function Why({ view }: { readonly view: IncidentsView }) {
   const w = words.value;
   const { chosen } = shownPlace.value;
@@ -122,7 +124,7 @@ function Why({ view }: { readonly view: IncidentsView }) {
   );
 }
 
-/** Who said all this, and what is missing. */
+/** Lists where the data comes from, and which nodes' data is missing. */
 function Told({ view: { node, nodes, from, to } }: { readonly view: IncidentsView }) {
   const w = words.value;
   const those = (heard: string): string =>

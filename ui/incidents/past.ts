@@ -1,8 +1,8 @@
 /**
- * What the page shows: what the nodes say of the time in the address, asked for again while that goes on; or a file.
+ * The data of the incidents page: the nodes' history for the range in the URL, polled until it is final, or an opened file.
  *
- * P1. Whatever is chosen makes the time stand still, and the address names it: what moves cannot be pointed at.
- * P2. Only the newest question counts. While it is open, or failed, what was known before stays.
+ * - Selecting anything fixes the time range and puts it in the URL, because a link cannot point into a sliding range.
+ * - Only the latest request counts. While it is pending, or if it fails, the previous data stays.
  */
 
 import { computed, effect, signal } from '@preact/signals';
@@ -22,20 +22,20 @@ interface Opened {
   readonly name: string;
   readonly view: IncidentsView;
 }
-/** Null: what is shown comes from the nodes. */
+/** The opened file, or null if the data comes from the nodes. */
 export const file = signal<Opened | null>(null);
 export const unreadable = signal<(Unreadable & { readonly name: string }) | null>(null);
-/** With the time that was asked for, as the address has it. */
+/** The latest response, with its time range as written in the URL. */
 const answered = signal<{ readonly to: string; readonly view: IncidentsView } | null>(null);
-/** Why the last question was in vain. */
+/** Why the last request failed. */
 export const failure = signal<string | null>(null);
-/** The same text as long as nobody asks for another time, whatever is chosen in it. */
+/** The time range as text. It does not change with the selection. */
 const askedText = computed(() => textOf({ asked: shownPlace.value.asked, chosen: null }).slice(1));
-/** Null while nobody has said anything of this time: an answer about another one says nothing of it. */
+/** The data to show. Null until there is a response for this time range. */
 export const shown = computed(
   () => file.value?.view ?? (answered.value?.to === askedText.value ? answered.value.view : null),
 );
-/** What the line of time reaches over; what goes on reaches as far as the last answer. */
+/** The range of the timeline. A sliding range ends at the latest response. */
 export const shownSpan = computed<Span>(() => {
   const { asked } = shownPlace.value;
   if (!('lastMs' in asked)) return asked;
@@ -43,11 +43,11 @@ export const shownSpan = computed<Span>(() => {
   return shown.value ?? { from: to - asked.lastMs, to };
 });
 
-// ---------------------------------------------------------------------------------------------------------- asking
+// --------------------------------------------------------------------------------------------------------- polling
 
-/** Often enough to follow what happens, and never so often that it costs the node anything. */
+/** The polling interval: short enough to follow events, and long enough to put no real load on the node. */
 const pauseFor = (lengthMs: number): number => Math.min(60_000, Math.max(5000, lengthMs / 120));
-/** Of what has just happened its peers may not know yet. */
+/** The delay before we ask about a new event, so that the peers have noticed it too. */
 const newsMs = 1500;
 
 let asked = 0;
@@ -73,7 +73,7 @@ function reasonIn(said: unknown, status: number): string {
   return [error ?? `HTTP ${status}`, detail].filter(Boolean).join(': ');
 }
 
-/** Nobody will say more of it: it is over, and all nodes have told. */
+/** Whether the data can no longer change: the range is in the past, and all nodes have responded. */
 const isFinal = (wanted: Asked): boolean => {
   const view = shown.peek();
   if (view === null || 'lastMs' in wanted) return false;
@@ -81,7 +81,7 @@ const isFinal = (wanted: Asked): boolean => {
 };
 const lengthOf = (wanted: Asked): number => ('lastMs' in wanted ? wanted.lastMs : wanted.to - wanted.from);
 
-/** While the page is shown. */
+/** Polls for data while the page is mounted. */
 export function useAnswers(): void {
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -100,7 +100,7 @@ export function useAnswers(): void {
       };
       if (shown.peek() === null || 'lastMs' in wanted) void again();
       else askIn(newsMs);
-      // Something has happened.
+      // Poll sooner when the feed reports a new event.
       const stopNews = state.stories.subscribe(() => {
         if (shown.peek() !== null) askIn(newsMs);
       });
@@ -117,12 +117,12 @@ export function useAnswers(): void {
   }, []);
 }
 
-// --------------------------------------------------------------------------------------------------------- choosing
+// -------------------------------------------------------------------------------------------------------- selection
 
 export function look(next: Asked): void {
   location.hash = `incidents${textOf({ asked: next, chosen: null })}`;
 }
-/** P1. Replaced, not pushed: the way back leads to the page before, not through all that was looked at. */
+/** Selects a moment and fixes the range. It replaces the history entry, so that Back skips over earlier selections. */
 export function choose(chosen: Chosen | null): void {
   const view = shown.peek();
   if (view === null) return;
@@ -132,9 +132,9 @@ export function choose(chosen: Chosen | null): void {
   history.replaceState(null, '', `#incidents${textOf({ asked, chosen })}`);
   dispatchEvent(new HashChangeEvent('hashchange'));
 }
-/** An address that people can read. */
+/** Rounds to whole seconds, which keeps the URL readable. */
 const wholeSeconds = ({ from, to }: Span): Span => spanOf(Math.floor(from / 1000) * 1000, Math.ceil(to / 1000) * 1000);
-/** Names this time also where it goes on. */
+/** A link to the range on screen. A sliding range is converted to a fixed one. */
 export function linkToThis(): string {
   const view = shown.peek();
   const { asked, chosen } = shownPlace.peek();
@@ -156,7 +156,7 @@ export function closeFile(): void {
   unreadable.value = null;
 }
 
-/** As a node would answer it: the same file opens here, and programs can read it. */
+/** Saves the data in the format of `GET /incidents`, so that both this page and other programs can read it. */
 export function save(): void {
   const view = shown.peek();
   if (view === null) return;

@@ -1,19 +1,19 @@
 /**
- * What nodes kept of some time, as a text: an answer of `GET /incidents`, or a file that somebody chose, which may be anything. Pure.
+ * Parses and validates incident history: a response of `GET /incidents`, or an untrusted file that the user opened. Pure.
  *
- * Only what the nodes kept is taken from it; what follows from that is judged here anew. So what comes from another release reads
- * as if it came from this one, and what this one does not know is left out.
+ * We take only the nodes' raw records, and derive the incidents from them again. Data from another release is therefore shown in
+ * the same way, and anything that this release does not know is left out.
  */
 import { judge } from '../../http/incidents/judge.ts';
 import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../http/incidents/view.ts';
 import { isObject } from '../json.ts';
 
-/** Why a file cannot be shown; `detail` says where. */
+/** Why a file cannot be shown. `detail` locates the problem. */
 export interface Unreadable {
   readonly why: 'tooLong' | 'packed' | 'notText' | 'empty' | 'damaged' | 'foreign';
   readonly detail: string;
 }
-/** A week of seven nodes has less. */
+/** More than a week of history from seven nodes needs. */
 export const maxFileBytes = 100_000_000;
 
 const marks = [
@@ -26,7 +26,7 @@ const packed = [
 ];
 const begins = (bytes: Uint8Array, mark: readonly number[]): boolean => mark.every((byte, i) => bytes[i] === byte);
 
-/** Some editors save texts as UTF-16; they say so by a mark. */
+/** Also accepts UTF-16 with a byte order mark, which some editors save. */
 export function readSaved(bytes: Uint8Array): IncidentsView | Unreadable {
   if (bytes.length > maxFileBytes) return { why: 'tooLong', detail: `${Math.round(bytes.length / 1e6)} MB` };
   if (packed.some((mark) => begins(bytes, mark))) return { why: 'packed', detail: '' };
@@ -47,7 +47,7 @@ export function readSaved(bytes: Uint8Array): IncidentsView | Unreadable {
   return viewIn(said);
 }
 
-// ------------------------------------------------------------------------------------------------------- its shape
+// ------------------------------------------------------------------------------------------------------ validation
 
 type Shape = (value: unknown) => boolean;
 const number: Shape = (value) => typeof value === 'number' && Number.isFinite(value);

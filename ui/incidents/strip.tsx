@@ -1,7 +1,7 @@
 /**
- * What clients of one node had over time: the middle and the longest waits, each power of ten as high as the others.
+ * The latency chart of one node's clients: p50 and p99 over time, on a logarithmic scale.
  *
- * A click chooses the highest peak about there. By keyboard it is a slider: arrows go from one moment to the next.
+ * A click selects the highest peak nearby. For the keyboard it is a slider, whose arrow keys step from one column to the next.
  */
 import type { NodePast, Slice } from '../../http/incidents/view.ts';
 import type { Calls } from '../../http/incidents/waits.ts';
@@ -17,7 +17,7 @@ export function momentText(slice: Slice, calls: Calls): string {
   return `${timeOf(slice.from)}: ${words.value.moment(say(p50_ms), say(p99_ms), say(max_ms))}`;
 }
 
-/** How far each key goes; the ends are beyond all there is. */
+/** How many columns each key moves. Home and End are clamped to the ends. */
 const steps: Readonly<Record<string, number>> = {
   ArrowLeft: -1,
   ArrowDown: -1,
@@ -33,7 +33,7 @@ interface StripProps {
   readonly past: NodePast;
   readonly calls: Calls;
   readonly span: Span;
-  /** What the whole height means, of all charts. */
+  /** The latency at the top of the scale, which all charts share. */
   readonly mostMs: number;
 }
 
@@ -103,7 +103,7 @@ export function Untold({ span, untold }: { readonly span: Span; readonly untold:
   return untold && <span class="untold" style={boxOf(untold, span)} title={words.value.untold} />;
 }
 
-/** Where a time stands, cut where the picture ends. */
+/** The CSS position of a time range, clipped to the visible span. */
 export function boxOf({ from, to }: Span, span: Span): { readonly left: string; readonly width: string } {
   const [left, right] = [from, to].map((at) => 100 * Math.min(1, Math.max(0, shareOf(span, at)))) as [number, number];
   return { left: `${left}%`, width: `${right - left}%` };

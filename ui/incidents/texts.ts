@@ -1,4 +1,4 @@
-/** The words of all pages and those of this page, in the reader's language. */
+/** The shared texts and this page's own, in the user's language. */
 import { computed } from '@preact/signals';
 import { wordsOf, words as wordsOfAll } from '../preferences.ts';
 import { incidentWords } from './words.ts';

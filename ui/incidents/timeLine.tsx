@@ -1,4 +1,4 @@
-/** The one line of time: what clients had, and below it what happened to the cluster. */
+/** The timeline: client latencies, and below them the cluster's incidents. */
 
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
@@ -31,7 +31,7 @@ export function TimeLine({ view, span }: Shown) {
   const charts = (['writes', 'reads'] as const).flatMap((calls) =>
     view.nodes.map((past) => ({ calls, past, columns: columnsOf(past.slices, calls, span) })),
   );
-  // Who reads nowhere needs no charts of it.
+  // Show a chart of reads only for nodes that served any.
   const drawn = charts.filter(({ calls, columns }) => calls === 'writes' || columns.length > 0);
   const mostMs = topOf(
     drawn.map(({ columns }) => columns),
@@ -63,7 +63,7 @@ function Lanes({ view, span }: Shown) {
   const w = words.value;
   const lanes = lanesOf(view);
   return (
-    // What stands here can be chosen by keyboard in the list below.
+    // Keyboard users select these incidents in the list below.
     <div
       role="img"
       aria-label={`${w.line}: ${view.incidents
@@ -82,11 +82,11 @@ function Lanes({ view, span }: Shown) {
 }
 
 function Track({ lane, view, span }: Shown & { readonly lane: Lane }) {
-  // Of a link, or of what all share, one node is enough that tells of it.
+  // For lanes that do not belong to one node, any node's history will do, so use the longest.
   const own = view.nodes.find(({ id }) => `${id}` === lane.name);
   const past = own ?? [...view.nodes].sort((a, b) => (a.since ?? span.to) - (b.since ?? span.to))[0];
   return (
-    // biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: the list below is the way by keyboard.
+    // biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: keyboard users have the list below.
     <span
       class="track"
       onClick={({ currentTarget, clientX }) => {
@@ -123,7 +123,7 @@ function Ticks({ span }: { readonly span: Span }) {
   );
 }
 
-/** The moment that is spoken of, across all lanes. */
+/** Marks the selection across all lanes. */
 function Marked({ view, span }: Shown) {
   const { chosen } = shownPlace.value;
   const incident = chosen && answerFor(view, chosen)?.incident;

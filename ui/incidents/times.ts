@@ -1,4 +1,4 @@
-/** Times of the past as the reader's clock shows them: with the day, unless it is today. */
+/** Formats past times in the user's time zone, with the date unless it is today. */
 import { format, language } from '../preferences.ts';
 
 const dayMs = 86_400_000;
@@ -9,7 +9,7 @@ export function timeOf(at: number, exact = false): string {
   if (isToday(at)) return time;
   return `${new Date(at).toLocaleDateString(language.value, { day: 'numeric', month: 'short' })} ${time}`;
 }
-/** On the line of time: no finer than needed. */
+/** A label for the time axis, only as precise as the span requires. */
 export function tickText(at: number, spanMs: number): string {
   if (spanMs < 10 * 60_000) return format.value.clock(at);
   const options =
@@ -21,7 +21,7 @@ export function tickText(at: number, spanMs: number): string {
 export const zoneMsAt = (at: number): number => -new Date(at).getTimezoneOffset() * 60_000;
 export const zone = (): string => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
-/** As `<input type="datetime-local">` has it. */
+/** The format of `<input type="datetime-local">`. */
 export const fieldOf = (at: number): string => new Date(at + zoneMsAt(at)).toISOString().slice(0, 19);
 export const timeInField = (text: string): number | null => {
   const at = Date.parse(text);

@@ -1,4 +1,4 @@
-/** What the page of incidents says beside the words of all pages; its sentences come from http/incidents/words.ts. Pure. */
+/** The texts of the incidents page. The English sentences about incidents come from http/incidents/words.ts. Pure. */
 
 import type { Incident } from '../../http/incidents/view.ts';
 import { duration, english, type Words } from '../../http/incidents/words.ts';

@@ -1,4 +1,4 @@
-/** Nodes on a circle, a line for each link: round trip, how far the follower is behind, or that it is cut. */
+/** Draws the nodes on a circle. Each link is a line that shows its round-trip time and the follower's lag, or that it is down. */
 import { isHeard } from '../cluster.ts';
 import { members } from '../live.ts';
 import { format } from '../preferences.ts';

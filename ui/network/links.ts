@@ -1,10 +1,10 @@
-/** Every ordered pair of nodes, as the first of them measures it. Pure. */
+/** The state of the link for every ordered pair of nodes, as the first node measures it. Pure. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isHeard, type Member } from '../cluster.ts';
 
 export type Cell =
   | { readonly kind: 'self' }
-  /** Who measures it cannot be heard, or has not measured it yet. */
+  /** The measuring node is unreachable, or has no measurement yet. */
   | { readonly kind: 'unknown' }
   | { readonly kind: 'cut'; readonly error: string | null }
   | { readonly kind: 'up'; readonly rttMs: number; readonly lag: number | null; readonly error: string | null };
@@ -32,11 +32,11 @@ export interface Edge {
   readonly a: NodeId;
   readonly b: NodeId;
   readonly kind: 'up' | 'cut' | 'unknown';
-  /** The mean of what both measure. */
+  /** The mean of both nodes' measurements. */
   readonly rttMs: number | null;
   readonly lag: number | null;
 }
-/** Both directions as one line: cut when either says so. */
+/** Merges both directions into one edge, which is cut if either node says so. */
 export function edgesOf(members: readonly Member[]): readonly Edge[] {
   return members.flatMap((a, i) =>
     members.slice(i + 1).map((b): Edge => {
@@ -51,5 +51,5 @@ export function edgesOf(members: readonly Member[]): readonly Edge[] {
   );
 }
 
-/** How warm a round trip is drawn: 0 is in the same room, 4 on another continent. */
+/** The heat map's level for a round-trip time, from 0 (the same room) to 4 (another continent). */
 export const warmthOf = (rttMs: number): number => [1, 5, 25, 100].filter((bound) => rttMs >= bound).length;

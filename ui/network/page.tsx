@@ -1,4 +1,4 @@
-/** The network: who is there, who leads, how far each has come, how long their ways are; and faults on purpose. */
+/** The network page: the nodes, their roles and progress, the round-trip times between them, and fault injection. */
 import { ChaosPanel } from '../chaos/panel.tsx';
 import { useWish } from '../live.ts';
 import { Graph } from './graph.tsx';

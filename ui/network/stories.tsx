@@ -1,4 +1,4 @@
-/** What each node told of itself, newest first. Who led when, and why, follows from it on the page of incidents. */
+/** The events that each node reported, newest first. The incidents page shows who led when, and why. */
 import type { StoryView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { ownerOf, roundOf } from '../cluster.ts';
@@ -19,7 +19,7 @@ const newestOf = (stories: Stories): readonly Told[] =>
     .sort((a, b) => b.wallMs - a.wallMs || b.lamport - a.lamport)
     .slice(0, shownStories);
 
-/** The columns beside it say all of these; the words of the others are the node's, in English. */
+/** The other columns already describe these events fully. Other events show the node's own English text. */
 const isSaidByColumns = new Set(['follows', 'campaigns']);
 function detailOf({ event, words: said, epoch, election }: Told): string {
   if (event === 'promises') return `${ownerOf(epoch)}`;
@@ -40,7 +40,7 @@ export function StoriesPanel() {
       {told.length === 0 ? (
         <p class="empty">{w.noStories}</p>
       ) : (
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard too.
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard.
         <section class="stories" tabIndex={0} aria-label={`${w.sinceStart}: ${w.event}`}>
           <table>
             <thead>

@@ -1,4 +1,4 @@
-/** Who has what; and the round trips of all ordered pairs, as each node measures them itself. */
+/** The table of each node's progress, and the heat map of round-trip times as each node measures them. */
 import { isHeard } from '../cluster.ts';
 import { members } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
@@ -16,7 +16,7 @@ export function NodesTable() {
       <div class="panel-head">
         <h3 id="nodes-table">{w.nodesTable}</h3>
       </div>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard too. */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard. */}
       <section class="sideways" tabIndex={0} aria-label={`${w.nodesTable}: ${w.state}`}>
         <table>
           <thead>
@@ -105,7 +105,7 @@ export function HeatMap() {
       <div class="panel-head">
         <h3 id="heat">{w.heat}</h3>
       </div>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard too. */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard. */}
       <section class="sideways" tabIndex={0} aria-label={`${w.heat}: ${w.heatFrom}`}>
         <table class="heat">
           <thead>

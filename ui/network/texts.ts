@@ -1,4 +1,4 @@
-/** The words of all pages and those of the network page, in the reader's language. */
+/** The shared texts and the network page's own, in the user's language. */
 import { computed } from '@preact/signals';
 import { wordsOf, words as wordsOfAll } from '../preferences.ts';
 import { networkWords } from './words.ts';

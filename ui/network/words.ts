@@ -1,4 +1,4 @@
-/** What the network page and its panel of faults say beside the words of all pages. Pure. */
+/** The texts of the network page and its fault injection panel. Pure. */
 import { dictionary } from '../words.ts';
 
 export const networkWords = dictionary(

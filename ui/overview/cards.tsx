@@ -1,4 +1,4 @@
-/** Six figures of this node; below each, small, what the other nodes say, and a way to its cause. */
+/** Six metrics of this node. Each card also shows the other nodes' values, and a hint or a link to details. */
 import type { ComponentChildren } from 'preact';
 import type { MetricsView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -38,9 +38,9 @@ function Card({ name, figure, hint, alarm = false, others }: CardProps) {
   );
 }
 
-/** Also for whoever comes by the address; but an address that stays the same tells nothing of a second click. */
+/** The URL alone applies the filter too, but a second click would not change the URL, so we also handle the click. */
 const SeeThem = () => (
-  // biome-ignore lint/a11y/useValidAnchor: it does lead to an address.
+  // biome-ignore lint/a11y/useValidAnchor: this is a real link to a URL.
   <a href="#overview/violations" onClick={showViolations}>
     ⚠ {words.value.seeThem}
   </a>

@@ -1,7 +1,7 @@
 /**
- * Lines over time, by uPlot on a canvas. The picture has a text that carries its values, and a table as its twin.
+ * A time series chart, drawn by uPlot on a canvas. For accessibility, it has a label with its values and a table view.
  *
- * uPlot is fetched after the page has been drawn; until then the place is kept, so that nothing jumps.
+ * uPlot is loaded after the first render. Its space is reserved in the meantime, so that the layout does not shift.
  */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
@@ -13,10 +13,10 @@ import { columnsOf, type Point } from '../rings.ts';
 
 export interface Line {
   readonly word: 'messagesPerSecond' | 'averageMs' | 'p95Ms';
-  /** Name of the custom property. */
+  /** The name of a CSS custom property. */
   readonly colour: string;
   readonly dash?: number[];
-  /** Null: there is none. */
+  /** Returns null if the point has no value. */
   readonly value: (point: Point) => number | null;
 }
 interface ChartProps {
@@ -26,7 +26,7 @@ interface ChartProps {
   readonly points: readonly Point[];
   readonly say: (value: number) => string;
   readonly choice?: ComponentChildren;
-  /** Said where values are missing. */
+  /** A note that is shown if values are missing. */
   readonly gaps?: string;
 }
 
@@ -121,7 +121,7 @@ function Twin({ title, lines, points, say }: Pick<ChartProps, 'title' | 'lines' 
   const step = Math.max(1, Math.ceil(points.length / tableRows));
   const rows = points.filter((_, i) => (points.length - 1 - i) % step === 0).reverse();
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard too.
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard.
     <section class="twin" tabIndex={0} aria-label={`${title}, ${w.asTable}`}>
       <table>
         <thead>

@@ -20,7 +20,7 @@ export function Charts() {
   const w = words.value;
   const f = format.value;
   const shown = useSignal<Window>('tenMinutes');
-  state.pointsVersion.value; // Drawn again each second.
+  state.pointsVersion.value; // Subscribes, to render again every second.
   const seconds = windows[shown.value];
   const newest = state.points.points.at(-1)?.wallMs ?? 0;
   const points = state.points.points.filter(({ wallMs }) => wallMs > newest - seconds * 1000);

@@ -1,10 +1,10 @@
 /**
- * What the table has beside the messages of the feed: older ones, for whoever scrolls back, and what a search of the whole
- * log finds. Knows no browser: how messages are read is handed in.
+ * Messages for the table that do not come from the feed: older ones when the user scrolls back, and the results of searching the
+ * whole log. It does not depend on the browser; the caller supplies the function that reads messages.
  *
- * O1. One page at a time, from the newest to the oldest. What is kept is bounded, and it is said when there is more.
- *     What the log lacks is passed over at once: a gap may be a billion wide.
- * O2. Whoever asks for something else meanwhile does not get the answer to what was asked before.
+ * - Pages are read one at a time, newest first. The number of rows is bounded, and the state says when there are more.
+ * - Gaps in the log are skipped in one step, because a gap may span a billion ids.
+ * - A response is discarded if the user has asked for something else in the meantime.
  */
 import { signal } from '@preact/signals';
 import type { MessageView } from '../../actors/observation.ts';
@@ -24,12 +24,12 @@ const missingOrNull = (error: unknown): Missing | null => (error instanceof Miss
 export interface Older {
   /** Oldest first. */
   readonly rows: readonly MessageView[];
-  /** `full`: there are more, but not here. */
+  /** `begun`: the start of the log was reached. `full`: there are more messages than we keep. */
   readonly state: 'idle' | 'reading' | 'begun' | 'full' | 'failed';
 }
 const nothingOlder: Older = { rows: [], state: 'idle' };
 
-/** Older messages, as far back as somebody scrolled. */
+/** Older messages, as far back as the user has scrolled. */
 export class OlderRows {
   readonly value = signal<Older>(nothingOlder);
   readonly #read: ReadRange;
@@ -44,7 +44,7 @@ export class OlderRows {
     if (this.value.peek() !== nothingOlder) this.value.value = nothingOlder;
   }
 
-  /** The page before `oldestId`, the oldest row that the feed gave. */
+  /** Loads the next older page. `oldestId` is the oldest row from the feed. */
   async more(oldestId: number): Promise<void> {
     const { rows, state } = this.value.peek();
     if (state === 'reading' || state === 'begun' || state === 'full') return;
@@ -61,7 +61,7 @@ export class OlderRows {
     this.value.value = { rows, state: 'reading' };
     const after = Math.max(0, upTo - olderPage);
     const page = await this.#read(after, upTo).catch(missingOrNull);
-    if (life !== this.#life) return; // O2.
+    if (life !== this.#life) return; // The request is obsolete.
     if (page instanceof Missing) return this.#page(page.before);
     const all = [...(page ?? []), ...rows];
     const reached = after === 0 ? 'begun' : all.length >= olderMost ? 'full' : 'idle';
@@ -69,7 +69,7 @@ export class OlderRows {
   }
 }
 
-/** The rows with what is before them; a violation may have stayed from long before, and may be among the older ones. */
+/** Merges the older rows in by id. `rows` may still hold violations from within or before their range. */
 export function withOlder(older: readonly MessageView[], rows: readonly MessageView[]): readonly MessageView[] {
   const [from, to] = [older[0]?.id, older.at(-1)?.id];
   if (from === undefined || to === undefined) return rows;
@@ -79,14 +79,14 @@ export function withOlder(older: readonly MessageView[], rows: readonly MessageV
 export interface Found {
   /** Oldest first. */
   readonly rows: readonly MessageView[];
-  /** Ids that were looked at: from this one up to that one. */
+  /** The range of ids searched so far, inclusive. */
   readonly from: number;
   readonly to: number;
-  /** `full`: it stopped because it has found so many. */
+  /** `full`: the search stopped at `foundMost` results. */
   readonly state: 'searching' | 'done' | 'full' | 'stopped' | 'failed';
 }
 
-/** A search of the whole log: newest first, but for violations, which only what is before them shows. */
+/** Searches the whole log, newest first. A search for violations runs oldest first, because they depend on earlier messages. */
 export class LogSearch {
   readonly value = signal<Found | null>(null);
   readonly #read: ReadRange;
@@ -96,7 +96,7 @@ export class LogSearch {
     this.#read = read;
   }
 
-  /** What was found stays. */
+  /** Stops searching, and keeps the results. */
   stop(): void {
     this.#life++;
     const found = this.value.peek();
@@ -113,14 +113,14 @@ export class LogSearch {
     let found: Found = isForward
       ? { rows: [], from: 1, to: 0, state: 'searching' }
       : { rows: [], from: lastId + 1, to: lastId, state: 'searching' };
-    /** Highest Lamport time of what was read. */
+    /** The highest Lamport time read so far. */
     let lamport = 0;
     this.value.value = found;
     for (let isAll = lastId < 1; !isAll; ) {
       const upTo = isForward ? Math.min(lastId, found.to + searchPage) : found.from - 1;
       const after = isForward ? found.to : Math.max(0, upTo - searchPage);
       const page = await this.#read(after, upTo).catch(missingOrNull);
-      if (life !== this.#life) return; // O2.
+      if (life !== this.#life) return; // The search is obsolete.
       if (page instanceof Missing) {
         found = isForward ? { ...found, to: page.behind - 1 } : { ...found, from: page.before + 1 };
         isAll = isForward ? found.to >= lastId : page.before === 0;

@@ -1,4 +1,4 @@
-/** How far each node was behind in the last minute: a value a second, for the small pictures beside the figures. */
+/** Each node's replication lag over the last minute, sampled once a second for the sparklines. */
 import { effect, signal } from '@preact/signals';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isHeard } from '../cluster.ts';
@@ -9,7 +9,7 @@ export interface Lag {
   readonly entries: number;
   readonly ms: number | null;
 }
-/** Known to the leader alone; null where that is not heard. */
+/** Only the leader knows the lag, so this is null if the leader is unreachable. */
 export function lagOf(node: NodeId): Lag | null {
   const leading = members.value.find((member) => member.node === leader.value && isHeard(member));
   const link = leading?.view?.links.find(({ peer }) => peer === node);

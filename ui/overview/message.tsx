@@ -1,6 +1,6 @@
 /**
- * One message whole, in a dialog: its text as text, all that is known of it, and of a violation what it stands behind.
- * Loaded when the first one is opened.
+ * A dialog that shows one message in full: its content as plain text, its metadata and, for a violation, the message that it
+ * conflicts with. This module is loaded when the first message is opened.
  */
 
 import { type Signal, useSignal } from '@preact/signals';
@@ -15,9 +15,9 @@ import { messageWords } from './messageWords.ts';
 import { opened } from './opened.ts';
 import { isCut, manyLines } from './rowWindow.ts';
 
-/** A megabyte of text at once would hold up the page. */
+/** Rendering a megabyte of text at once would block the page. */
 const charactersMost = 50_000;
-/** How far before a violation its cause is looked for. */
+/** How many messages before a violation we search for its cause. */
 const causeWithin = 20;
 
 async function readText(id: number): Promise<string> {
@@ -27,13 +27,13 @@ async function readText(id: number): Promise<string> {
   return said.content;
 }
 
-/** The newest before it that it should have been above; else the one before it. */
+/** The latest earlier message whose Lamport time is not lower or, failing that, the previous message. */
 async function causeOf({ id, lamport }: MessageView): Promise<MessageView | undefined> {
   const before = await readRange(Math.max(0, id - 1 - causeWithin), id - 1);
   return before.findLast((one) => one.lamport >= lamport) ?? before.at(-1);
 }
 
-/** The address of the event that brought it into the log, if the trace has one. */
+/** A link to the first trace event that carried this message, if there is one. */
 async function traceOf(id: number): Promise<string | undefined> {
   const [{ picture }, { linkOf }] = await Promise.all([import('../trace/store.ts'), import('../trace/record.ts')]);
   const carriers = [...picture.peek().lanes.values()].flatMap((events) =>
@@ -43,7 +43,7 @@ async function traceOf(id: number): Promise<string | undefined> {
   return first && linkOf(first);
 }
 
-/** What is asked for anew with each message; null until it is there. What fails is `otherwise`. */
+/** Runs `ask` for each new message. The value is null while it is pending, and `otherwise` if it fails. */
 function useAsked<T>(message: MessageView, ask: () => Promise<T>, otherwise: T): Signal<T | null> {
   const answer = useSignal<T | null>(null);
   useEffect(() => {
@@ -65,7 +65,7 @@ function Text({ text }: { readonly text: string }) {
   const w = wordsOf(messageWords);
   return (
     <>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard too. */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard. */}
       <section class="whole" tabIndex={0} aria-label={w.text}>
         <pre id="whole" dir="auto">
           {manyLines(text.slice(0, charactersMost))}
@@ -154,17 +154,17 @@ function Whole({ message }: { readonly message: MessageView }) {
   const w = wordsOf(messageWords);
   const f = format.value;
   const dialog = useRef<HTMLDialogElement>(null);
-  /** The violation whose cause this one is. */
+  /** The violation from which the user navigated to this message. */
   const consequence = useSignal<MessageView | null>(null);
   const whole = useAsked(message, async () => (isCut(message) ? readText(message.id) : message.content), undefined);
   const trace = useAsked(message, () => traceOf(message.id), undefined);
   useEffect(() => {
     dialog.current?.showModal();
     return () => {
-      opened.value = null; // Also when the reader goes to another page.
+      opened.value = null; // This also runs when the user goes to another page.
     };
   }, []);
-  const close = (): void => dialog.current?.close(); // Gives the focus back to the row.
+  const close = (): void => dialog.current?.close(); // This returns the focus to the row.
   const show = (next: MessageView, from: MessageView | null): void => {
     consequence.value = from;
     opened.value = next;

@@ -1,4 +1,4 @@
-/** What a message that is shown whole says beside the words of all pages. Pure. */
+/** The texts of the message dialog. Pure. */
 import { dictionary } from '../words.ts';
 
 export const messageWords = dictionary(

@@ -1,10 +1,9 @@
 /**
  * The messages, newest first by Lamport time.
  *
- * The table follows the newest until somebody scrolls, pauses, opens a message or searches back in it: then the rows stand
- * still, nothing that was shown goes away, what came meanwhile is counted, and one button goes back to the newest. Whoever
- * scrolls to the end gets what is older, from the log. A search says what it has looked at, and can go on through the whole
- * log.
+ * The table follows the newest messages until the user scrolls, pauses or opens a message. Then it freezes: no row disappears,
+ * new messages are counted, and a button resumes following. Scrolling to the end loads older messages from the log. A search
+ * reports which range it covered, and can be extended to the whole log.
  */
 import { useEffect } from 'preact/hooks';
 import type { MessageView } from '../../actors/observation.ts';
@@ -57,12 +56,12 @@ function Tools({ added }: { readonly added: number }) {
 }
 
 interface SearchedProps {
-  /** That were looked at here. */
+  /** The rows that were searched on this page. */
   readonly rows: readonly MessageView[];
   readonly matches: number;
   readonly found: Found | null;
 }
-/** What the search has looked at, and the way to look at more. */
+/** Shows what the search has covered, and offers to extend it. */
 function Searched({ rows, matches, found }: SearchedProps) {
   const w = words.value;
   const f = format.value;
@@ -111,7 +110,7 @@ function End({ older: { state: reached } }: { readonly older: Older }) {
 function Shown({ rows }: { readonly rows: readonly MessageView[] }) {
   const w = words.value;
   const f = format.value;
-  // Whoever stands still sees the newest of then.
+  // A frozen table counts only up to its own newest row.
   const lastId = frozen.value === null ? (own.value?.view?.status.lastId ?? 0) : 0;
   const { rows: count, span, oneOf } = sampleOf(rows, lastId);
   const newestId = rows.reduce((most, { id }) => Math.max(most, id), lastId);
@@ -124,7 +123,7 @@ function Shown({ rows }: { readonly rows: readonly MessageView[] }) {
   );
 }
 
-/** One message whole, in front of the page. */
+/** The dialog for the opened message. */
 function InFront() {
   const Shown = Opened.value;
   if (opened.value === null || Shown === null) return null;
@@ -133,7 +132,7 @@ function InFront() {
 
 export function Messages() {
   const w = words.value;
-  state.messagesVersion.value; // Drawn again with every change of the ring.
+  state.messagesVersion.value; // Subscribes, to render again on every change of the ring.
   const wanted = place.value;
   useEffect(() => {
     if (wanted === 'violations') searchFor({ text: '', onlyViolations: true });

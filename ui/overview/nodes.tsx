@@ -1,4 +1,4 @@
-/** The nodes in short: how each stands, and how far it is behind the leader. */
+/** A summary of the nodes: each one's role, and how far it lags behind the leader. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { members } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';

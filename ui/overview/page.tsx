@@ -1,4 +1,4 @@
-/** The overview: figures, charts, messages, and a box to send one. */
+/** The overview page: metrics, charts, messages, and a form to send one. */
 import { Cards } from './cards.tsx';
 import { Charts } from './charts.tsx';
 import { Messages } from './messages.tsx';

@@ -1,4 +1,4 @@
-/** What somebody does with the table of messages: it follows, stands still, is searched, or shows one message whole. */
+/** The state of the message table: following, frozen, searching, or showing one message in full. */
 
 import { signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
@@ -14,7 +14,7 @@ interface Frozen {
   readonly rows: readonly MessageView[];
   readonly added: number;
 }
-/** Null while the table follows the newest. */
+/** Null while the table follows the newest messages. */
 export const frozen = signal<Frozen | null>(null);
 export const search = signal<Search>({ text: '', onlyViolations: false });
 export const older = new OlderRows(readRange);
@@ -41,7 +41,7 @@ export function fetchOlder(): void {
   if (oldest !== undefined && !isSearch(search.peek())) void older.more(oldest.id);
 }
 
-/** What shows a whole message: loaded when it is first wanted. */
+/** The message dialog's component, loaded on first use. */
 export const Opened = signal<ComponentType | 'failed' | null>(null);
 export async function open(message: MessageView): Promise<void> {
   freeze();

@@ -1,12 +1,12 @@
-/** Which rows of a long list are drawn, and which messages match what is searched. Pure. */
+/** List virtualization (which rows of a long list are rendered), and the search filter for messages. Pure. */
 import type { MessageView } from '../../actors/observation.ts';
 
-/** Drawn above and below what is seen, so that a quick scroll finds no hole. */
+/** Extra rows above and below the viewport, so that fast scrolling shows no gap. */
 const spareRows = 8;
 
 export interface RowWindow {
   readonly first: number;
-  /** Not included. */
+  /** Exclusive. */
   readonly end: number;
 }
 export function rowWindow(scrollTop: number, heightPixels: number, rowPixels: number, rows: number): RowWindow {
@@ -15,14 +15,14 @@ export function rowWindow(scrollTop: number, heightPixels: number, rowPixels: nu
   return { first, end: Math.max(first, end) };
 }
 
-/** Of the list as it stands: pixels, and how many rows there are. */
+/** The list's scroll position, viewport height and row height in pixels, and its number of rows. */
 interface Scrolled {
   readonly top: number;
   readonly height: number;
   readonly row: number;
   readonly rows: number;
 }
-/** To which row a key leads from that one; from the list itself (null) to the first that is seen. Null: it is no such key. */
+/** The row that a key moves to, or null for other keys. From the list itself (`from` is null), it is the first visible row. */
 export function nextRow(key: string, from: number | null, { top, height, row, rows }: Scrolled): number | null {
   if (rows === 0) return null;
   const within = (index: number): number => Math.max(0, Math.min(rows - 1, index));
@@ -57,23 +57,25 @@ export function matching(rows: readonly MessageView[], search: Search): readonly
 }
 
 /**
- * A message as one line that shows what is in it: line ends as arrows, other control characters and those that turn the
- * direction of writing by their numbers, so that no message can dress up as another. Markup is nothing special: it is text.
+ * Renders a message on one line with nothing hidden. Newlines become arrows, and other control characters and bidirectional
+ * overrides become code points, so that no message can pose as another. Markup is treated as plain text.
  */
 export const oneLine = (content: string): string => content.replace(/\r?\n/g, '↵').replace(unseen, numberOf);
-/** The same of a text that is shown whole: its lines and tabs stay. */
+/** Like `oneLine`, but keeps newlines and tabs. */
 export const manyLines = (content: string): string =>
   content.replace(/\r\n/g, '\n').replace(unseen, (c) => (c === '\n' || c === '\t' ? c : numberOf(c)));
-// biome-ignore lint/suspicious/noControlCharactersInRegex: these are meant.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: matching control characters is the purpose.
 const unseen = /[\u0000-\u001f\u007f-\u009f\u061c\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g;
 const numberOf = (c: string): string => `⟨U+${c.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}⟩`;
 
-/** Only the beginning of it is here. Counted by hand: to make a Blob of each row for its size cost more than all the rest. */
+/**
+ * Whether the content is truncated. We count UTF-8 bytes in a loop, because a Blob per row cost more than all other rendering.
+ */
 export function isCut({ content, bytes }: Pick<MessageView, 'content' | 'bytes'>): boolean {
   let here = 0;
   for (let i = 0; i < content.length && here < bytes; i++) {
     const code = content.charCodeAt(i);
-    // Each half of a pair counts two: together they are four bytes.
+    // Each half of a surrogate pair counts two bytes, for a total of four.
     here += code < 0x80 ? 1 : code < 0x800 || (code >= 0xd800 && code <= 0xdfff) ? 2 : 3;
   }
   return here < bytes;

@@ -1,4 +1,4 @@
-/** A message that this page sends, by the client library: how it went, and the same request for curl. */
+/** Sends a message through the client library and reports the outcome. Also builds the equivalent curl command. */
 import type { LogError } from '../../client/index.ts';
 
 export interface Sent {
@@ -11,17 +11,17 @@ export interface Unsent {
   readonly code: string | null;
   readonly error: string;
   readonly hint: string | null;
-  /** It may be in the log all the same. */
+  /** True if the outcome is unknown, so the message may be in the log anyway. */
   readonly mayBeIn: boolean;
 }
 
-/** While the cluster elects a leader it is tried again. */
+/** Long enough to keep retrying during an election. */
 const timeoutMs = 15_000;
 
-/** Whatever ends meanwhile, a text with the same key gets into the log once. */
+/** Appends a message. The idempotency key ensures that retries add it at most once. */
 export async function append(url: string, message: string, key: string, token: string): Promise<Sent | Unsent> {
   try {
-    const { connect } = await import('../../client/index.ts'); // Few who look at a cluster write to it.
+    const { connect } = await import('../../client/index.ts'); // Loaded lazily, since few viewers write.
     const log = connect(url, { timeoutMs, ...(token !== '' && { auth: token }) });
     const { id, lamport } = await log.append(message, { key });
     return { kind: 'committed', id, lamport };
@@ -30,7 +30,7 @@ export async function append(url: string, message: string, key: string, token: s
   }
 }
 
-/** The page may also have failed to load the library: of that nothing is in the log. */
+/** The error may also come from loading the library, in which case nothing was sent. */
 export const unsent = ({ code, message, hint, outcome }: Partial<LogError>): Unsent => ({
   kind: 'failed',
   code: code ?? null,
@@ -39,13 +39,13 @@ export const unsent = ({ code, message, hint, outcome }: Partial<LogError>): Uns
   mayBeIn: outcome === 'unknown',
 });
 
-/** What is pasted out of a file may begin with a byte order mark, which nobody sees. */
+/** Strips the invisible byte order mark that text pasted from a file may start with. */
 export const typed = (text: string): string => text.replace(/^\ufeff/, '');
 
-/** For a POSIX shell: nothing is special between single quotes. */
+/** Quotes text for a POSIX shell, where nothing is special between single quotes. */
 export const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
-/** A token is named, never shown: what is copied gets pasted anywhere. */
+/** The command refers to $API_TOKEN instead of containing the token, because copied text can end up anywhere. */
 export function curlOf(origin: string, message: string, needsToken: boolean): string {
   const token = needsToken ? ' --header "authorization: Bearer $API_TOKEN"' : '';
   return `curl --header 'content-type: text/plain'${token} --data-raw ${quoted(message)} ${quoted(`${origin}/`)}`;

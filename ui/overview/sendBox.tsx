@@ -1,4 +1,4 @@
-/** Sends a message as any program does, to the node that this page came from. A text that failed keeps its key. */
+/** A form that sends a message to the serving node through the public API. Resending a failed text reuses its idempotency key. */
 
 import { signal, useSignal } from '@preact/signals';
 import { basePath } from '../basePath.ts';
@@ -19,7 +19,7 @@ interface Draft {
 const newKey = (): string =>
   [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 
-/** They outlive a look at another page. */
+/** This state is kept at module level, so that it survives a visit to another page. */
 const text = signal('');
 const token = signal('');
 const history = signal<readonly Past[]>([]);
@@ -36,7 +36,7 @@ async function send(): Promise<void> {
   if (result.kind !== 'committed') return;
   history.value = [{ text: message, sent: result }, ...history.value].slice(0, historyMost);
   draft = { text: '', key: newKey() };
-  if (text.value === message) text.value = ''; // Unless somebody writes the next one already.
+  if (text.value === message) text.value = ''; // Unless the user is already typing the next one.
 }
 
 function Outcome() {

@@ -1,7 +1,7 @@
-/** A small line of the last minute, beside a figure. Pure. */
+/** A sparkline of the last minute. Pure. */
 export const keptSeconds = 60;
 
-/** Lines in a box of this size, the newest at the right edge: a new one behind each time of which nothing is known. */
+/** Polylines for a box of this size, with the newest value at the right edge. A missing value starts a new polyline. */
 export function sparkline(values: readonly (number | null)[], width: number, height: number): readonly string[] {
   const most = values.reduce<number>((highest, value) => Math.max(highest, value ?? 0), 0);
   if (most === 0) return [];

@@ -1,6 +1,6 @@
 /**
- * The rows of the messages, newest first. Only those that can be seen are in the document, and the one that the keyboard is
- * at. Each is a button that shows its message whole; the keyboard gets to them from the list by the arrow keys.
+ * The virtualized table of messages, newest first. Only the visible rows and the focused row are in the document. Each row is a
+ * button that opens its message, and the arrow keys move between rows.
  */
 import { useSignal } from '@preact/signals';
 import { useLayoutEffect, useRef } from 'preact/hooks';
@@ -9,11 +9,11 @@ import { format, words } from '../preferences.ts';
 import { fetchOlder, freeze, frozen, open } from './reading.ts';
 import { isCut, nextRow, oneLine, rowWindow } from './rowWindow.ts';
 
-/** As in the style sheet, in rem: where the list is narrow the content has a line of its own. */
+/** These sizes, in rem, must match the style sheet. In a narrow list, the content gets its own line. */
 const narrowBelow = 44;
 const rowHeights = { wide: 2, narrow: 3.5 } as const;
 const remPixels = (): number => Number.parseFloat(getComputedStyle(document.documentElement).fontSize);
-/** So near to the end what is older is fetched. */
+/** Older messages are fetched when the user scrolls within this many rows of the end. */
 const nearRows = 20;
 
 interface RowProps {
@@ -43,7 +43,7 @@ function Row({ row, index, top, choose }: RowProps) {
           aria-haspopup="dialog"
           title={line}
           onClick={() => {
-            choose(index); // Also where a click gives a button no focus: it is to come back here.
+            choose(index); // Some browsers do not focus a clicked button, but the focus must return here.
             void open(row);
           }}
         >
@@ -60,7 +60,7 @@ export function Table({ rows }: { readonly rows: readonly MessageView[] }) {
   const w = words.value;
   const box = useRef<HTMLElement>(null);
   const scroll = useSignal({ top: 0, height: 420, row: 32 });
-  /** Another object each time: to choose the same row again gives it the focus again. */
+  /** This is a new object each time, so that selecting the same row again focuses it again. */
   const chosen = useSignal<{ readonly index: number } | null>(null);
   const choose = (index: number): void => {
     freeze();
@@ -87,7 +87,7 @@ export function Table({ rows }: { readonly rows: readonly MessageView[] }) {
     };
   }, []);
   const isFollowing = frozen.value === null;
-  // Before the browser tells of the scrolling that a shorter list brings: that would stop the following again.
+  // Reset before the browser fires the scroll event for the shorter list, which would freeze the table again.
   useLayoutEffect(() => {
     if (!isFollowing) return;
     chosen.value = null;
@@ -111,7 +111,7 @@ export function Table({ rows }: { readonly rows: readonly MessageView[] }) {
     choose(next);
   };
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard too.
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard.
     <section class="rows" ref={box} tabIndex={0} aria-label={`${w.messages}: ${w.jumpTop}`} onKeyDown={walk}>
       <table aria-rowcount={rows.length + 1}>
         <thead>

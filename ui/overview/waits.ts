@@ -1,4 +1,4 @@
-/** How long writes take, as clients of each node have it: of the newest second with writes, if that is not long ago. */
+/** The write latency that each node's clients see, from the latest second with writes within the last ten. */
 
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -9,7 +9,7 @@ import { isLive } from '../live.ts';
 
 const askEveryMs = 3000;
 
-/** A node that did not answer is not in it; null: nobody wrote there. */
+/** Nodes that did not respond are absent. Null means that the node had no writes. */
 export const writeWaits = signal<ReadonlyMap<NodeId, Waits | null>>(new Map());
 
 async function ask(): Promise<void> {

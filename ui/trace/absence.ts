@@ -1,21 +1,21 @@
 /**
- * When a node was away: the diagram must not draw a line through a time in which there was no node. Pure.
+ * Finds the periods in which a node was down, so that the diagram does not draw a solid line through them. Pure.
  *
- * V1. A node is away from its last sign of life until its next life begins; if none has begun, until now.
- * V2. By Lamport time the next life begins when its clock moves: until then it knows nothing of what the others did meanwhile.
+ * A node is down from its last sign of life until it restarts, or until now. On the Lamport axis the absence ends when its clock
+ * next advances, because until then it knows nothing of what the others did in the meantime.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { endOfLife, type Known, lastHeard, type Moment, nothingKnown, saidBy } from './leadership.ts';
 import type { Traced } from './record.ts';
 
-/** Null: since before all that is known, or until now. */
+/** A null `from` means before the record begins, and a null `to` means until now. */
 export interface Absence {
   readonly node: NodeId;
   readonly from: Moment | null;
   readonly to: Moment | null;
 }
 
-/** `unheard`: who cannot be heard now. */
+/** `unheard` holds the nodes that are currently unreachable. */
 export function absencesOf(
   lanes: ReadonlyMap<NodeId, readonly Traced[]>,
   unheard: ReadonlySet<NodeId>,

@@ -1,8 +1,8 @@
 /**
- * Axis: where on the way down each event of a window stands, by Lamport order or by wall clock.
+ * Places the events of a window on the vertical axis, by Lamport order or by wall clock.
  *
- * X1. Gaps are compressed: what takes longer than a gap may gets one mark that says how long it was.
- * X2. Two events of one node never share a place, and by Lamport order every receipt is below its sending.
+ * - Long gaps are compressed into one mark that shows their length.
+ * - Two events of one node never share a position. In Lamport order, every receive is below its send.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { CausalGraph } from './causal.ts';
@@ -15,7 +15,7 @@ export interface Placed {
   /** In steps from the top. */
   readonly at: number;
 }
-/** A compressed gap: where, and how many Lamport ticks or milliseconds it stands for. */
+/** A compressed gap: its position, and its length in Lamport ticks or milliseconds. */
 export interface Gap {
   readonly at: number;
   readonly size: number;
@@ -24,25 +24,25 @@ export interface Axis {
   readonly kind: AxisKind;
   readonly placed: readonly Placed[];
   readonly gaps: readonly Gap[];
-  /** Places with a time written beside them: Lamport time, or milliseconds since 1970. */
+  /** The axis labels. A value is a Lamport time, or Unix milliseconds. */
   readonly marks: readonly { readonly at: number; readonly value: number }[];
-  /** Steps that all of it takes. */
+  /** The total length, in steps. */
   readonly length: number;
 }
 
-/** More Lamport ticks between two rows than these get a mark. */
+/** Two rows that are more Lamport ticks apart than this get a gap mark. */
 export const lamportGapFrom = 10;
-/** A mark takes so many steps. */
+/** The height of a gap mark, in steps. */
 const gapSteps = 1;
-/** Of the wall clock one step, and the most that is drawn true to scale. */
+/** On the wall clock axis: the length of one step, and the longest interval that is drawn to scale. */
 const stepMs = 4;
 const truthfulMs = 10;
 const sameLaneSteps = 0.75;
 
-/** The window in the order of the axis. */
+/** All events, sorted for the given axis. */
 export function orderedBy(kind: AxisKind, graph: CausalGraph): readonly Traced[] {
   if (kind === 'lamport') return graph.order;
-  // Stable: what has the same wall clock stays in causal order.
+  // The sort is stable, so events with the same timestamp stay in causal order.
   return [...graph.order].sort((a, b) => a.wallMs - b.wallMs);
 }
 

@@ -1,15 +1,15 @@
 /**
- * Causal order of recorded events (Lamport 1978, "happened before"): the events of one node follow each other, and a
- * frame is received after it was sent. Everything else is concurrent.
+ * The happened-before relation over recorded events (Lamport 1978). The events of one node are ordered, and a frame is received
+ * after it is sent. Events that are not connected by these two rules are concurrent.
  *
- * C1. Order is process order and frames alone; Lamport and wall times only choose among orders that both allow.
+ * Timestamps never create an order. They only choose among the orders that causality allows.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { lostAfterMs, type Traced } from './record.ts';
 
 /**
- * What became of a frame. `unseen`: nobody can tell any more, because the receiver's record has a hole where the arrival may
- * have been, or because nothing is heard of the receiver since.
+ * What became of a frame. `unseen` means that we cannot know, because the receiver's record has a hole where the frame may have
+ * arrived, or because the receiver has reported nothing since.
  */
 export type Fate = 'arrived' | 'flying' | 'lost' | 'unseen';
 export type Relation = 'self' | 'past' | 'future' | 'concurrent';
@@ -25,21 +25,21 @@ export function parseFrame(frame: string | undefined): Frame | null {
 }
 
 export class CausalGraph {
-  /** In causal order; where causality leaves it open by Lamport time, then by node. */
+  /** The events in causal order, with ties broken by Lamport time and then by node. */
   readonly order: readonly Traced[];
-  /** Events that lie on a cycle: a fault of the recording. Empty otherwise. */
+  /** The events on a causal cycle, which indicates a bug in the recording. Normally empty. */
   readonly cycle: readonly Traced[];
   readonly #lanes: ReadonlyMap<NodeId, readonly Traced[]>;
   readonly #byId = new Map<string, Traced>();
   readonly #place = new Map<string, number>();
   readonly #send = new Map<string, Traced>();
   readonly #receives = new Map<string, Traced[]>();
-  /** Highest Lamport time of a sending of which an arrival is known, by `from>to`, with that arrival. */
+  /** For each link `from>to`: the highest send time (Lamport) of any frame that arrived, and the position of its arrival. */
   readonly #newestArrival = new Map<string, { lamport: number; at: number }>();
 
   readonly #untilMs: number;
 
-  /** `untilMs`: up to when the nodes have told; without it, up to the newest event. */
+  /** `untilMs` is the time up to which the nodes have reported. The default is the time of the newest event. */
   constructor(lanes: ReadonlyMap<NodeId, readonly Traced[]>, untilMs = Number.NEGATIVE_INFINITY) {
     this.#lanes = lanes;
     this.#untilMs = [...lanes.values()].reduce(
@@ -91,14 +91,14 @@ export class CausalGraph {
     return next === undefined ? this.receivesOf(event) : [next, ...this.receivesOf(event)];
   }
 
-  /** All that happened before it, by id. */
+  /** The ids of all events that happened before this one. */
   past(event: Traced): ReadonlySet<string> {
     return reach(event, (each) => this.parents(each));
   }
   future(event: Traced): ReadonlySet<string> {
     return reach(event, (each) => this.children(each));
   }
-  /** How every other event stands to this one. */
+  /** Returns a function that gives any other event's causal relation to this one. */
   relations(event: Traced): (other: Traced) => Relation {
     const past = this.past(event);
     const future = this.future(event);
@@ -114,7 +114,7 @@ export class CausalGraph {
     const isOld = this.#untilMs > event.wallMs + lostAfterMs;
     if (lane.length === 0) return isOld ? 'unseen' : 'flying';
     const overtaken = this.#newestArrival.get(`${frame.from}>${frame.to}`);
-    // A link keeps the order of its frames: after a later one this one comes no more.
+    // Links deliver in order, so once a later frame has arrived, this one never will.
     let until = overtaken !== undefined && overtaken.lamport > frame.lamport ? overtaken.at : -1;
     if (until < 0) until = lane.findIndex(({ wallMs }) => wallMs > event.wallMs + lostAfterMs);
     if (until < 0) return isOld ? 'unseen' : 'flying';
@@ -123,7 +123,7 @@ export class CausalGraph {
     return 'lost';
   }
 
-  /** Puts an event after its parents, each as early as its Lamport time says. */
+  /** A topological sort that places each event after its parents, and otherwise by Lamport time. */
   #sorted(): { order: Traced[]; cycle: Traced[] } {
     const order: Traced[] = [];
     const cycle: Traced[] = [];

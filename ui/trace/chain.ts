@@ -1,9 +1,9 @@
-/** The chain of what led to an event and what came of it: one event after the other, for the list beside the diagram. */
+/** The chain of causes and effects of an event, for the list next to the diagram. */
 import type { CausalGraph } from './causal.ts';
 import type { Traced } from './record.ts';
 
 export interface Chain {
-  /** Oldest first; the event itself is not among them. */
+  /** Oldest first, without the event itself. */
   readonly causes: readonly Traced[];
   /** Whether the chain goes further back than is listed. */
   readonly hasEarlier: boolean;
@@ -14,7 +14,7 @@ export interface Chain {
 }
 
 export const maxLinks = 10;
-/** So far back on its own node something about the same is looked for. */
+/** How many neighboring events on the same node we search for a related one. */
 const nearby = 40;
 
 export function chainOf(graph: CausalGraph, event: Traced): Chain {
@@ -30,7 +30,7 @@ export function chainOf(graph: CausalGraph, event: Traced): Chain {
   return { causes, hasEarlier: cause !== undefined, effects, past, future, concurrent };
 }
 
-/** Of a receipt its sending, else what its node did before about the same matter, else what it did just before. */
+/** The cause of a receive is its send. Otherwise it is the node's latest related event or, failing that, its previous event. */
 function causeOf(graph: CausalGraph, event: Traced): Traced | undefined {
   return graph.sendOf(event) ?? kin(event, (at) => graph.previous(at)) ?? graph.previous(event);
 }

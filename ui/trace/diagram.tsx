@@ -1,4 +1,4 @@
-/** The diagram on its canvas: size, colours, pointer. What is drawn is decided in scene.ts and paint.ts. */
+/** The diagram's canvas: its size, colors and pointer input. scene.ts and paint.ts decide what is drawn. */
 import { computed, signal, useSignalEffect } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { roundOf } from '../cluster.ts';
@@ -23,7 +23,7 @@ import {
 import { traceWords } from './words.ts';
 
 const size = signal({ width: 0, height: 0 });
-/** A row of its own for each event, and room for gaps. */
+/** Allows one row per event, plus room for gaps. */
 const rowHeight = 19;
 
 const scene = computed<Scene | null>(() => {
@@ -53,7 +53,7 @@ const paletteNames = {
   selected: '--ink',
 } as const satisfies Record<keyof Palette, string>;
 
-/** The properties are registered as colours, so what comes is a colour, of the theme that holds. */
+/** The custom properties are registered as colors, so they resolve to real colors of the current theme. */
 function paletteOf(element: Element): Palette {
   const style = getComputedStyle(element);
   const read = (name: string): string => style.getPropertyValue(name).trim();
@@ -103,7 +103,7 @@ export function Diagram() {
     return () => observer.disconnect();
   }, []);
   useSignalEffect(() => {
-    coloursVersion.value; // Draws anew when colours change.
+    coloursVersion.value; // Subscribes, to redraw when the colors change.
     const element = canvas.current;
     const toDraw = scene.value;
     const context = element?.getContext('2d');

@@ -1,16 +1,16 @@
 /**
- * The newest end of the diagram. Nodes tell at different moments, up to a view apart: an arrow whose end has not been told yet
- * would hang in the air. Pure.
+ * Trims the newest end of the diagram. Nodes report at different times, up to one view apart, so an arrow whose other end has not
+ * been reported yet would dangle. Pure.
  *
- * E1. Nothing is shown that happened after the moment up to which all have told. Who has said nothing for `patienceMs` is not
- *     waited for: it may be dead.
+ * We show events only up to the time that all nodes have reported. A node that has been silent for `patienceMs` may be dead, so
+ * we do not wait for it.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Traced } from './record.ts';
 
 export const patienceMs = 600;
 
-/** When a node told last: by the clock of this page, and by its own. */
+/** When a node last reported, by the page's clock and by its own. */
 export interface Telling {
   readonly madeAtMs: number;
   readonly wallMs: number;

@@ -1,19 +1,19 @@
 /**
- * Words beside what happened at a node itself. Pure: whoever asks says how wide a text is.
+ * Places the labels of local events. Pure: the caller supplies the text measurement.
  *
- * W1. No word lies over another one, over an event, or outside the picture. What finds no room is left out: the table has it.
- * W2. It stands on the side where fewer arrows pass; the longest text goes first.
+ * A label never overlaps another label or an event, and never leaves the diagram. If there is no room it is omitted, since the
+ * table has the same text. We prefer the position that the fewest arrows cross, and then the longest text.
  */
 import { type Arrow, headHeight, type Scene } from './scene.ts';
 
 export interface Wanted {
-  /** What it belongs to. */
+  /** The position of the labeled point. */
   readonly x: number;
   readonly y: number;
-  /** The same in fewer and fewer letters. */
+  /** Alternative texts, longest first. */
   readonly texts: readonly string[];
   readonly colour: 'ink' | 'fault';
-  /** Half of what is drawn beneath it: there is more contrast beside that, if there is room. */
+  /** Half the width of the band under the point. The label goes outside it if there is room, for better contrast. */
   readonly beside?: number;
 }
 export interface Box {
@@ -25,12 +25,12 @@ export interface Box {
 export interface Label extends Box {
   readonly text: string;
   readonly colour: Wanted['colour'];
-  /** Arrows pass beneath it. */
+  /** Whether any arrow passes under the label. */
   readonly isCrossed: boolean;
 }
 
 const halfHeight = 7;
-/** Of an event, with a little air. */
+/** The radius of an event, plus some padding. */
 const reach = 9;
 
 export function labelsOf(scene: Scene, wanted: readonly Wanted[], widthOf: (text: string) => number): readonly Label[] {

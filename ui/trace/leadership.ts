@@ -1,15 +1,15 @@
 /**
- * Who led when: the coloured bands of the diagram. What the nodes told of themselves reaches further back than the record of
- * events, which forgets, so both are read.
+ * Reconstructs the leader terms, which the diagram shows as colored bands. It uses both the trace and the nodes' own event lists,
+ * which reach further back.
  *
- * L1. A time of leading ends where its node says so. If it said nothing, and has begun a new life, or somebody else leads
- *     now, or nobody, it ends where the node was last heard.
+ * A term ends where its node reports that it did. Without such a report, it ends at the node's last sign of life if the node has
+ * restarted or no longer leads.
  */
 import type { StoryView } from '../../actors/observation.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Traced } from './record.ts';
 
-/** What a node told, or when it was heard, without an event in the record. */
+/** A moment that is not in the trace: an entry of a node's event list, or a sign of life. */
 export interface Told {
   readonly node: NodeId;
   readonly lamport: number;
@@ -17,7 +17,7 @@ export interface Told {
 }
 export type Moment = Traced | Told;
 
-/** A time of leading: between these moments of one node; null: since before all that is known, or until now. */
+/** A leader term, between two moments of one node. A null `from` means before the record begins; a null `to` means until now. */
 export interface Reign {
   readonly node: NodeId;
   readonly from: Moment | null;
@@ -25,7 +25,7 @@ export interface Reign {
   readonly epoch: Epoch | null;
 }
 
-/** What is known of a node beside its events. */
+/** What we know about a node apart from its trace. */
 export interface Known {
   readonly story: readonly StoryView[];
   /** The newest sign of life. */
@@ -34,12 +34,12 @@ export interface Known {
 export const nothingKnown: Known = { story: [], heard: null };
 
 const begins = new Set(['leads']);
-/** Who hands over still leads, until it follows the other or says that it failed. */
+/** A leader that is transferring leadership still leads, so 'hands over' does not end a term. */
 const ends = new Set(['steps down', 'follows', 'campaigns', 'failed']);
-/** Said only by one who leads. */
+/** Only a leader reports these events. */
 const betrays = new Set(['hands over', 'handover failed', 'steps down']);
 
-/** `leader`: who leads now as far as is known; says who did where nobody has a word of it. */
+/** `leader` is the current leader, if known. If it has no recorded election, it is taken to have led all along. */
 export function reignsOf(
   lanes: ReadonlyMap<NodeId, readonly Traced[]>,
   leader: NodeId | null,
@@ -50,16 +50,16 @@ export function reignsOf(
   );
 }
 
-/** What it said, as far as it matters; `what` is null for an event that says nothing. */
+/** One entry of a node's merged history. `what` is null for sends and receives. */
 interface Said {
   readonly what: string | null;
   readonly epoch: Epoch | undefined;
   readonly moment: Moment;
-  /** The first of a new life. */
+  /** Whether this is the first entry after a restart. */
   readonly isBirth: boolean;
 }
 
-/** The events of a node, and between them what it told that is not, or no more, among them. */
+/** Merges a node's trace with the entries of its event list that are not, or no longer, in the trace. */
 export function saidBy(node: NodeId, events: readonly Traced[], story: readonly StoryView[]): readonly Said[] {
   const said = events.map((event, i): Said => {
     const { kind, what, epoch, boot } = event;
@@ -79,15 +79,15 @@ export function saidBy(node: NodeId, events: readonly Traced[], story: readonly 
     const before = next;
     while (next < told.length && (told[next] as Said).moment.wallMs <= one.moment.wallMs) next++;
     const between = told.slice(before, next);
-    // A life begins once, told or seen.
+    // Count a restart only once, even if both sources show it.
     all.push(...between, one.isBirth && between.some(({ isBirth }) => isBirth) ? { ...one, isBirth: false } : one);
   }
   return [...all, ...told.slice(next)];
 }
 
 /**
- * Where the life before this birth ended. A node joins again with the Lamport time that its log had reached: so far the old life
- * had come at least, whatever the page has seen of it.
+ * Where the run before this restart ended. A node rejoins with the Lamport time that its log had reached, so the previous run got
+ * at least that far, even if the page did not see it.
  */
 export function endOfLife(said: readonly Said[], birth: number): Moment | null {
   const last = said[birth - 1]?.moment;
@@ -120,12 +120,12 @@ function reignsOfOne(
       if (leads) end(moment);
       [from, leads, told] = [one, true, true];
     } else if (ends.has(what)) {
-      // It led since before all that is known, if only a leader says that.
+      // If only a leader reports this event, the node has led since before the record begins.
       if (leads || (!told && betrays.has(what))) end(moment, epoch);
       told = true;
     } else if (!told && betrays.has(what)) [leads, told] = [true, true];
   }
-  // L1.
+  // The node no longer leads but never said so, so its term ends at its last sign of life.
   if (leads && !leadsNow) end(lastHeard(all.at(-1)?.moment, heard && { node, ...heard }));
   else if (leads || (!told && leadsNow)) end(null);
   return reigns;

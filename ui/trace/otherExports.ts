@@ -9,7 +9,7 @@ export interface About {
   readonly dropped: number;
 }
 
-/** A line about the whole, then one an event, as it was recorded. */
+/** A header line, followed by one line per event, as recorded. */
 export function jsonLinesOf(events: readonly Traced[], about: About): string {
   const kept = events.slice(-maxExported);
   const head = { format: 'distributed-log trace', version: 1, ...about, events: kept.length };
@@ -17,10 +17,10 @@ export function jsonLinesOf(events: readonly Traced[], about: About): string {
   return [head, ...lines].map((line) => `${JSON.stringify(line)}\n`).join('');
 }
 
-/** Microseconds from the first event, or Lamport times: with those no clock is wrong and no arrow points backwards. */
+/** Microseconds since the first event, or Lamport times. Lamport times have no clock skew, so no arrow points backwards. */
 export type Scale = 'wall' | 'lamport';
 
-/** A slice is no shorter than can be seen and no longer than this, in microseconds. */
+/** The longest duration of a slice, in microseconds. */
 const longestSliceUs = 500;
 const lamportUs = 1000;
 
@@ -53,7 +53,7 @@ export function chromeTraceOf(graph: CausalGraph, reigns: readonly Reign[], scal
     ...reigns.flatMap((reign, index) => {
       const from = reign.from === null ? begin : timeOf(reign.from);
       const to = reign.to === null ? end : timeOf(reign.to);
-      if (to <= from && reign.to !== null) return []; // Before these events, or after them.
+      if (to <= from && reign.to !== null) return []; // The term lies outside the exported events.
       const common = { cat: 'leader', name: `leads ${reign.epoch ?? ''}`.trim(), id: index, pid: reign.node, tid: 0 };
       return [
         { ...common, ph: 'b', ts: from },
@@ -64,7 +64,7 @@ export function chromeTraceOf(graph: CausalGraph, reigns: readonly Reign[], scal
   return JSON.stringify({ traceEvents, displayTimeUnit: 'ms', otherData: { scale } });
 }
 
-/** Slices of one track may not begin at the same time: a later one of the same node begins a microsecond after. */
+/** Slices on one track must not start at the same time, so a node's later event is shifted by a microsecond. */
 function timesOf(events: readonly Traced[], ideal: (event: Traced) => number): ReadonlyMap<string, number> {
   const newest = new Map<number, number>();
   const times = new Map<string, number>();
@@ -76,7 +76,7 @@ function timesOf(events: readonly Traced[], ideal: (event: Traced) => number): R
   return times;
 }
 
-/** Cut where the next event of the track begins. */
+/** A slice's duration, shortened so that it ends before the next event on its track. */
 function sliceOf(event: Traced, graph: CausalGraph, at: (event: Traced) => number): number {
   const next = graph.next(event);
   const room = next === undefined ? longestSliceUs : at(next) - at(event);

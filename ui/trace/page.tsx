@@ -1,4 +1,4 @@
-/** The space-time diagram (after Lamport 1978): diagram, the same as a table, the chain of one event, exports. */
+/** The space-time page (after Lamport 1978): the diagram, its table view, the selected event's causal chain, and exports. */
 import { useSignal, useSignalEffect } from '@preact/signals';
 import type { AriaAttributes } from 'preact';
 import { spoken, useWish } from '../live.ts';
@@ -34,7 +34,7 @@ import { traceWords } from './words.ts';
 const everyMs = 200;
 const shares = [1, 16, 256, 4096] as const;
 
-/** Chosen without the pointer: said aloud, since the picture says it to the eye alone. */
+/** Runs a keyboard command and announces the result, since screen readers cannot see the diagram. */
 function press(what: Command, nothing: string): void {
   const changed = command(what);
   const event = selected.peek();
@@ -51,7 +51,7 @@ function keyDown(event: KeyboardEvent): void {
   press(what, isBracket ? w.noViolation : what.endsWith('Election') ? w.noElection : '');
 }
 
-/** A place that can be walked to and takes the keys: the diagram, and the table that says the same. */
+/** Makes an element focusable and handles its keys. Used for both the diagram and the table. */
 const keyed = (name: AriaAttributes) => ({ role: 'group' as const, tabIndex: 0, onKeyDown: keyDown, ...name });
 
 function Tools() {
@@ -159,7 +159,7 @@ export function TracePage() {
   useWish({ trace: true, oneOf: wantedOneOf.value, everyMs });
   useSignalEffect(watchAddress);
   useSignalEffect(() => {
-    recordVersion.value; // What the address names may be in what has just come.
+    recordVersion.value; // Subscribes, because the event named in the URL may have just arrived.
     followAddress();
   });
   const w = wordsOf(traceWords);

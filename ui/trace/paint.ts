@@ -1,9 +1,8 @@
 /**
- * Paint: draws a scene. Colours are given resolved; nothing here reads the page, so a test can hand in a pen that only
- * notes what it is told.
+ * Draws a scene. It gets resolved colors and never reads the page, so a test can pass in a pen that only records calls.
  *
- * P1. Colour never speaks alone: a violation is dashed and has a word, a lost frame ends in a cross, a local event is a
- *     square with its word beside it, a leader's band has its epoch, and where a node was away its line is dashed and says so.
+ * Color is never the only signal. A violation is dashed and labeled, a lost frame ends in a cross, a local event is a labeled
+ * square, a leader's band shows its epoch, and a node's line is dashed and labeled while it is down.
  */
 import { labelsOf, type Wanted } from './labels.ts';
 import type { Traced } from './record.ts';
@@ -23,7 +22,7 @@ export interface Palette {
   readonly selected: string;
 }
 
-/** What it needs of a CanvasRenderingContext2D. */
+/** The subset of CanvasRenderingContext2D that we use. */
 export interface Pen {
   fillStyle: string | CanvasGradientLike;
   strokeStyle: string | CanvasGradientLike;
@@ -47,14 +46,14 @@ export interface Pen {
 }
 type CanvasGradientLike = object;
 
-/** Words that are drawn, in the reader's language. */
+/** The texts in the diagram, in the user's language. */
 export interface Words {
   readonly node: (node: number) => string;
   readonly violation: string;
   readonly leads: (epoch: number | null) => string;
-  /** The same where there is little room. */
+  /** A shorter form, for when there is little room. */
   readonly leadsShort: (epoch: number | null) => string;
-  /** What happened at the node itself, then the same in fewer letters. */
+  /** Alternative labels for a local event, longest first. */
   readonly happened: (event: Traced) => readonly string[];
   readonly down: string;
   readonly gap: (size: number) => string;
@@ -73,7 +72,7 @@ export function paint(pen: Pen, scene: Scene, palette: Palette, words: Words, fo
   pen.textBaseline = 'middle';
   for (const band of scene.bands) paintBand(pen, scene, band, palette);
   paintGrid(pen, scene, palette, words);
-  // What is dim lies beneath.
+  // Draw dimmed arrows first, so that they lie underneath.
   for (const arrow of [...scene.arrows].sort((a, b) => Number(b.dim) - Number(a.dim)))
     paintArrow(pen, arrow, palette, words);
   for (const dot of scene.dots) paintDot(pen, dot, palette);
@@ -89,7 +88,7 @@ function paintBand(pen: Pen, scene: Scene, band: Band, palette: Palette): void {
   pen.fillRect(band.x - half, band.top, half * 2, band.bottom - band.top);
 }
 
-/** Below the last event of a node that went away. */
+/** The cross goes below the last event of a node that went down. */
 const crossAt = (top: number): number => top + 14;
 
 function paintLabels(pen: Pen, scene: Scene, palette: Palette, words: Words): void {
@@ -103,7 +102,7 @@ function paintLabels(pen: Pen, scene: Scene, palette: Palette, words: Words): vo
       const said = event.what === 'leads' ? leads(event.epoch ?? null) : { texts: words.happened(event) };
       return { x, y, colour: 'ink', ...said };
     });
-  // Of those that began to lead before the window.
+  // Label the terms that began before the window.
   const reigns = scene.bands
     .filter(({ x, top, bottom }) => bottom - top >= 24 && !scene.dots.some((dot) => dot.x === x && dot.y === top))
     .map(({ x, top, epoch }): Wanted => ({ x, y: top + 9, ...leads(epoch) }));
@@ -145,7 +144,7 @@ function paintGrid(pen: Pen, scene: Scene, palette: Palette, words: Words): void
   for (const { y, size } of scene.gaps) paintGap(pen, scene, first, y, words.gap(size), palette);
 }
 
-/** Dashed where there was no node. */
+/** Draws a node's line, dashed while the node was down. */
 function paintLane(pen: Pen, x: number, bottom: number, breaks: readonly Break[]): void {
   let from = headHeight;
   for (const gone of [...breaks].sort((a, b) => a.top - b.top)) {
@@ -158,7 +157,7 @@ function paintLane(pen: Pen, x: number, bottom: number, breaks: readonly Break[]
   line(pen, x, from, x, bottom);
 }
 
-/** A zigzag across all lanes: here some time was left out. */
+/** Draws a zigzag across all lanes, to show that time was skipped. */
 function paintGap(pen: Pen, scene: Scene, from: number, y: number, word: string, palette: Palette): void {
   pen.strokeStyle = palette.faint;
   pen.lineWidth = 1;
@@ -207,7 +206,7 @@ function paintHead(pen: Pen, { x1, y1, x2, y2, fate }: Arrow): void {
   pen.fill();
 }
 
-/** It ends here, and nobody knows how. */
+/** Ends an arrow in a question mark, because the frame's fate is unknown. */
 function paintUnknown(pen: Pen, { x2, y2 }: Arrow, palette: Palette): void {
   pen.globalAlpha = 1;
   pen.fillStyle = palette.ground;
@@ -227,7 +226,7 @@ function paintCross(pen: Pen, x: number, y: number, colour: string): void {
 function paintDot(pen: Pen, { event, x, y, relation }: Dot, palette: Palette): void {
   const colour = event.violation ? palette.violation : palette[event.group];
   const isConcurrent = relation === 'concurrent';
-  // An outline instead of a filled dot: concurrent. It keeps a contrast of its own, and is not only dim.
+  // Concurrent events are hollow, so that they differ by shape and not only by being dimmed.
   pen.globalAlpha = isConcurrent ? 0.55 : 1;
   pen.lineWidth = 1.6;
   pen.strokeStyle = colour;

@@ -1,10 +1,11 @@
 /**
- * Record: the trace events of all nodes that a page has seen, oldest forgotten first.
+ * The trace events that the page has received from all nodes, in a bounded buffer.
  *
- * T1. At most `maxRecorded` events are kept; what was left out on the way is counted (`dropped`) and leaves a hole: the
- *     event after it is marked, so that nobody calls a frame lost whose arrival may only not have been told.
- *     Frames about messages go first: an election or a fault can be looked at long after thousands of writes.
- * T2. Events of one node stand in the order in which they happened there (boot, seq); none is kept twice.
+ * - At most `maxRecorded` events are kept. The oldest replication and client events are evicted first, so that an election or a
+ *   fault can still be examined after thousands of writes.
+ * - Events that the nodes dropped are counted in `dropped`. The event after a hole is marked, so that a frame is not called lost
+ *   when only the record of its arrival is missing.
+ * - Each node's events are in the order in which they happened (boot, seq), without duplicates.
  */
 import type { TraceEvent } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -12,25 +13,25 @@ import { unpacked } from '../../http/live/packedTrace.ts';
 import type { LiveView } from '../../http/live/protocol.ts';
 
 export const maxRecorded = 4000;
-/** Without a later frame from the same sender that arrived, one is given up for lost after so long. */
+/** A frame counts as lost after this time, or as soon as a later frame on the same link has arrived. */
 export const lostAfterMs = 2000;
 
 export interface Traced extends TraceEvent {
-  /** `<node>:<boot>:<seq>`: of this event only. */
+  /** The unique id, `<node>:<boot>:<seq>`. */
   readonly id: string;
   readonly node: NodeId;
   readonly boot: number;
-  /** Something that happened before it on its node may be missing here. */
+  /** Whether events of this node may be missing just before this one. */
   readonly hole: boolean;
 }
 
-/** What a view says about the trace, and where it stands in its node's life. */
+/** The trace part of one view, and that view's position in its node's history. */
 export interface Told {
   readonly node: NodeId;
   readonly boot: number;
-  /** Of the view; null for events from the history of a hello, which say nothing about what is missing. */
+  /** The view's sequence number. Null for events from a hello's history, which does not say what is missing. */
   readonly viewSeq: number | null;
-  /** When the view was made, by its node's clock; null as above. */
+  /** When the view was produced, by its node's clock. Null for a hello's history. */
   readonly madeAtMs: number | null;
   readonly oneOf: number;
   readonly dropped: number;
@@ -43,10 +44,12 @@ export function toldBy({ node, boot, seq, wallMs, trace }: LiveView): Told | nul
   return { node, boot, viewSeq: seq, madeAtMs: wallMs, oneOf, dropped, events: unpacked(node, trace) };
 }
 
-/** How a deep link names an event: its node and its number there, of the newest life that has one. */
+/** Identifies an event in a deep link, by node and sequence number. The link resolves to the newest boot that has it. */
 export const linkOf = (event: Pick<Traced, 'node' | 'seq'>): string => `${event.node}:${event.seq}`;
 
-/** The oldest frames about messages go, and leave a hole; what is left over too many goes by age alone. */
+/**
+ * Evicts the oldest frequent events and marks the holes. If rare events fill more than half of the lane, it evicts by age alone.
+ */
 function withoutOldest(events: readonly Traced[], surplus: number): Traced[] {
   const frequent = events.filter(isFrequent).length;
   let toGo = Math.min(surplus, frequent);
@@ -73,7 +76,7 @@ interface Lane {
   lastSeq: number;
   viewSeq: number | null;
   oneOf: number | null;
-  /** The next event to come is marked. */
+  /** Whether the next event must be marked as following a hole. */
   holed: boolean;
 }
 
@@ -81,13 +84,13 @@ export class TraceRecord {
   readonly #lanes = new Map<NodeId, Lane>();
   readonly #most: number;
   #count = 0;
-  /** Of the sampling that the newest view told: frames about messages are traced one of so many. */
+  /** The sampling rate in the newest view: one in this many frames about messages is traced. */
   oneOf = 1;
-  /** Events that the nodes left out, as far as they said so. */
+  /** The number of events that the nodes reported as dropped. */
   dropped = 0;
-  /** Rises with every change. */
+  /** Increments with every change. */
   version = 0;
-  /** Up to when the nodes have told. */
+  /** The time up to which the nodes have reported. */
   untilMs = Number.NEGATIVE_INFINITY;
   #newestMs = Number.NEGATIVE_INFINITY;
 
@@ -95,7 +98,7 @@ export class TraceRecord {
     this.#most = most;
   }
 
-  /** Takes what is new in it; true if something was. */
+  /** Adds the new events of a view. Returns true if there were any. */
   note(told: Told): boolean {
     const lane = this.#laneOf(told.node, told.boot);
     if (told.boot < lane.boot) return false;
@@ -110,7 +113,7 @@ export class TraceRecord {
     this.dropped += told.dropped;
     const fresh = told.events.filter(({ seq }) => seq > lane.lastSeq);
     for (const event of fresh) this.#add(lane, told, event);
-    // Of several that were left out it is not told where: what came after the last one is as uncertain.
+    // A view does not say where events were dropped, so there may also be a hole after its last event.
     lane.holed = told.dropped > 0 || (lane.holed && fresh.length === 0);
     if (fresh.length > 0 || told.dropped > 0) this.version++;
     this.#forget();
@@ -126,7 +129,7 @@ export class TraceRecord {
   }
 
   #add(lane: Lane, { node, boot, oneOf, dropped }: Told, event: TraceEvent): void {
-    // A sampled node numbers also the frames that it passes over: only without sampling does a missing number tell.
+    // A node also numbers the frames that sampling skips, so a missing number only means a hole without sampling.
     const jumped = oneOf === 1 && lane.lastSeq >= 0 && event.seq !== lane.lastSeq + 1;
     const hole = lane.holed || dropped > 0 || jumped;
     lane.events.push({ ...event, id: `${node}:${boot}:${event.seq}`, node, boot, hole });
@@ -136,14 +139,14 @@ export class TraceRecord {
     this.#count++;
   }
 
-  /** When nothing happens any more, what became of the last frames is still to be told: once. */
+  /** When traffic stops, this triggers one more redraw after `lostAfterMs`, to show the fate of the last frames. */
   #passTime(madeAtMs: number): void {
     const settledMs = this.#newestMs + lostAfterMs;
     if (this.untilMs <= settledMs && madeAtMs > settledMs) this.version++;
     this.untilMs = Math.max(this.untilMs, madeAtMs);
   }
 
-  /** T1: the lane with the most gives up its oldest half of what is too much, so that no node vanishes. */
+  /** Evicts from the longest lane, half of the surplus at a time, so that no node vanishes from the diagram. */
   #forget(): void {
     while (this.#count > this.#most) {
       const longest = [...this.#lanes.values()].reduce((a, b) => (b.events.length > a.events.length ? b : a));
@@ -162,7 +165,7 @@ export class TraceRecord {
     return new Map([...this.#lanes].sort(([a], [b]) => a - b).map(([node, { events }]) => [node, [...events]]));
   }
 
-  /** The event that a deep link means: of the newest life that has this number. */
+  /** The event that a deep link refers to, from the newest boot that has this sequence number. */
   find(link: string): Traced | undefined {
     const [, node, seq] = /^(\d+):(\d+)$/.exec(link) ?? [];
     return this.#lanes.get(Number(node))?.events.findLast((event) => event.seq === Number(seq));

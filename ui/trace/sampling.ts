@@ -1,12 +1,12 @@
-/** How many frames about messages are asked for: as many as the nodes can tell without leaving events out. Pure. */
+/** Adapts the sampling rate of frames about messages to the most that the nodes can report without dropping events. Pure. */
 
 export const mostOneOf = 65_536;
-/** Steps up are big: what is left out tears holes. Steps down are small and slow. */
+/** We back off quickly, because dropped events leave holes, and recover in small, slow steps. */
 const stepUp = 4;
 const calmMs = 5000;
-/** Events of one node in one view: with more nobody can follow them, and a page would be told more than 60 kB/s; below, there is room for twice as many. */
+/** More events per view than this are too many to follow, and would send the page more than 60 kB/s. */
 export const crowdedEvents = 40;
-/** A crowd that goes on for so long is no burst; it is over when no node was crowded for half of that. */
+/** Crowding that lasts this long is not just a burst. It ends when no node has been crowded for half of this time. */
 const crowdMs = 1000;
 const roomyEvents = 16;
 
@@ -16,9 +16,9 @@ export class Sampling {
   #crowd: { sinceMs: number; lastMs: number } | null = null;
   #changedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** A view of one node came: what it left out, how many events it told. True if another share is to be asked for. */
+  /** Notes how many events a view contained and dropped. Returns true if the sampling rate has changed. */
   note({ dropped, events, oneOf }: { dropped: number; events: number; oneOf: number }, nowMs: number): boolean {
-    // Views that were made before the last change took effect say nothing about it.
+    // Ignore views that were produced before the last change took effect.
     if (oneOf !== this.oneOf || nowMs - this.#changedAtMs < 1000) return false;
     if (dropped > 0 || this.#isCrowded(events, nowMs))
       return this.#change(Math.min(mostOneOf, this.oneOf * stepUp), nowMs);

@@ -1,4 +1,4 @@
-/** How the space-time page says an event. Pure. */
+/** Describes trace events in words for the space-time page. Pure. */
 import type { StoryEvent } from '../../actors/observation.ts';
 import { ownerOf, roundOf } from '../cluster.ts';
 import { storyIn } from '../stories.ts';
@@ -7,7 +7,7 @@ import type { Fate, Relation } from './causal.ts';
 import type { Traced } from './record.ts';
 import type { TraceWords } from './words.ts';
 
-/** Beside its square, where there is little room and no column that says what it is about; the longest first. */
+/** Labels for events in the diagram, where there is little room and no column for context. The longest comes first. */
 const beside: Readonly<Record<Language, Readonly<Partial<Record<StoryEvent, readonly string[]>>>>> = {
   en: { 'lost the leader': ['lost the leader', 'no leader'], cut: ['link cut'], connected: ['link up'] },
   es: {
@@ -24,14 +24,14 @@ export interface Saying {
 }
 
 const isCommit = ({ kind, what }: Traced): boolean => kind === 'local' && what === 'commits';
-/** How the node knows that it may commit: a follower may do so before the leader, and that is no fault (R8a). */
+/** Explains why a node could commit. A follower may commit before the leader, which is not a bug (R8a). */
 export function sayWhy(event: Traced, w: TraceWords): string {
   if (!isCommit(event) || !event.epoch) return '';
   const leader = ownerOf(event.epoch);
   return leader === event.node ? w.byMajority : w.byWord(leader);
 }
 
-/** What happened, without node and time. */
+/** Describes the event, without its node and time. */
 export function sayWhat(event: Traced, { language, words: w, count }: Saying): string {
   if (isCommit(event)) return w.commits;
   if (event.kind === 'local' || event.peer === undefined) {
@@ -40,7 +40,7 @@ export function sayWhat(event: Traced, { language, words: w, count }: Saying): s
   }
   return event.kind === 'send' ? w.sends(event.what, event.peer) : w.receives(event.what, event.peer);
 }
-/** Of a node itself, to stand beside its square: the same in fewer and fewer letters. */
+/** Alternative labels for a local event in the diagram, longest first. */
 export function sayBeside(event: Traced, { language, words: w, count }: Saying): readonly string[] {
   const { what, epoch } = event;
   if (isCommit(event)) return [`${w.commits} ${spanOf(event, count)}`, w.commits, '✓'];
@@ -56,11 +56,11 @@ export function spanOf({ ids }: Traced, count: Saying['count']): string {
 export const sayIds = ({ ids }: Traced, { words: w, count }: Saying): string =>
   ids === undefined ? '' : w.ofMessages(count(ids[0]), count(ids[1]));
 
-/** Of a frame that was sent, where it did not simply arrive. */
+/** Describes what became of a sent frame. Empty if it arrived. */
 export const sayFate = (fate: Fate, w: TraceWords): string => (fate === 'arrived' ? '' : w[fate]);
 export const sayRelation = (relation: Relation, w: TraceWords): string => w[relation];
 
-/** A whole sentence: for the live region and the list. */
+/** A full sentence, for the ARIA live region and the list. */
 export function sayEvent(event: Traced, saying: Saying, relation?: Relation): string {
   const w = saying.words;
   const parts = [

@@ -1,8 +1,7 @@
 /**
- * Scene: what a window of the diagram shows, in pixels but without any drawing. paint.ts draws it, tests read it.
+ * Computes the geometry of one window of the diagram in pixels, without drawing. paint.ts draws it, and tests inspect it.
  *
- * S1. Everything lies within the given width and height: a window always fits.
- * S2. With an event selected each part says how it stands to it; what is neither before nor after is concurrent.
+ * Everything fits within the given width and height. If an event is selected, each part carries its causal relation to it.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Absence } from './absence.ts';
@@ -19,7 +18,7 @@ export interface Dot {
   readonly event: Traced;
   readonly x: number;
   readonly y: number;
-  /** Null: nothing is selected. */
+  /** Null if nothing is selected. */
   readonly relation: Relation | null;
 }
 export interface Arrow {
@@ -32,9 +31,9 @@ export interface Arrow {
   readonly fate: Fate | 'cutOff';
   readonly group: Traced['group'];
   readonly violation: boolean;
-  /** Not on the way from or to what is selected. */
+  /** Whether the arrow is outside the causal past and future of the selected event. */
   readonly dim: boolean;
-  /** By the wall clocks it arrives before it was sent. */
+  /** Whether, by the wall clocks, the frame arrived before it was sent. */
   readonly backwards: boolean;
 }
 export interface Band {
@@ -44,7 +43,7 @@ export interface Band {
   readonly bottom: number;
   readonly epoch: number | null;
 }
-/** A stretch of a lane in which there was no node. */
+/** A stretch of a lane during which the node was down. */
 export interface Break {
   readonly node: NodeId;
   readonly x: number;
@@ -68,7 +67,7 @@ export interface Scene extends Size {
 export const headHeight = 30;
 const footHeight = 14;
 const maxStep = 30;
-/** Where nobody knows of an arrival, the arrow goes so much of its way. */
+/** The fraction of the way that an arrow covers if no arrival is known. */
 const unfinished = 0.55;
 
 export interface SceneInput {
@@ -133,7 +132,7 @@ function arrowsOf(
     if (dot.event.kind !== 'receive') return [];
     const send = graph.sendOf(dot.event);
     const from = parseFrame(dot.event.frame);
-    // Sent before the window began, or by a node whose record does not reach back so far.
+    // Draw a stub if the frame was sent before the window, or before the sender's record begins.
     if (from === null || (send !== undefined && dotOf.has(send.id))) return [];
     const x = xOf.get(from.from);
     if (x === undefined) return [];
@@ -179,7 +178,7 @@ const arrow = (event: Traced, line: Line, fate: Arrow['fate'], dim: boolean): Ar
   backwards: fate === 'arrived' && line.y2 < line.y1,
 });
 
-/** A point a part of the way, not above `top`. */
+/** The point at the fraction `part` of the way, but not above `top`. */
 function towards(
   from: { x: number; y: number },
   to: { x: number; y: number },
@@ -189,11 +188,11 @@ function towards(
   return { x: from.x + (to.x - from.x) * part, y: Math.max(top, from.y + Math.max(-40, (to.y - from.y) * part)) };
 }
 
-/** An arrow stays bright while both its ends are of the cone: what is before, what is after, and the event itself. */
+/** An arrow stays bright if both its ends are in the selected event's causal cone: its past, its future, or the event itself. */
 const isDim = (relation: RelationOf, ...ends: readonly Traced[]): boolean =>
   relation !== null && !ends.every((end) => relation(end) !== 'concurrent');
 
-/** From and to which place something lasted that is told by its moments; nothing if that is not in the window. */
+/** Returns a function that maps a period between two moments to its vertical extent. It is empty if outside the window. */
 function stretcher(
   dots: readonly Dot[],
   xOf: ReadonlyMap<NodeId, number>,
@@ -212,7 +211,7 @@ function stretcher(
   };
 }
 
-/** An event that is not in the window is above or below it: its own node's events tell, else the first of the window. */
+/** Places an event that is above or below the window, by comparing it with its node's events, or else with the first event. */
 function outside(event: Traced, dots: readonly Dot[], extent: Extent): number {
   const after = (dots.find((dot) => dot.event.node === event.node) ?? (dots[0] as Dot)).event;
   const isBefore =
@@ -222,7 +221,7 @@ function outside(event: Traced, dots: readonly Dot[], extent: Extent): number {
   return isBefore ? extent.top : extent.bottom;
 }
 
-/** What has no event in the record is where the last event stands that is not later; of another node: that is earlier. */
+/** Places a moment that is not in the trace at the last earlier event. An event at the same time counts only on its own node. */
 function between(told: Told, dots: readonly Dot[], kind: AxisKind, extent: Extent): number {
   const time = kind === 'lamport' ? 'lamport' : 'wallMs';
   const earlier = dots.filter(
@@ -232,7 +231,7 @@ function between(told: Told, dots: readonly Dot[], kind: AxisKind, extent: Exten
   return earlier.reduce((lowest, { y }) => Math.max(lowest, y), extent.top);
 }
 
-/** The event whose dot is nearest to a point, within reach of a finger. */
+/** The dot nearest to a point, within a finger's width. */
 export function dotAt(scene: Scene, x: number, y: number, within = 18): Dot | null {
   let best: Dot | null = null;
   let least = within;

@@ -1,19 +1,18 @@
 /**
- * Export for ShiViz (bestchai.github.io/shiviz): line 1 its pattern, line 2 nothing, then two lines an event.
+ * Exports the trace for ShiViz (bestchai.github.io/shiviz): the pattern on line 1, an empty line, then two lines per event.
  *
- * ShiViz wants vector clocks whose own entries run 1, 2, 3, … on each host, without a hole, and whose foreign entries name
- * events that are there. Neither Lamport times nor clocks of a sampled record do that, so the clocks are made anew: from
- * the order on each node and the frames in this very export.
+ * ShiViz needs vector clocks in which each host's own entry counts 1, 2, 3, … without gaps, and the other entries refer to events
+ * in the file. Neither Lamport times nor the clocks of a sampled record satisfy that, so we compute new clocks from each node's
+ * order and the frames in this export.
  *
- * V1. Every window loads, wherever it was cut and whatever is missing in it. A receipt whose sending is not in the window
- *     becomes a local event and says so.
- * V2. A causal cycle is a fault of the recording and is refused, not hidden.
+ * - Any export loads, wherever it was cut and whatever is missing. A receive without its send becomes a local event, with a note.
+ * - A causal cycle is a bug in the recording, so the export is refused instead of hiding it.
  */
 import { CausalGraph } from './causal.ts';
 import type { Traced } from './record.ts';
 
 export const shivizPattern = '(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})';
-/** ShiViz draws so many within a few seconds. */
+/** ShiViz can draw this many events within a few seconds. */
 export const maxExported = 5000;
 
 export type Export = {
@@ -26,7 +25,7 @@ export type Refusal = { readonly kind: 'cycle'; readonly events: readonly Traced
 
 const hostOf = (node: number): string => `node${node}`;
 
-/** Of more than `maxExported` events the newest. */
+/** Exports at most the newest `maxExported` events. */
 export function shivizOf(events: readonly Traced[]): Export | Refusal {
   const kept = events.slice(-maxExported);
   const graph = graphOf(kept);
@@ -45,7 +44,7 @@ export function shivizOf(events: readonly Traced[]): Export | Refusal {
   return { kind: 'text', text, events: kept.length, leftOut: events.length - kept.length };
 }
 
-/** What is seen of the causal order in these events alone. */
+/** The causal order that these events alone imply. */
 export function graphOf(events: readonly Traced[]): CausalGraph {
   const lanes = new Map<number, Traced[]>();
   for (const event of events) {
@@ -63,6 +62,6 @@ function eventLine(event: Traced, graph: CausalGraph): string {
   const orphan = event.kind === 'receive' && graph.sendOf(event) === undefined ? ' (sent outside this export)' : '';
   const wrong = event.violation ? ' VIOLATION' : '';
   const line = `${event.kind} ${event.what}${peer}${ids} L=${event.lamport}${wrong}${orphan}`;
-  // One line, whatever a name holds: ShiViz takes the lines two by two.
+  // ShiViz reads lines in pairs, so a name must not introduce a newline.
   return line.replace(/\s+/g, ' ');
 }

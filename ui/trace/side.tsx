@@ -1,4 +1,4 @@
-/** Beside the diagram: the chain of the chosen event in words, the legend, and the exports. */
+/** The panels around the diagram: the selected event's causal chain, the legend, and the exports. */
 import { signal } from '@preact/signals';
 import { download } from '../download.ts';
 import { format, wordsOf } from '../preferences.ts';
@@ -107,7 +107,7 @@ export function Legend() {
   );
 }
 
-/** Events of a causal cycle, which no export may hide. */
+/** The events of a causal cycle, which an export must not hide. */
 const cycle = signal<readonly Traced[]>([]);
 
 function saveShiViz(): void {

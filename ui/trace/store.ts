@@ -1,4 +1,4 @@
-/** The state of the space-time page: its record, which lives on while other pages are shown, and what is looked at. */
+/** The state of the space-time page: the record, which persists while other pages are shown, and the current view of it. */
 import { computed, signal } from '@preact/signals';
 import { unpacked } from '../../http/live/packedTrace.ts';
 import type { SeenView, ToClient } from '../../http/live/protocol.ts';
@@ -20,7 +20,7 @@ const record = new TraceRecord();
 const sampling = new Sampling();
 
 const recorded = signal(0);
-/** Null: as many as fit. */
+/** The sampling rate that the user chose, or null to adapt it automatically. */
 export const chosenOneOf = signal<number | null>(null);
 const fittingOneOf = signal(1);
 export const wantedOneOf = computed(() => chosenOneOf.value ?? fittingOneOf.value);
@@ -64,21 +64,21 @@ const current = (): Picture => {
     ([node, { view, madeAtMs }]) => [node, { madeAtMs, wallMs: view.wallMs }] as const,
   );
   const lanes = toldByAll(record.lanes(), new Map(tellings));
-  // What is held back may be shown as soon as anybody tells more.
+  // If events are held back, subscribe to the views, since any new view may release them.
   if (sizeOf(lanes) < record.size) state.nodes.value;
   return { lanes, graph: new CausalGraph(lanes, record.untilMs), oneOf: record.oneOf, dropped: record.dropped };
 };
-/** W1: the picture of the moment in which following ended. */
+/** A snapshot from the moment when the user stopped following. Recording continues in the background. */
 const frozen = signal<Picture | null>(null);
 const fresh = computed(() => {
-  recorded.value; // Made anew with every change of the record.
+  recorded.value; // Subscribes, to recompute on every change of the record.
   return current();
 });
 export const picture = computed(() => frozen.value ?? fresh.value);
 export const axis = signal<AxisKind>('lamport');
 export const ordered = computed(() => orderedBy(axis.value, picture.value.graph));
 export const viewing = signal<Viewing>(following);
-/** Events that the window has room for; the diagram says so. */
+/** How many events fit in the window. The diagram sets this. */
 export const windowSize = signal(30);
 export const first = computed(() => firstOf(viewing.value, ordered.value.length, windowSize.value));
 export const shown = computed(() => ordered.value.slice(first.value, first.value + windowSize.value));
@@ -116,7 +116,7 @@ export const saying = computed<Saying>(() => ({
   count: (value) => format.value.count(value),
 }));
 
-// ------------------------------------------------------------------------------------------------------ what one does
+// ------------------------------------------------------------------------------------------------------- user actions
 
 export function look(next: Viewing): void {
   if (next.first === null) frozen.value = null;
@@ -124,11 +124,11 @@ export function look(next: Viewing): void {
   const isNew = next.selected !== viewing.peek().selected;
   viewing.value = next;
   const event = selected.value;
-  // Replaced, not pushed: the way back leads to the page before, not through every event that was looked at.
+  // Replace the history entry, so that Back leads to the previous page and not through every selected event.
   if (isNew) history.replaceState(null, '', event === null ? '#trace' : `#trace/${linkOf(event)}`);
 }
 
-/** True if that changed anything. */
+/** Runs a command. Returns true if it changed anything. */
 export function command(what: Command): boolean {
   const before = viewing.peek();
   const next = obey(what, before, ordered.peek(), windowSize.peek());
@@ -141,9 +141,9 @@ export function choose(id: string): void {
   look(chooseAt(at, viewing.peek(), ordered.peek(), windowSize.peek()));
 }
 
-/** The event that the address names, as long as it has not been found. */
+/** The event named in the URL, until it is found. */
 export const missing = signal<string | null>(null);
-/** Call it with every change of the record: what the address names may come yet. */
+/** Call this on every change of the record, because the event named in the URL may still arrive. */
 export function followAddress(): void {
   const link = missing.peek();
   const event = link === null ? undefined : record.find(link);

@@ -1,4 +1,4 @@
-/** The window as a table: the same events, order, choice and keys as the diagram, for those who do not see it. */
+/** The accessible alternative to the diagram: a table with the same events, order, selection and keys. */
 import { format, wordsOf } from '../preferences.ts';
 import { sayFate, sayRelation, sayWhat, sayWhy, spanOf } from './sayings.ts';
 import { choose, nodes, picture, relations, saying, selected, shown } from './store.ts';

@@ -1,13 +1,12 @@
 /**
- * Viewing: which part of the record is in the window and which event is chosen, and what keys do to that. Pure.
+ * The window into the record, the selected event, and the keyboard commands that change them. Pure.
  *
- * W1. Whoever scrolls or chooses looks at a standing picture; the record goes on behind it.
- * W2. The chosen event is in the window whenever it was just chosen.
+ * Scrolling or selecting freezes the diagram, while recording continues. Selecting an event always scrolls it into the window.
  */
 import type { Traced } from './record.ts';
 
 export interface Viewing {
-  /** Place of the first event of the window; null: follows the newest. */
+  /** The index of the window's first event, or null to follow the newest events. */
   readonly first: number | null;
   readonly selected: string | null;
 }
@@ -29,7 +28,7 @@ export type Command =
   | 'pause'
   | 'deselect';
 
-/** By what the key writes: on many keyboards a bracket needs AltGr. */
+/** Keys are matched by the character that they produce, because many keyboards need AltGr for brackets. */
 const keys: Readonly<Record<string, Command>> = {
   ArrowUp: 'up',
   ArrowDown: 'down',
@@ -48,16 +47,16 @@ const keys: Readonly<Record<string, Command>> = {
 };
 export const commandOf = (key: string): Command | undefined => (Object.hasOwn(keys, key) ? keys[key] : undefined);
 
-/** First place of the window, within the record. */
+/** The index of the window's first event, clamped to the record. */
 export const firstOf = ({ first }: Viewing, total: number, size: number): number =>
   Math.max(0, Math.min(first ?? total, total - size));
 
-/** The viewing after it; the same one if there is nothing that way. */
+/** Applies a command. Returns the same object if there is no event to select in that direction. */
 export function obey(command: Command, viewing: Viewing, events: readonly Traced[], size: number): Viewing {
   const first = firstOf(viewing, events.length, size);
   const chosen = events.findIndex(({ id }) => id === viewing.selected);
   const choose = (at: number): Viewing => chooseAt(at, viewing, events, size);
-  /** Without a chosen event one begins at the end of the window. */
+  /** Without a selection, start from the end of the window. */
   const from = chosen >= 0 ? chosen : Math.min(events.length, first + size);
   switch (command) {
     case 'up':
@@ -90,7 +89,7 @@ export function obey(command: Command, viewing: Viewing, events: readonly Traced
   }
 }
 
-/** Of an election its beginnings and ends, not every frame of it. */
+/** Matches the milestones of an election, not every one of its frames. */
 const isElectionTold = (event: Traced): boolean =>
   event.group === 'election' && (event.kind === 'local' || event.what === 'prepare');
 
@@ -111,7 +110,7 @@ function search(events: readonly Traced[], from: number, step: 1 | -1, fits: (ev
   return -1;
 }
 
-/** The nearest event, before or after, of the next node to one side. */
+/** The nearest event, earlier or later, on the neighboring node to one side. */
 function neighbour(events: readonly Traced[], chosen: number, side: 1 | -1): number {
   const own = events[chosen]?.node ?? 0;
   const nodes = [...new Set(events.map(({ node }) => node))].sort((a, b) => a - b);

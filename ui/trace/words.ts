@@ -1,4 +1,4 @@
-/** What the space-time page says. Pure. */
+/** The texts of the space-time page. Pure. */
 import { dictionary, type Like } from '../words.ts';
 
 const en = {
