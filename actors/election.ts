@@ -108,7 +108,7 @@ const chart = setup({
       event.frame.seenEpoch > ballot.promised,
     lostQuorum: ({ context }) => context.ballot.lostQuorum(now({ context })),
     /** A leader that is shutting down waits for a successor only while some peer could become one. */
-    hasNobodyToFollow: ({ context }) => context.ballot.leaving && !context.ballot.hasHeirs(now({ context })),
+    hasNobodyToFollow: ({ context }) => context.ballot.leaving && !context.ballot.handover.hasHeirs(now({ context })),
     hasSuccessor: ({ context }) => context.ballot.successor(now({ context })) !== null,
     followsNewer: ({ context: { ballot }, event }) =>
       event.type === 'nack.received' && event.frame.leaderEpoch > ballot.promised,
@@ -157,7 +157,7 @@ const chart = setup({
     },
     noteReceiving: ({ context }, peer: NodeId) => context.ballot.receiving(peer, now({ context })),
     noteNear: ({ context }, { peer, near }: { peer: NodeId; near: boolean }) =>
-      context.ballot.noteNear(peer, near, now({ context })),
+      context.ballot.handover.noteNear(peer, near, now({ context })),
     noteConnected: ({ context: { ballot } }, { peer, hello }: { peer: NodeId; hello: Hello }) =>
       ballot.table.greeted(peer, hello.priority, hello.incarnation),
     noteDisconnected,

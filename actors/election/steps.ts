@@ -377,7 +377,7 @@ export function sendHandover({ context, self, system }: Acting): void {
 export function resume({ context, self, system }: Acting): void {
   const { ballot, office, log } = context;
   if (office.drainingFor !== null) {
-    ballot.noteFailedHandover(office.drainingFor);
+    ballot.handover.noteFailure(office.drainingFor);
     log.write('warn', 'handover_failed', `node ${office.drainingFor} did not take the lead in time`, {
       peer: office.drainingFor,
     });

@@ -1,6 +1,6 @@
 /**
- * A voter's knowledge of the leadership, and the election decisions that follow from it: pre-vote, voting, check quorum and
- * leadership transfer (R2-R4, R12-R18, R20, R23). It reads no clock and sends nothing; the election actor drives it.
+ * A voter's knowledge of the leadership, and the election decisions that follow from it: pre-vote, voting and check quorum
+ * (R2-R4, R12-R18, R20, R23). It reads no clock and sends nothing; the election actor drives it.
  *
  * - `promised` never decreases (R1).
  * - While this voter hears a leader, it votes only for that leader or for the target of its leadership transfer (R12, R17).
@@ -8,6 +8,7 @@
 import { type Configuration, formedWith, type Incarnation, type Roster } from './configuration.ts';
 import { comparePositions, type Epoch, type NodeId, nextEpoch, ownerOf, type Position } from './epoch.ts';
 import type { HandoverToken, Nack, Ping, Prepare, ProbeNo, Unelectable } from './frames.ts';
+import { Handover } from './handover.ts';
 import { invariant } from './logicalLog.ts';
 import { Measures } from './measures.ts';
 import { PeerTable, type PeerTableInput } from './peerTable.ts';
@@ -38,8 +39,6 @@ export interface Standing {
 }
 
 const bulliesMax = 4;
-const tenureWindowMs = 60_000;
-const penaltyDoublingsMax = 4;
 const greyDoublingsMax = 6;
 const patienceDoublingsMax = 6;
 /** A higher node may preempt the candidate that it voted for (R14), but only until this many votes have produced no leader. */
@@ -94,9 +93,7 @@ export class Ballot {
   token: HandoverToken | null = null;
 
   ledAt = Number.POSITIVE_INFINITY;
-  readonly #nearSince = new Map<NodeId, number>();
-  readonly #failedHandovers = new Map<NodeId, number>();
-  #tenures: { readonly id: NodeId; readonly epoch: Epoch; readonly at: number }[] = [];
+  readonly handover: Handover = new Handover(this);
 
   constructor(input: BallotInput) {
     this.self = input.self;
@@ -248,7 +245,7 @@ export class Ballot {
     this.#bullied = 0;
     this.#inVain = 0;
     this.#backoffMs = 0;
-    if (news) this.#noteTenure(ownerOf(epoch), epoch, now);
+    if (news) this.handover.noteTerm(ownerOf(epoch), now);
     return news;
   }
   loseLeader(now: number): void {
@@ -256,11 +253,6 @@ export class Ballot {
     this.leaderHeardAt = Number.NEGATIVE_INFINITY;
     this.noLeaderSince = now;
     this.#bullied = 0;
-  }
-  #noteTenure(id: NodeId, epoch: Epoch, at: number): void {
-    this.#tenures = this.#tenures.filter((tenure) => at - tenure.at < tenureWindowMs);
-    this.#tenures.push({ id, epoch, at });
-    this.#failedHandovers.delete(id);
   }
 
   // --------------------------------------------------------------------------------------------------- voting
@@ -430,7 +422,7 @@ export class Ballot {
   beginLeading(now: number): void {
     this.hearLeader(this.#promised, now);
     this.ledAt = now;
-    this.#nearSince.clear();
+    this.handover.forgetWhoIsNear();
   }
   /** Check quorum: true when no majority has completed a round trip for 2 TS (R16). */
   lostQuorum(now: number): boolean {
@@ -455,39 +447,9 @@ export class Ballot {
     this.#greyUntil = now + greyMs * 2 ** Math.min(greyDoublingsMax, this.#greys++);
   }
 
-  noteNear(peer: NodeId, near: boolean, now: number): void {
-    if (near) this.#nearSince.set(peer, now);
-    else this.#nearSince.delete(peer);
-  }
-  noteFailedHandover(peer: NodeId): void {
-    this.#failedHandovers.set(peer, (this.#failedHandovers.get(peer) ?? 0) + 1);
-  }
   /** The peer to transfer leadership to now: a steady higher node (R17), or any caught-up one if we must not lead (R17b). */
   successor(now: number): NodeId | null {
-    if (this.leaving || this.diskFull || this.isOutgoing) {
-      const { suspectMs } = this.timing;
-      const heirs = this.table.successors(this.position, now, suspectMs);
-      // A peer that promised a later epoch cannot take over from this one. Renewing the epoch must bring it back first (R18).
-      if (heirs.some((peer) => this.table.promisedBy(peer) > this.#promised)) return null;
-      return heirs.find((peer) => this.#nearSince.has(peer)) ?? null;
-    }
-    for (const peer of this.table.betterLeaders(this.position, now, this.timing.suspectMs)) {
-      const since = Math.max(
-        this.table.upSince(peer),
-        this.ledAt,
-        this.#nearSince.get(peer) ?? Number.POSITIVE_INFINITY,
-      );
-      if (now - since >= this.#stableMs(peer, now)) return peer;
-    }
-    return null;
-  }
-  /** Whether another node could take over the leadership, now or soon. */
-  hasHeirs(now: number): boolean {
-    return this.table.successors(this.position, now, this.timing.suspectMs).length > 0;
-  }
-  #stableMs(peer: NodeId, now: number): number {
-    const tenures = this.#tenures.filter(({ id, at }) => id === peer && now - at < tenureWindowMs).length;
-    const doublings = Math.max(0, tenures - 1) + (this.#failedHandovers.get(peer) ?? 0);
-    return this.timing.stableMs * 2 ** Math.min(penaltyDoublingsMax, doublings);
+    const mustLeave = this.leaving || this.diskFull || this.isOutgoing;
+    return mustLeave ? this.handover.anySuccessor(now) : this.handover.betterLeader(now);
   }
 }

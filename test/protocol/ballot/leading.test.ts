@@ -66,28 +66,28 @@ Leaders('leadership is not transferred to a higher node that has just returned o
   for (let now = 1000; now < 1000 + 10 * stableMs; now += 50) see(ballot, now);
   assert.is(ballot.successor(1000 + 10 * stableMs), null, 'never near');
   const late = aLeader();
-  late.noteNear(3, true, 1100);
+  late.handover.noteNear(3, true, 1100);
   see(late, 30_000);
   assert.is(late.successor(30_000), null, 'up since just now');
 });
 
 Leaders('leadership is transferred to a higher node that has been up and caught up for TSTABLE (R17)', () => {
   const ballot = aLeader();
-  ballot.noteNear(3, true, 1100);
-  ballot.noteNear(1, true, 1100);
+  ballot.handover.noteNear(3, true, 1100);
+  ballot.handover.noteNear(1, true, 1100);
   for (let now = 1000; now < 1100 + stableMs; now += 50) {
     see(ballot, now);
     assert.is(ballot.successor(now), null, `at ${now}`);
   }
   see(ballot, 1100 + stableMs);
   assert.is(ballot.successor(1100 + stableMs), 3);
-  ballot.noteNear(3, false, 4000);
+  ballot.handover.noteNear(3, false, 4000);
   assert.is(ballot.successor(1100 + stableMs), null, 'not to the lower one, which is near');
 });
 
 Leaders('the wait doubles after each failed leadership transfer, up to a factor of 16 (R17)', () => {
   const ballot = aLeader();
-  ballot.noteNear(3, true, 1000);
+  ballot.handover.noteNear(3, true, 1000);
   for (let failures = 0, begin = 1000; failures < 7; failures++) {
     const due = begin + Math.min(16, 2 ** failures) * stableMs;
     for (let now = begin; now < due; now += 200) see(ballot, now);
@@ -95,7 +95,7 @@ Leaders('the wait doubles after each failed leadership transfer, up to a factor 
     assert.is(ballot.successor(due - 1), null, `${failures} failures`);
     see(ballot, due);
     assert.is(ballot.successor(due), 3, `${failures} failures`);
-    ballot.noteFailedHandover(3);
+    ballot.handover.noteFailure(3);
     ballot.table.closed(3); // The peer reconnects, which restarts its waiting period.
     begin = due + 1;
   }
@@ -105,16 +105,16 @@ Leaders('a leaving leader picks the best caught-up peer, whether or not it is hi
   const ballot = aLeader();
   ballot.leaving = true;
   assert.is(ballot.successor(1000), null);
-  ballot.noteNear(1, true, 1000);
+  ballot.handover.noteNear(1, true, 1000);
   assert.is(ballot.successor(1000), 1);
-  ballot.noteNear(3, true, 1000);
+  ballot.handover.noteNear(3, true, 1000);
   assert.is(ballot.successor(1000), 3);
 });
 
 Leaders('a leaving leader must renew its epoch before a transfer if a peer promised a later one (R17b, R18)', () => {
   const ballot = aLeader();
   ballot.leaving = true;
-  for (const peer of [1, 3]) ballot.noteNear(peer, true, 1000);
+  for (const peer of [1, 3]) ballot.handover.noteNear(peer, true, 1000);
   see(ballot, 1000, [3], { promised: e(40, 3) });
   assert.is(ballot.successor(1000), null, 'nor to another one, against whom it may stand');
   see(ballot, 1050, [3], { promised: ballot.promised });
