@@ -1,8 +1,8 @@
 /**
- * One actor alone: its neighbours are names that only remember what they were told. Time is virtual, chance is seeded.
+ * Runs one actor in isolation. Its neighbours are stubs that record what they are sent. Time is virtual and randomness is seeded.
  *
- *   aScope()      for a service (`new Pipeline(input, scope)`): nothing is delivered, everything is remembered
- *   aMachine()    for a statechart: what it sends to itself is delivered, what it tells others is remembered
+ *   aScope()      for a service (`new Pipeline(input, scope)`): every event is recorded, and none is delivered
+ *   aMachine()    for a statechart: events to itself are delivered, and events to other actors are recorded
  */
 import { type AnyStateMachine, createActor, type EventObject, type InputFrom, type SnapshotFrom } from 'xstate';
 import type { Mailboxes } from '../../actors/events.ts';
@@ -21,11 +21,11 @@ export interface Told {
   readonly event: EventObject;
 }
 
-/** What an actor said, in order. `take` forgets, so that the next question is about what came since. */
+/** Records the events that an actor sends, in order. Call `forget` to make later queries see only newer events. */
 export class Ear {
   told: Told[] = [];
 
-  /** All events for one neighbour. */
+  /** All events sent to one neighbour. */
   to<Name extends keyof Mailboxes>(name: Name): Mailboxes[Name][] {
     return this.told.filter(({ to }) => to === name).map(({ event }) => event as unknown as Mailboxes[Name]);
   }
@@ -36,7 +36,7 @@ export class Ear {
     const found = this.told.filter(({ to, event }) => to === name && event.type === type);
     return found.map(({ event }) => event as unknown as Extract<Mailboxes[Name], { type: Type }>);
   }
-  /** Frames that were given to the clock for the peers. */
+  /** The frames that were handed to the Lamport clock to be sent to peers. */
   frames(peer?: NodeId): Frame[] {
     return this.named('clock', 'frame.send')
       .filter((sent) => peer === undefined || sent.peer === peer)
@@ -45,7 +45,7 @@ export class Ear {
   framesOf<K extends FrameKind>(kind: K, peer?: NodeId): FrameOf<K>[] {
     return this.frames(peer).filter((frame): frame is FrameOf<K> => frame.kind === kind);
   }
-  /** Names of what was told, as 'name:event'; a frame as 'kind>peer'. */
+  /** The recorded events as 'name:event', and frames as 'kind>peer'. */
   get story(): string[] {
     return this.told.map(({ to, event }) => {
       const { type } = event;
@@ -79,11 +79,11 @@ export interface MachineWorld<Machine extends AnyStateMachine> {
   readonly clock: VirtualClock;
   readonly ear: Ear;
   readonly snapshot: () => SnapshotFrom<Machine>;
-  /** Throws here when the actor failed. */
+  /** Sends an event, and throws if the actor has failed. */
   readonly send: (event: EventObject) => void;
 }
 
-/** Starts a statechart under the name that its neighbours know. */
+/** Starts a statechart under the name by which its neighbours address it. */
 export function aMachine<Machine extends AnyStateMachine>(
   machine: Machine,
   name: string,
@@ -172,7 +172,7 @@ export function aWrite({
   return { bytes: encodeWrite(write), tag, count: contents.length, ...withKey };
 }
 
-/** Of node 1, as its send `n`. */
+/** A run of writes from node 1, tagged with send number `n`. */
 export function aRun(n: number, session: string, first: number, texts: readonly string[]): EncodedWrite {
   const tag = { origin: 1, boot: 1, n };
   const run = { session, first, count: texts.length };
@@ -181,7 +181,7 @@ export function aRun(n: number, session: string, first: number, texts: readonly 
   return { bytes, tag, count: run.count, run };
 }
 
-/** What stands before a batch: another batch, or nothing. */
+/** The end of the log that a batch is appended to: the previous batch, or `nothingBefore`. */
 export interface Before {
   readonly end: Position;
   readonly endLamport: number;
@@ -219,7 +219,7 @@ export function aBatch(
   );
 }
 
-/** A log from its beginning: each step is an epoch and how many messages its batch has; 0 is a barrier. */
+/** Builds a whole log. Each step gives a batch's epoch and message count; a count of 0 makes a barrier (no-op entry). */
 export function aLogOf(...steps: readonly (readonly [epoch: Epoch, messages: number])[]): Batch[] {
   const batches: Batch[] = [];
   for (const [i, [epoch, messages]] of steps.entries()) {

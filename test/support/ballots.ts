@@ -1,4 +1,4 @@
-/** Ballots, and what they are told. */
+/** Builders for ballots and for the inputs that tests feed them. */
 import { Ballot, type BallotInput, type Standing } from '../../actors/protocol/ballot.ts';
 import { start } from '../../actors/protocol/epoch.ts';
 import type { Ping } from '../../actors/protocol/frames.ts';
@@ -28,7 +28,7 @@ export function aBallot({
     ...input,
   });
 }
-/** All these peers answered a ping just now. */
+/** Makes the ballot see these peers as having just answered a ping. */
 export function see(
   ballot: Ballot,
   now: number,

@@ -1,11 +1,11 @@
 /**
- * A real browser for tests of pages: Debian's chromium, without a window, spoken to by playwright-core.
+ * A real browser for page tests: Debian's chromium, headless, driven by playwright-core.
  *
  *   const test = hasBrowser ? Page : Page.skip;
  *   await inBrowser(async (browser) => { const visit = await visitOf(browser, url, { width: 390 }); … });
  *
- * A page is watched while it is open: what it asked of others, and what it complained of, is in its `faults`; what it has
- * said of its connection, and to those who do not see it, is kept for `hasSaid`.
+ * A page is monitored while it is open. Its errors and its requests to other hosts are collected in `faults`. Its connection
+ * status texts and screen reader announcements are recorded for `hasSaid`.
  */
 import { spawnSync } from 'node:child_process';
 import { AxeBuilder } from '@axe-core/playwright';
@@ -23,15 +23,15 @@ const launchArguments = [
   '--disable-sync',
 ];
 
-/** A hang, not a measure: the machine may have much else to do. */
+/** This timeout only detects hangs. It is generous because the machine may be busy. */
 const patienceMs = 60_000;
 
-/** False, with a word, where there is no chromium; where CI is set that is a failure (needs.ts). */
+/** Returns false and prints a notice if chromium is missing. In CI, a missing chromium fails the test (needs.ts). */
 export const hasBrowser = (): boolean => needs('chromium');
 
 const findChromium = (): string => spawnSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).stdout.trim();
 
-/** Kept for the next test of this process, if that comes at once. */
+/** The browser is kept for the next test in this process, if that test starts right away. */
 let idle: { readonly browser: Browser; readonly end: NodeJS.Timeout } | undefined;
 const idleMs = 250;
 
@@ -43,7 +43,7 @@ async function aBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath: findChromium(), args: launchArguments, timeout: patienceMs });
 }
 
-/** The browser ends in any case: a moment later, or at once where the body has failed. */
+/** Runs `body` with a browser. The browser is always closed: shortly afterwards, or immediately if `body` throws. */
 export async function inBrowser(body: (browser: Browser) => Promise<void>): Promise<void> {
   const browser = await aBrowser();
   try {
@@ -62,7 +62,7 @@ export async function inBrowser(body: (browser: Browser) => Promise<void>): Prom
 
 export interface Visit {
   readonly page: Page;
-  /** Errors of the console and of scripts, failed requests, requests to other hosts; to be empty at the end. */
+  /** Console and script errors, failed requests and requests to other hosts. Should be empty at the end of a test. */
   readonly faults: readonly string[];
   close(): Promise<void>;
 }
@@ -72,7 +72,7 @@ export interface VisitOptions extends Omit<BrowserContextOptions, 'viewport'> {
   readonly height?: number;
 }
 
-/** Such sentences stand there for a moment; whoever asks from outside now and then would miss them on a busy machine. */
+/** Records status texts from inside the page. They appear only briefly, so polling would miss them on a busy machine. */
 const keepWhatIsSaid = `(() => {
   const said = (window.saidSoFar = []);
   const last = new Map();
@@ -85,7 +85,7 @@ const keepWhatIsSaid = `(() => {
   }).observe(document, { subtree: true, childList: true, characterData: true });
 })()`;
 
-/** Until the page has said these, in this order, whatever it said between them. */
+/** Waits until the page has shown these sentences in this order. Other texts may come between them. */
 export async function hasSaid(page: Page, ...sentences: readonly (string | RegExp)[]): Promise<void> {
   let said: readonly string[] = [];
   const isSaid = async (): Promise<true | undefined> => {
@@ -102,7 +102,7 @@ export async function hasSaid(page: Page, ...sentences: readonly (string | RegEx
   });
 }
 
-/** Opens `url` in a context of its own: nothing is shared with other visits. */
+/** Opens `url` in its own browser context, so that it shares nothing with other visits. */
 export async function visitOf(
   browser: Browser,
   url: string,
@@ -114,7 +114,7 @@ export async function visitOf(
   await page.addInitScript(keepWhatIsSaid);
   const faults: string[] = [];
   let isOpen = true;
-  /** What a page was in the middle of when it was closed is none. */
+  /** Ignores faults that are caused by closing the page, such as aborted requests. */
   const note = (fault: string): void => {
     if (isOpen) faults.push(fault);
   };
@@ -138,7 +138,9 @@ export async function visitOf(
 
 const looks = 3;
 const betweenLooksMs = 400;
-/** What is still found after a while: a page may have been met in the middle of a change. */
+/**
+ * Repeats a check and returns only the findings that persist, because the page may have been caught in the middle of an update.
+ */
 async function lasting(look: () => Promise<readonly string[]>): Promise<readonly string[]> {
   let found = await look();
   for (let again = 1; found.length > 0 && again < looks; again++) {
@@ -149,8 +151,8 @@ async function lasting(look: () => Promise<readonly string[]>): Promise<readonly
 }
 
 /**
- * What axe finds wrong for readers with other senses and tools: the rule and the element. In the page itself and without
- * what is right, which for some thousand elements takes a third of the time. `within` is a selector.
+ * Returns the accessibility violations that axe finds, each with its rule and element. Running axe in the page itself and
+ * omitting passed checks takes a third of the time on a few thousand elements. `within` is a selector.
  */
 export const accessFaults = (page: Page, within?: string): Promise<readonly string[]> =>
   lasting(async () => {
@@ -162,8 +164,8 @@ export const accessFaults = (page: Page, within?: string): Promise<readonly stri
   });
 
 /**
- * Texts that a reader cannot see whole: wider than the box that hides the rest, or reaching out of the page. Words for
- * each; what may be scrolled is not clipped.
+ * Describes each text that is not fully visible, because its container clips it or it extends beyond the page. Text that can be
+ * scrolled into view does not count as clipped.
  */
 export const clippedTexts = (page: Page): Promise<readonly string[]> =>
   lasting(() => page.evaluate<readonly string[]>(findClipped));

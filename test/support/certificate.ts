@@ -1,4 +1,4 @@
-/** Certificates for tests: each signs itself, so a client that is given one as `ca` trusts that one alone. */
+/** Self-signed certificates for tests. A client that is given one as `ca` trusts only that certificate. */
 import { generateKeyPairSync, sign } from 'node:crypto';
 import type { Certificate } from '../../http/door/certificate.ts';
 

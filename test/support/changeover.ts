@@ -1,4 +1,4 @@
-/** The steps by which a running cluster goes over to TLS, and to another secret: one node after the other, the leader last. */
+/** The steps that move a running cluster to TLS and to a new secret. Each step is a rolling restart, with the leader last. */
 import { type RealCluster, type RealNode, until } from './realCluster.ts';
 
 export const oldSecret = 'the-secret-that-was';
@@ -13,7 +13,7 @@ const setting =
   (node) =>
     void Object.assign(node.env, values);
 
-/** From an earlier release, with the old secret. */
+/** The steps for a cluster that starts out on an earlier release with the old secret. */
 export const steps: readonly Step[] = [
   {
     words: 'to this release',
@@ -42,7 +42,7 @@ export async function roll(
   await cluster.leads(leading);
 }
 
-/** What each node says of its connections with the others. */
+/** For each node, one digit per peer connection that shows whether it is encrypted. */
 export const encrypted = async ({ nodes }: RealCluster): Promise<readonly string[]> =>
   Promise.all(
     nodes.map((node) =>

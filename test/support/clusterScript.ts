@@ -1,4 +1,4 @@
-/** `npm start` as its users have it: the cluster script as a process, and what it says. */
+/** Runs the cluster script as a process, as `npm start` does for users, and captures its output. */
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ export const clusterScript = fileURLToPath(new URL('../../scripts/cluster/main.j
 export interface Told {
   readonly child: ChildProcess;
   readonly text: () => string;
-  /** Resolves when the pattern has been said. */
+  /** Resolves when the output matches the pattern. */
   says(pattern: RegExp, withinMs?: number): Promise<RegExpExecArray>;
   ends(withinMs?: number): Promise<number | null>;
 }
@@ -36,7 +36,7 @@ export function heard(child: ChildProcessWithoutNullStreams): Told {
   const until = <T>(what: string, look: () => T | undefined, withinMs: number): Promise<T> =>
     new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
-        child.kill('SIGTERM'); // Else the process of the failed test would wait for it, too.
+        child.kill('SIGTERM'); // Otherwise the child would keep the failed test's process alive.
         done(() => reject(new Error(`no ${what} within ${withinMs} ms:\n${text}`)));
       }, withinMs);
       const done = (act: () => void): void => {
@@ -59,7 +59,7 @@ export function heard(child: ChildProcessWithoutNullStreams): Told {
   };
 }
 
-/** A first port with room for three nodes and their peers. */
+/** Finds a base port such that the client and peer ports of three nodes are all free. */
 export async function freePort(): Promise<number> {
   for (let port = 18_001 + (process.pid % 200) * 10; ; port += 10) {
     const wanted = [0, 1, 2, 1000, 1001, 1002].map((offset) => port + offset);

@@ -1,63 +1,64 @@
 /**
- * CrashDisk: a disk in virtual time that loses what a real one may lose.
+ * CrashDisk: a simulated disk that runs in virtual time and loses the same data in a crash that a real disk can lose.
  *
- * The platter holds files; `disk` is the port of the process that runs now. A write shows at once to readers (the page
- * cache) and its sectors stay dirty until it calls back, as changes of names do. What happens to these is up to the dice:
+ * The platter holds the files, and `disk` is the port for the process that is currently running. Readers see a write immediately
+ * (the page cache), but its sectors stay dirty until it calls back. The same goes for directory changes. The random source
+ * decides what happens to dirty data:
  *
- * A1. `crash('power')`: every dirty sector of 512 bytes is the new one or the old one, each on its own. What was created,
- *     renamed or removed and had not called back may or may not have happened.
- * A2. `crash('kill')`: the cache survives, but is still dirty: the next power cut may take it, names as well. That ends with
- *     the next sync, and no sooner: a write syncs its own sectors alone (O_DSYNC), one without parts the whole file; a
- *     change of a name, and `list`, sync all names.
- * A3. A failing fsync reports 'failed', and Linux then takes the sectors for clean: they show the new content until a power
- *     cut, and a later fsync does not save them unless they are written again.
- * A4. After a crash the ports of that process are dead (ports.ts P3). `restart()` gives new ones over the same bytes.
- * A5. Everything is a function of the dice and of the order of calls.
+ * - `crash('power')`: each dirty 512-byte sector independently ends up with its old or its new content. A create, rename or
+ *   remove that had not called back may or may not have happened.
+ * - `crash('kill')`: the cache survives but stays dirty, so the next power cut can still lose it, including directory changes.
+ *   Only a sync makes it safe. A write syncs just its own sectors (O_DSYNC), and a write with no parts syncs the whole file. Any
+ *   directory change, and `list`, sync the whole directory.
+ * - A failing fsync reports 'failed', and Linux then treats the sectors as clean. They show the new content until a power cut,
+ *   and a later fsync does not save them unless they are written again.
+ * - After a crash, that process's ports never call back again (see ports.ts). `restart()` returns new ports over the same bytes.
+ * - The outcome depends only on the random source and the order of calls.
  */
 import type { Clock, Disk, DiskCallback, DiskError, DiskFile } from '../../actors/ports.ts';
 
 const sectorBytes = 512;
 
-/** Beside a full segment (actors/log/summaries.ts). */
+/** Whether this is the summary file that accompanies a full segment (actors/log/summaries.ts). */
 export const isSummary = (name: string): boolean => /^segment-\d{20}$/.test(name);
 
 export interface CrashDiskOptions {
   readonly clock: Clock;
-  /** In [0, 1). */
+  /** The random source. Returns a number in [0, 1). */
   readonly dice: () => number;
-  /** Milliseconds of each call: from, to. */
+  /** The minimum and maximum duration of each kind of call, in milliseconds. */
   readonly readMs?: readonly [number, number];
   readonly writeMs?: readonly [number, number];
   readonly createMs?: readonly [number, number];
   readonly totalBytes?: number;
-  /** Hears of each write that has reached the platter, before the writer does. */
+  /** Called for each write that has reached the platter, before the writer's own callback. */
   readonly onDurable?: (name: string) => void;
-  /** Hears of each file that the process removes. */
+  /** Called for each file that the process removes. */
   readonly onRemoved?: (name: string) => void;
-  /** Hears of what others than the process did to the platter. */
+  /** Called when something other than the process modifies the platter. */
   readonly onTampered?: (what: Tampering) => void;
 }
 
-/** Bytes were changed or a file was deleted; everything was; or a file of another disk was put there. */
+/** `some`: bytes were changed or a file was deleted. `all`: the disk was wiped. `foreign`: a file from another disk was added. */
 export type Tampering = 'some' | 'all' | 'foreign';
 
-/** Switches; they act on calls made from now on. */
+/** Fault switches. A change affects only later calls. */
 export interface DiskFaults {
-  /** Room for new files. Existing ones have their blocks, so writes to them never lack room. */
+  /** Free space for new files. Existing files are preallocated, so writes to them never run out of space. */
   freeBytes: number;
-  /** Every write fails, as a broken device does (A3). */
+  /** Makes every write fail, as on a broken device. */
   failingFsync: boolean;
-  /** Added to each write. */
+  /** Extra latency for each write. */
   slowFsyncMs: number;
 }
 
 interface Platter {
   bytes: Buffer;
-  /** What the platter holds of sectors that the cache shows otherwise. */
+  /** The old content on the platter of each sector that has newer content in the cache. */
   readonly dirty: Map<number, Buffer>;
-  /** The same of sectors that a killed process was writing. */
+  /** The same, for sectors that a killed process was writing. */
   readonly left: Map<number, Buffer>;
-  /** The same of sectors that a failed fsync forgot. */
+  /** The same, for sectors that a failed fsync marked as clean. */
   readonly forgotten: Map<number, Buffer>;
   /** The bytes as they were written, if some have rotted since the last write to this file. */
   beforeRot: Buffer | null;
@@ -70,10 +71,10 @@ const platterOf = (bytes: Buffer): Platter => ({
   forgotten: new Map(),
   beforeRot: null,
 });
-/** All sectors that a power cut may take; none stands in two of them. */
+/** All sectors that a power cut can lose. A sector appears in at most one of the maps. */
 const unsafe = ({ dirty, left, forgotten }: Platter): readonly Map<number, Buffer>[] => [dirty, left, forgotten];
 
-/** A change of the folder that a power cut may undo. */
+/** A directory change that a power cut may undo. */
 interface Change {
   readonly names: readonly string[];
   readonly undo: () => void;
@@ -83,7 +84,7 @@ export class CrashDisk {
   readonly faults: DiskFaults;
   readonly #options: CrashDiskOptions;
   #files = new Map<string, Platter>();
-  /** Those that have not called back, and what killed processes left of them; the oldest first. */
+  /** Directory changes that have not called back yet, including those of killed processes. Oldest first. */
   #unsettled: Change[] = [];
   #life = 0;
   #disk: Disk;
@@ -94,7 +95,7 @@ export class CrashDisk {
     this.#disk = this.#port();
   }
 
-  /** The port of the process that runs now. */
+  /** The port for the process that is currently running. */
   get disk(): Disk {
     return this.#disk;
   }
@@ -109,10 +110,10 @@ export class CrashDisk {
       }
       return;
     }
-    // From the newest on: a rename is undone before the creation of what it renamed.
+    // Undo the newest change first, so that a rename is undone before the creation of the renamed file.
     for (const { undo } of this.#unsettled.reverse()) if (dice() < 0.5) undo();
     this.#unsettled = [];
-    // Sometimes the device got nearly nothing, sometimes nearly everything.
+    // Vary the loss rate: sometimes almost nothing reached the device, and sometimes almost everything.
     const lost = [0.05, 0.5, 0.95][Math.floor(dice() * 3)] as number;
     for (const platter of this.#files.values()) {
       for (const sectors of unsafe(platter)) {
@@ -128,13 +129,13 @@ export class CrashDisk {
     return this.#disk;
   }
 
-  /** Flips one bit of what is on the platter. */
+  /** Flips one bit on the platter. */
   flip(name: string, offset: number, bit = 0): void {
     const byte = this.#platter(name).bytes[offset] as number;
     this.overwrite(name, offset, Uint8Array.of(byte ^ (1 << bit)));
   }
 
-  /** Puts these bytes on the platter: a disk that lies in a way of its own. */
+  /** Writes these bytes straight to the platter, to simulate arbitrary corruption. */
   overwrite(name: string, offset: number, content: Uint8Array): void {
     const platter = this.#platter(name);
     platter.beforeRot ??= Buffer.from(platter.bytes);
@@ -153,14 +154,14 @@ export class CrashDisk {
       this.#files.set(name, { ...platterOf(Buffer.from(bytes)), beforeRot });
   }
 
-  /** A file of another disk, as it is there. */
+  /** Adds a file that was copied from another disk. */
   put(name: string, content: Uint8Array): void {
     this.#unsettled = [];
     this.#files.set(name, platterOf(Buffer.from(content)));
     this.#options.onTampered?.('foreign');
   }
 
-  /** Someone deletes a file, or all of them, for good. */
+  /** Permanently deletes one file, or all files, from outside the process. */
   wipe(name?: string): void {
     this.#unsettled = [];
     if (name === undefined) this.#files.clear();
@@ -183,7 +184,7 @@ export class CrashDisk {
   has(name: string): boolean {
     return this.#files.has(name);
   }
-  /** A view of these bytes, if a power cut now would keep every one of them; else null. */
+  /** Returns a view of these bytes if all of them would survive a power cut now, otherwise null. */
   durable(name: string, offset: number, length: number): Buffer | null {
     const platter = this.#files.get(name);
     if (!platter || offset + length > platter.bytes.length) return null;
@@ -194,11 +195,11 @@ export class CrashDisk {
           if (sectors.has(sector)) return null;
     return platter.bytes.subarray(offset, offset + length);
   }
-  /** Whether a write to a file whose name begins so is under way. */
+  /** Whether a write is in progress to a file whose name starts with `prefix`. */
   isWriting(prefix: string): boolean {
     return [...this.#files].some(([name, { dirty }]) => dirty.size > 0 && name.startsWith(prefix));
   }
-  /** What the platter holds there, whatever the cache shows. */
+  /** Returns the bytes on the platter, ignoring the cache. */
   onPlatter(name: string, offset: number, length: number): Buffer | null {
     const platter = this.#files.get(name);
     if (!platter) return null;
@@ -217,7 +218,7 @@ export class CrashDisk {
     const life = this.#life;
     const { clock, dice } = this.#options;
     const between = ([from, to]: readonly [number, number]): number => from + dice() * (to - from);
-    /** Calls back later, if the process still lives. */
+    /** Calls back later, unless the process has died by then. */
     const later = (ms: number, act: () => void): void => {
       if (life === this.#life) clock.setTimeout(() => life === this.#life && act(), ms);
     };
@@ -319,12 +320,12 @@ export class CrashDisk {
     };
   }
 
-  /** The folder was synced after this change, and so after all before it. */
+  /** Marks this change and all earlier ones as durable, because the directory was synced after it. */
   #settleUpTo(change: Change | undefined): void {
     if (change) this.#unsettled = this.#unsettled.slice(this.#unsettled.indexOf(change) + 1);
   }
 
-  /** Puts these names back to what they stood for. */
+  /** Points these names back at the files that they referred to before. */
   #restore(before: ReadonlyMap<string, Platter>, ...names: readonly string[]): void {
     for (const name of names) {
       const platter = before.get(name);
@@ -334,7 +335,7 @@ export class CrashDisk {
   }
 }
 
-/** Remembers what the platter holds of the sectors that are written now. */
+/** Saves the old content of the sectors that are about to be written. */
 function keepOld({ bytes, dirty, left, forgotten }: Platter, offset: number, parts: readonly Uint8Array[]): void {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   if (offset + length > bytes.length) throw new Error('a write beyond the end of a file');

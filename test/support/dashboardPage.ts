@@ -1,4 +1,4 @@
-/** A page of the dashboard in a real browser, in front of a node that says what the test wants. */
+/** Opens a dashboard page in a real browser, connected to a fake node that the test controls. */
 import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
 import { inBrowser, type Visit, type VisitOptions, visitOf } from './browser.ts';
@@ -8,7 +8,7 @@ import { until } from './waiting.ts';
 export interface World extends Visit {
   readonly feed: FakeFeed;
 }
-/** `hash` is the page. */
+/** `hash` selects the page. */
 export async function onPage(
   feed: FakeFeed,
   body: (world: World) => Promise<void>,
@@ -30,12 +30,12 @@ export async function onPage(
 }
 
 export const all = (parts: Parameters<typeof aView>[1] = {}) => voters.map((node) => seen(aView(node, parts)));
-/** A socket that is refused is an error of the console, and here it is meant. */
+/** Filters out faults about `/live`. A refused socket logs a console error, which these tests expect. */
 export const besidesLive = (faults: readonly string[]): readonly string[] =>
   faults.filter((fault) => !fault.includes('/live'));
 export const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
 export const rowsOf = (page: Page): Promise<readonly string[]> => page.locator('.rows tbody .content').allInnerTexts();
-/** They are drawn a frame after the words beside them. */
+/** Waits for these rows, because the table is drawn one frame later than the text next to it. */
 export async function showsRows(page: Page, rows: readonly string[]): Promise<void> {
   const wanted = rows.join('\n');
   const areShown = async (): Promise<true | undefined> =>

@@ -1,9 +1,9 @@
-/** Judges answers by an OpenAPI document: their status, media type, headers and every member of their bodies. */
+/** Validates responses against an OpenAPI document: status, media type, headers and every property of the body. */
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 
 export interface Given {
   readonly method: string;
-  /** As the document spells it: `/messages/{id}`. */
+  /** The path as written in the document, such as `/messages/{id}`. */
   readonly template: string;
   readonly status: number;
   readonly headers: NodeJS.Dict<string | string[]>;
@@ -29,7 +29,7 @@ export interface OpenApi {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 }
 
-/** A member that no schema names is a fault here; for clients it is none. */
+/** Forbids properties that the schema does not list. Clients must tolerate them, but here they reveal gaps in the document. */
 function closed(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(closed);
   if (typeof value !== 'object' || value === null) return value;
@@ -52,7 +52,7 @@ export class DescribedApi {
     this.#ajv.addKeyword('components');
   }
 
-  /** Throws where the schema itself is none. */
+  /** Throws if the schema itself is invalid. */
   faultsOfValue(schema: Schema, value: unknown): readonly string[] {
     const validate = this.#compiled.get(schema) ?? this.#ajv.compile({ ...schema, components: this.#components });
     this.#compiled.set(schema, validate);
@@ -66,7 +66,7 @@ export class DescribedApi {
     return this.#document.paths[template]?.[method.toLowerCase()];
   }
 
-  /** Sentences about what is not as the document says. */
+  /** Returns one sentence for each way in which the response differs from the document. */
   faultsOf(given: Given): readonly string[] {
     const { method, template, status, headers } = given;
     const call = `${method} ${template}`;
@@ -99,7 +99,7 @@ export class DescribedApi {
 const valueOfForm = (type: string, body: string): unknown =>
   type === 'application/x-www-form-urlencoded' ? Object.fromEntries(new URLSearchParams(body)) : body;
 
-/** Lines of NDJSON, or the data of server-sent events. */
+/** Parses the lines of NDJSON, or the data fields of server-sent events. */
 export function itemsOf(type: string, body: string): readonly unknown[] {
   const lines = body.split('\n').filter((line) => line !== '');
   const data = type === 'text/event-stream' ? lines.flatMap((line) => /^data: (.*)$/.exec(line)?.[1] ?? []) : lines;

@@ -1,16 +1,16 @@
 /**
- * SeededDice: chance that a seed repeats exactly.
+ * A seeded random source, so that a run can be repeated exactly.
  *
  * The generator is sfc32 (Chris Doty-Humphrey's Small Fast Counting RNG, PractRand): 128 bits of state, passes PractRand,
  * needs 32-bit arithmetic only. Not for secrets.
  *
- * A1. The same seed and the same calls give the same numbers, on every machine.
- * A2. `fork(label)` depends on the seed and the label alone, not on what was drawn before: when one part of a simulated
- *     world draws more, the other parts see the same luck as before. The same label twice is the same stream twice.
+ * - The same seed and the same calls give the same numbers on every machine.
+ * - `fork(label)` depends only on the seed and the label, not on earlier draws. If one part of a simulation draws more numbers,
+ *   the other parts still get the same ones as before. Using a label twice gives the same stream twice.
  */
 import type { Dice } from '../../actors/ports.ts';
 
-/** Four 32-bit words out of a text (a variant of MurmurHash3's mixing, with four different starts). */
+/** Hashes a text into four 32-bit words (a variant of MurmurHash3's mixing, with four different initial values). */
 function wordsOf(text: string): [number, number, number, number] {
   const word = (start: number): number => {
     let hash = start;
@@ -36,7 +36,7 @@ export class SeededDice implements Dice {
   constructor(seed: string | number) {
     this.seed = String(seed);
     [this.#a, this.#b, this.#c, this.#counter] = wordsOf(this.seed);
-    for (let i = 0; i < 12; i++) this.#word(); // sfc32 needs a few rounds until close seeds have parted.
+    for (let i = 0; i < 12; i++) this.#word(); // sfc32 needs a few rounds before similar seeds diverge.
   }
 
   #word(): number {
@@ -65,7 +65,7 @@ export class SeededDice implements Dice {
     return low + this.next() * (high - low);
   }
 
-  /** True with the probability p. Draws once, whatever p is. */
+  /** Returns true with probability `p`. Always draws exactly one number, regardless of `p`. */
   chance(p: number): boolean {
     return this.next() < p;
   }
@@ -75,7 +75,7 @@ export class SeededDice implements Dice {
     return choices[this.int(choices.length)] as T;
   }
 
-  /** A new array in random order (Fisher and Yates). */
+  /** Returns a new array in random order (Fisher-Yates shuffle). */
   shuffle<T>(values: readonly T[]): T[] {
     const shuffled = [...values];
     for (let i = shuffled.length - 1; i > 0; i--) {

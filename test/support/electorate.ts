@@ -1,4 +1,4 @@
-/** Who votes, where a test is about something else: these ids, each on the disk that all peers of a test greet with. */
+/** A default voter set for tests that are not about membership. Every voter has the disk id that test peers send in HELLO. */
 import { type Configuration, formedWith, type Roster } from '../../actors/protocol/configuration.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 

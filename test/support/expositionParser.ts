@@ -1,6 +1,6 @@
 /**
- * A small strict parser of Prometheus text (0.0.4) and OpenMetrics (1.0): throws at what their scrapers refuse, and at
- * what their linters complain of.
+ * A small, strict parser for the Prometheus text format (0.0.4) and OpenMetrics (1.0). It throws on anything that their scrapers
+ * reject or their linters warn about.
  */
 export interface ParsedSample {
   readonly name: string;
@@ -81,7 +81,7 @@ function checkName({ name, type }: ParsedFamily, sample: string, openMetrics: bo
   if (type === 'gauge' && sample.endsWith('_total')) throw new Error(`gauge ${sample} with _total`);
 }
 
-/** Buckets grow, the last is +Inf and equals the count; for each set of labels. */
+/** Checks, for each label set, that the buckets are cumulative and that the last one is +Inf and equals the count. */
 function checkHistogram({ name, samples }: ParsedFamily): void {
   const groups = new Map<string, ParsedSample[]>();
   for (const sample of samples) {

@@ -1,11 +1,11 @@
 /**
- * A node as the dashboard sees one: serves the built page, and a `/live` that says what the test tells it to.
+ * A fake node for dashboard tests. It serves the built page and a `/live` endpoint that the test controls.
  *
  *   const feed = await fakeFeed();
  *   feed.tick({ views: [seen(aView(8001, { lamport: 9 }))] });
  *
- * As a node does, it speaks without end: what was said last is said again, so that no page thinks it dead (but `isSilent`).
- * It speaks http/live/protocol.ts and nothing else; POST requests get the answer that `onPost` makes.
+ * Like a real node, it keeps sending ticks: it repeats the latest views so that the page does not consider it dead, unless
+ * `isSilent` is set. It speaks http/live/protocol.ts. POST requests get the response that `onPost` returns.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ import { exampleIncidents } from './incidents.ts';
 const built = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const root = dirname(built);
 
-/** The built page; a compiler that was run by hand has made none, then it is made now. */
+/** Returns the folder of the built page. Builds the page first if it is missing, as it is after running only the compiler. */
 export function builtPage(): string {
   const folder = join(built, 'ui');
   if (!existsSync(join(folder, 'index.html'))) execFileSync(process.execPath, [join(root, 'ui', 'build.mjs'), folder]);
@@ -52,27 +52,27 @@ export interface FakeAnswer {
 
 export interface FakeFeed {
   readonly url: string;
-  /** What the next page is greeted with; may be changed. */
+  /** The hello message for the next page that connects. Tests may change it. */
   hello: Hello | null;
-  /** Said with each tick. */
+  /** The cluster status that is sent with each tick. */
   cluster: ClusterStatus;
-  /** What pages wanted, newest last. */
+  /** The `want` messages received from pages, newest last. */
   readonly wants: readonly Want[];
   readonly posts: readonly Posted[];
   /** How many pages are connected. */
   readonly pages: number;
   onPost: (posted: Posted) => FakeAnswer;
-  /** What GET /messages and /messages/:id have, as a node answers. */
+  /** The messages that GET /messages and /messages/:id serve, in a real node's format. */
   log: readonly Readonly<Record<string, unknown>>[];
-  /** What GET /incidents answers, whatever time is asked for. */
+  /** The response to GET /incidents, regardless of the requested time range. */
   incidents: IncidentsView;
-  /** Queries of GET /messages. */
+  /** The URLs of the GET /messages requests received so far. */
   readonly reads: readonly string[];
   tick(tick: Partial<Omit<Tick, 'type'>>): void;
-  /** Breaks all connections; refuses new ones while `isDown`. */
+  /** Drops all connections. New ones are refused while `isDown` is set. */
   drop(): void;
   isDown: boolean;
-  /** Says nothing but what the test has it say. */
+  /** Turns off the periodic ticks, so that only the test's own ticks are sent. */
   isSilent: boolean;
   close(): Promise<void>;
 }
@@ -83,7 +83,7 @@ const types: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.svg': 'image/svg+xml',
 };
-/** As strict as a node's own: what the page does against it shows as an error of the console. */
+/** As strict as a real node's content security policy, so that any violation shows up as a console error. */
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'";
 
 function serve(folder: string, req: IncomingMessage, res: ServerResponse): void {
@@ -104,13 +104,13 @@ const take = async (req: IncomingMessage): Promise<Posted> => {
   return { path: req.url ?? '', headers: req.headers, body };
 };
 
-/** A page calls a node stale after 3 s, and gives its connection up after 10 s. */
+/** The tick interval. A page marks a node as stale after 3 s of silence, and closes the connection after 10 s. */
 const beatMs = 500;
 
 export async function fakeFeed(hello: Hello | null = aHello()): Promise<FakeFeed> {
   const folder = builtPage();
   const sockets = new Set<WebSocket>();
-  /** Who wants to hear anything. */
+  /** The sockets that have subscribed to ticks. */
   const listening = new Set<WebSocket>();
   let saidLast: readonly SeenView[] = [];
   const wants: Want[] = [];
@@ -218,7 +218,7 @@ export async function fakeFeed(hello: Hello | null = aHello()): Promise<FakeFeed
   return feed;
 }
 
-// ------------------------------------------------------------------------------------------------ a cluster to be shown
+// ------------------------------------------------------------------------------------------------------ example cluster
 
 export const voters: readonly NodeId[] = [8001, 8002, 8003];
 const leaderOfAll = 8003;
@@ -226,7 +226,7 @@ const epoch = 65_536 * 5 + leaderOfAll;
 
 const space = { log: 2e9, free: 8e9 };
 const known = { release: '0.4.0', format: 3, missing: 0, isUp: true, isLeader: false, space } as const;
-/** 8003 leads, 8002 is lost, and 8004 has copied half of the log. */
+/** 8003 is the leader, 8002 is down, and 8004 is a learner that has copied half of the log. */
 export const aCluster: ClusterStatus = {
   revision: 0,
   format: { agreed: 3, known: 3 },
@@ -266,7 +266,7 @@ export interface ViewParts {
 }
 
 let seq = 0;
-/** A node of a healthy cluster that 8003 leads, but for the parts that are given; each newer than the one before. */
+/** A view of a node in a healthy cluster led by 8003, with `parts` as overrides. Each view is newer than the previous one. */
 export function aView(node: NodeId, parts: ViewParts = {}): LiveView {
   const isLeader = (parts.status?.leader === undefined ? leaderOfAll : parts.status.leader) === node;
   const { messages = [], rest: { trace, actors } = {} } = parts;
@@ -319,7 +319,7 @@ export function aView(node: NodeId, parts: ViewParts = {}): LiveView {
 }
 export const seen = (view: LiveView, ageMs = 0): SeenView => ({ view, ageMs });
 
-/** Nothing has happened since. */
+/** Repeats a view with a new sequence number and no new events. */
 function again({ view: { trace: _, ...view }, ageMs }: SeenView): SeenView {
   const messages = { count: 0, shown: packedMessages([]) };
   return seen({ ...view, seq: ++seq, wallMs: Date.now(), story: [], messages }, ageMs);

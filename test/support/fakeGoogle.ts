@@ -1,8 +1,9 @@
 /**
- * Google's APIs, as far as `npm run cloud` uses them, on loopback: for the real gcloud, told by its environment to come here.
+ * A fake of the Google APIs that `npm run cloud` uses. It listens on loopback, and environment variables point the real gcloud at
+ * it.
  *
- * Things are kept by their paths as they were sent. What Google would work out is left out, but names of what a thing hangs
- * on are checked where it is made and where it is removed, as Google does: so a plan in the wrong order fails here too.
+ * Resources are stored by path, as they were sent. Most fields that Google would compute are omitted. Like Google, the fake
+ * checks dependencies when a resource is created or deleted, so a plan with steps in the wrong order fails here too.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
@@ -31,7 +32,7 @@ const fault = (status: number, reason: string, message: string): Answer => ({
   },
 });
 
-/** Collections whose members name the others that they need, by members that hold their URLs. */
+/** Fields that hold the URL of another resource that this one depends on. */
 const links = [
   'network',
   'subnetwork',
@@ -61,9 +62,9 @@ const actions = new Set([
 ]);
 
 export class FakeGoogle {
-  /** By path, as `projects/p/global/networks/n`. */
+  /** Resources by path, such as `projects/p/global/networks/n`. */
   readonly things = new Map<string, Thing>();
-  /** What changed something: `POST projects/p/global/networks n`. */
+  /** The requests that changed something, such as `POST projects/p/global/networks n`. */
   readonly changes: string[] = [];
   readonly #server: Server;
   readonly #folder = mkdtempSync(join(tmpdir(), 'gcloud-'));
@@ -89,7 +90,7 @@ export class FakeGoogle {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  /** For gcloud: it then knows no account, no project of yours, and no other address. */
+  /** An environment for gcloud that hides the user's account and project, and sends all API calls to this fake. */
   get env(): Record<string, string> {
     const at = (path: string): string => `http://127.0.0.1:${this.#port}/${path}`;
     return {
@@ -122,7 +123,7 @@ export class FakeGoogle {
     const text = Buffer.concat(pieces).toString();
     const url = new URL(req.url ?? '/', 'http://google');
     const path = decodeURIComponent(url.pathname).replace(/^\/(?:compute\/)?(?:v\d\w*\/)?/, '');
-    // An account is known by its name alone.
+    // A service account can be addressed by its name alone, with `-` as the project.
     const whole = path.startsWith('projects/-/') && [...this.things.keys()].find((one) => one.endsWith(path.slice(10)));
     const body = (text === '' ? {} : JSON.parse(text)) as Thing;
     try {
@@ -158,7 +159,7 @@ export class FakeGoogle {
       return this.#done(path);
     }
     const parts = path.split('/');
-    // An action on a thing has a path of odd length behind the project: …/networks/n/action.
+    // An action on a resource is a POST to the resource's path plus the action's name: …/networks/n/action.
     const owner = parts.slice(0, -1).join('/');
     if (this.things.has(owner)) {
       if (!asks.has(parts.at(-1) ?? '')) log();
@@ -183,7 +184,7 @@ export class FakeGoogle {
     const parts = path.split('/');
     if (/^projects\/[^/]+\/(?:zones|regions)\/[^/]+$/.test(path))
       return ok({ name: path.split('/').at(-1), status: 'UP', selfLink: this.#link(path) });
-    // gcloud looks images up by family; the newest is this.
+    // gcloud looks up images by family. This is the newest image of any family.
     if (path.includes('/images/family/')) return ok({ name: 'cos-129', selfLink: this.#link(path) });
     if (parts.includes('aggregated')) {
       const kind = parts.at(-1) ?? '';
@@ -222,7 +223,7 @@ export class FakeGoogle {
     return ok(thing);
   }
 
-  /** Calls like `…/instances/i/setMetadata`. */
+  /** Handles calls such as `…/instances/i/setMetadata`. */
   #act(owner: string, action: string, body: Thing, priority: number): Answer {
     const thing = this.#need(owner);
     for (const needed of this.#neededBy(body)) this.#need(needed);
@@ -252,7 +253,7 @@ export class FakeGoogle {
     return this.#done(owner);
   }
 
-  /** Calls like `…/secrets/s:setIamPolicy`. */
+  /** Handles calls such as `…/secrets/s:setIamPolicy`. */
   #custom(owner: string, verb: string, body: Thing): Answer {
     if (verb === 'getIamPolicy') return ok(this.#policyOf(owner));
     this.changes.push(`POST ${owner}:${verb}`);
@@ -277,7 +278,7 @@ export class FakeGoogle {
     return this.#policies.get(owner) ?? { version: 1, etag: 'BwX=' };
   }
 
-  // -------------------------------------------------------------------------------------------------------- things
+  // ----------------------------------------------------------------------------------------------------- resources
 
   #link(path: string): string {
     return `http://127.0.0.1:${this.#port}/compute/v1/${path}`;
@@ -332,7 +333,7 @@ export class FakeGoogle {
 
 class Missing extends Error {}
 
-/** What Google adds, as far as somebody here reads it. */
+/** The fields that Google adds to a new resource, limited to those that our code reads. */
 function madeUp(kind: string, body: Thing): Thing {
   if (kind === 'instances') return { status: 'RUNNING' };
   if (kind === 'addresses' && body.address === undefined) return { address: '203.0.113.80', status: 'RESERVED' };

@@ -1,4 +1,4 @@
-/** Strangers who open connections to real nodes and keep them, and what must not move meanwhile. */
+/** Floods real nodes with connections that stay open, and checks that the cluster is not disturbed. */
 import { Agent, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import * as assert from 'uvu/assert';
@@ -7,13 +7,13 @@ import { type RealCluster, tell, untilTrue } from './realCluster.ts';
 
 const host = '127.0.0.1';
 
-/** Opens connections and keeps them; each says something, or nothing. */
+/** Opens connections and holds them. Each one may send some bytes first. */
 export class Flood {
   readonly #sockets = new Set<Socket>();
   opened = 0;
   ended = 0;
 
-  /** As many at once as one machine can open without running out of anything. */
+  /** Opens `count` connections, pausing after every 50 so that the machine does not run out of resources. */
   async open(port: number, count: number, say: (n: number) => string | Buffer): Promise<void> {
     for (let n = 0; n < count; n++) {
       const socket = connect({ host, port });
@@ -38,7 +38,7 @@ export class Flood {
   }
 }
 
-/** What must not have moved meanwhile: asked over connections that are kept, since new ones may be refused. */
+/** Reads the leadership state, which a flood must not change. Uses keep-alive connections, because new ones may be refused. */
 class Watch {
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 });
   readonly #cluster: RealCluster;
@@ -70,7 +70,7 @@ class Watch {
   }
 }
 
-/** Runs a flood beside writes through kept connections; gives back when it is over. */
+/** Runs a flood while clients write over keep-alive connections. Resolves when the flood is over and the logs are checked. */
 export async function underLoad(
   cluster: RealCluster,
   flood: (flood: Flood) => Promise<void>,

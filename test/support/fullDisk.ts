@@ -1,13 +1,13 @@
-/** Real nodes whose disks get full. */
+/** Helpers for tests in which a real node's disk fills up. */
 import type { Append } from '../history/history.ts';
 import type { Disks } from '../torture/root/disks.ts';
 import { startLoad } from './loadClient.ts';
 import type { RealCluster } from './realCluster.ts';
 
-/** Few messages fill a segment: the machine may be slow at each. */
+/** Large enough that a few messages fill a segment, because each write may be slow on a busy machine. */
 export const largeBytes = 400_000;
 
-/** Writes through the other nodes until this one has said that it has no room. */
+/** Fills this node's disk, then writes to the cluster until the node logs that its disk is full. */
 export async function filled(cluster: RealCluster, disks: Disks, id: number): Promise<readonly Append[]> {
   await disks.fill(id);
   const load = startLoad({
@@ -19,7 +19,7 @@ export async function filled(cluster: RealCluster, disks: Disks, id: number): Pr
     thinkMs: 0,
   });
   await cluster.node(id).logged('disk_full');
-  // Some more: they are taken while this one takes nothing.
+  // The cluster must accept further writes while this node cannot store any.
   await load.progress(20);
   return load.stop();
 }

@@ -1,4 +1,4 @@
-/** One HTTP call to a port of this machine, and its whole answer. */
+/** Makes one HTTP request to a local port and reads the whole response. */
 import { type Agent, request } from 'node:http';
 import { request as requestSecurely } from 'node:https';
 
@@ -14,13 +14,13 @@ export interface HttpCall {
   readonly headers?: NodeJS.Dict<string>;
   readonly body?: string | Buffer;
   readonly withinMs?: number;
-  /** Keeps connections; without one each call has its own. */
+  /** An agent for reusing connections. Without one, each call opens its own connection. */
   readonly agent?: Agent;
-  /** By HTTPS, and only if the certificate is this one. */
+  /** If set, the call uses HTTPS and trusts only this certificate. */
   readonly ca?: string;
 }
 
-/** Rejects when there is no whole answer. */
+/** Rejects if no complete response arrives. */
 export function call(
   port: number,
   path: string,

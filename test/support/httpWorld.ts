@@ -1,4 +1,4 @@
-/** A real HTTP server on loopback before a façade in memory, and clients good and bad. */
+/** A real HTTP server on loopback in front of an in-memory facade, plus clients that can send valid or invalid requests. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { LogFields } from '../../actors/ports.ts';
@@ -32,7 +32,7 @@ export async function anHttpWorld(options: Omit<Partial<HttpOptions>, 'node'> = 
   return { node, http, port, lines, url: `http://127.0.0.1:${port}`, stop: () => http.stop() };
 }
 
-/** Runs `body` in a world of its own, which ends with it in any case. */
+/** Runs `body` against its own server, which is always stopped afterwards. */
 export const inWorld =
   (
     body: (world: HttpWorld) => Promise<void>,
@@ -47,10 +47,10 @@ export const inWorld =
     }
   };
 
-/** A hang, not a measure: the machine may have much else to do. */
+/** This timeout only detects hangs. It is generous because the machine may be busy. */
 const patienceMs = 30_000;
 
-/** A client that speaks bytes. */
+/** A client that sends and receives raw bytes. */
 export class RawClient {
   readonly socket: Socket;
   received = '';
@@ -78,7 +78,7 @@ export class RawClient {
     this.socket.write(text);
     return this;
   }
-  /** Until all that came matches; throws, with what came, when the connection ends before. */
+  /** Waits until the received text matches. If the connection closes first, throws an error that includes the text. */
   async hears(pattern: RegExp): Promise<string> {
     while (!pattern.test(this.received)) {
       if (this.closed) throw new Error(`closed before ${pattern}: ${this.received.slice(0, 500)}`);
@@ -106,7 +106,7 @@ export class RawClient {
   }
 }
 
-/** Until `condition` holds: looks at each of the next turns of the event loop, then every millisecond. */
+/** Waits until `condition` holds. Checks it on each of the first 100 event loop turns, then every millisecond. */
 export async function until(condition: () => boolean, what: string, withinMs = patienceMs): Promise<void> {
   const begun = performance.now();
   for (let turn = 0; !condition(); turn++) {
@@ -122,5 +122,5 @@ export const asJson = (value: unknown, headers: Record<string, string> = {}): Re
 });
 export type Json = Record<string, unknown>;
 export const jsonOf = async (answer: Response): Promise<Json> => (await answer.json()) as Json;
-/** Of every message that the façade in memory shows. */
+/** Fields that are the same in every message from the in-memory facade. */
 export const common = { node_id: 8001, physical_timestamp: 1_700_000_000.25 };

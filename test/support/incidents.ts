@@ -1,6 +1,6 @@
 /**
- * An answer of `GET /incidents`, for tests of what reads one: two minutes at three o'clock. The leader stood still for two
- * seconds, came back and was handed the lead again; later its link to 8001 was slow; and once nobody knows what it was.
+ * An example response of `GET /incidents`, covering two minutes from three o'clock. The leader pauses for two seconds, comes back
+ * and has leadership transferred back to it. Later its link to 8001 is slow, and finally one write is slow for an unknown reason.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../http/incidents/view.ts';

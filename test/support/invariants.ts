@@ -1,12 +1,12 @@
 /**
- * Invariants: what must hold after every step of a simulated cluster, judged from outside: from the frames that leave the
- * nodes, from what their platters hold, and from what they call committed. Never from what a node believes.
+ * The invariants that must hold after every step of a simulated cluster. They are checked from the outside, using the frames that
+ * nodes send, the contents of their platters and the commits that they announce. They never rely on a node's internal state.
  *
- * Whoever watches the world tells each thing as it happens; a check costs what has changed, not what there is. Everything
- * that was ever durable anywhere is kept once for the whole run, so that all logs, also those that were cut away, can be
- * compared with each other.
+ * The simulator reports each event as it happens, so the cost of a check depends on what changed and not on the size of the log.
+ * Every batch that was ever durable on any node is kept once for the whole run. That way all logs can be compared, including
+ * truncated ones.
  *
- * A1. It knows no cluster and no disk: a test breaks each invariant with a forged sequence of events.
+ * This file depends on neither the cluster nor the disk, so tests can violate each invariant with a made-up sequence of events.
  */
 import { Configuration, formedWith, type Incarnation, type Voter } from '../../actors/protocol/configuration.ts';
 import { type Epoch, type Index, type Lamport, majorityOf, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
@@ -41,12 +41,12 @@ export const invariants = {
 export type InvariantNumber = keyof typeof invariants;
 
 export interface Broken {
-  /** `I…` of this table, or `H…` of the checkers of histories. */
+  /** An `I…` id from the table above, or an `H…` id from the history checkers. */
   readonly invariant: string;
   readonly words: string;
 }
 
-/** A batch as a platter holds it. */
+/** A batch as it is stored on a platter. */
 export interface Written {
   readonly previousIndex: Index;
   readonly previousEpoch: Epoch;
@@ -58,9 +58,9 @@ export interface Written {
   readonly endLamport: Lamport;
   readonly firstId: number;
   readonly nextId: number;
-  /** Of a `config` entry. */
+  /** Set only for a `config` entry. */
   readonly configuration?: Configuration | null;
-  /** It stands in place of the whole log (R34). */
+  /** Whether this batch replaces the node's whole log (R34). */
   readonly begins?: boolean;
 }
 export type Committed = Omit<Written, 'previousIndex' | 'previousEpoch'>;
@@ -68,30 +68,30 @@ export type Speech = 'prepare' | 'promise' | 'append' | 'ack';
 
 interface Witness {
   readonly id: NodeId;
-  /** As which it speaks: a copy has a number of its own. */
+  /** The node id that it uses. This differs from `id` on a machine that runs a copy of a node. */
   readonly nodeId: NodeId;
-  /** Counts its starts. */
+  /** How many times it has started. */
   life: number;
-  /** What its platter holds as its log. */
+  /** The log on its platter. */
   log: Written[];
-  /** What stands up to here was committed, and need not be there any more. */
+  /** Entries up to this index are committed and may have been trimmed. */
   begin: Index;
-  /** What its disk calls itself, once that is known. */
+  /** Its disk's incarnation, once known. */
   disk: Incarnation | undefined;
-  /** Logs that a fault took from it, as far as they can be proof, and the disks that had them. */
+  /** Logs that it lost to a fault, and the disks that held them. They still prove that a batch was once durable. */
   readonly lost: { readonly disk: Incarnation | undefined; readonly log: readonly Written[] }[];
-  /** The highest epoch that it has named in a promise, an own campaign or an acknowledgement. */
+  /** The highest epoch that it has sent in a PREPARE, PROMISE, APPEND or ACK. */
   told: Epoch;
   toldDurable: Epoch;
-  /** End of what this life has committed; null before the first time. */
+  /** The commit index of the current process, or null before its first commit. */
   commit: Index | null;
-  /** On a disk that no configuration names: what it has counts for nothing (R31). */
+  /** Whether it got an empty disk after the cluster was formed. Such a disk counts only once a configuration names it (R31). */
   isLearner: boolean;
-  /** It has a disk of another cluster: nothing that it says or writes is compared. */
+  /** Whether it has a disk from another cluster. If so, nothing that it sends or writes is checked. */
   isStranger: boolean;
 }
 
-/** The model's own words for what a gap is. */
+/** The id that a batch must start with, allowing for a gap left by a rescue. Written independently of the production code. */
 function firstIdBehind(nextId: number, { configuration }: Pick<Written, 'configuration'>): number {
   if (!configuration) return nextId;
   const { gap } = configuration;
@@ -113,29 +113,29 @@ const holds = (log: readonly Written[], { baseIndex, crc }: Committed): boolean 
 
 export const epochWords = (epoch: Epoch): string => `${Math.floor(epoch / 65_536)}.${ownerOf(epoch)}`;
 
-/** A run with a thousand violations is as wrong as one with a few. */
+/** The most violations to record. A run with a few has failed just as much as a run with a thousand. */
 const maxBroken = 50;
 
 export class Invariants {
   readonly broken: Broken[] = [];
   readonly #voters: number;
   readonly #witnesses = new Map<NodeId, Witness>();
-  /** Every batch that was ever durable somewhere, by its first index; several epochs may have been there. */
+  /** Every batch that was ever durable on any node, by first index. An index may have batches from several epochs. */
   readonly #written = new Map<Index, Written[]>();
-  /** The same by its end. */
+  /** The same batches, by last index. */
   readonly #ends = new Map<Index, Written[]>();
   readonly #committed: Committed[] = [];
-  /** The committed ones, in order; before the first those vote with whom the cluster was formed. */
+  /** The committed configurations, in order. Before the first one, the founding nodes are the voters. */
   readonly configurations: Configuration[] = [];
-  /** Appended behind these, by anybody: what the leader has appended counts at once (R26). */
+  /** Uncommitted configurations that any node has appended. A configuration takes effect as soon as it is appended (R26). */
   #coming: { readonly index: Index; readonly configuration: Configuration }[] = [];
-  /** Of rescues, in their order. */
+  /** The id gaps left by rescues, in order. */
   readonly gaps: Configuration['gap'][] = [];
-  /** Disks that any configuration ever named. */
+  /** The disks that any configuration has ever named as voters. */
   readonly #named = new Set<Incarnation>();
   readonly #diskOf: (id: NodeId) => Incarnation | undefined;
   readonly #now: () => number;
-  /** When the batches were committed first, by their last entries. */
+  /** When each batch was first committed, by its last index. */
   readonly #committedAt = new Map<Index, number>();
   readonly #offices = new Map<string, { readonly node: NodeId; readonly life: number }>();
 
@@ -154,7 +154,7 @@ export class Invariants {
     for (const id of voters) this.join(id);
   }
 
-  /** `isLearner`: it begins on an empty disk beside a cluster. */
+  /** Adds a node. Set `isLearner` if it starts with an empty disk and joins an existing cluster. */
   join(id: NodeId, nodeId = id, isLearner = false): void {
     this.#witnesses.set(id, {
       id,
@@ -180,7 +180,7 @@ export class Invariants {
   check(holds: boolean, invariant: InvariantNumber, words: () => string): void {
     if (!holds) this.report(invariant, words());
   }
-  /** What its disk calls itself now. */
+  /** The current incarnation of the node's disk. */
   readonly diskOf = (id: NodeId): Incarnation | undefined => this.#disk(this.#witness(id));
   #disk(witness: Witness): Incarnation | undefined {
     witness.disk ??= this.#diskOf(witness.id);
@@ -199,7 +199,7 @@ export class Invariants {
   get commits(): number {
     return this.#committed.length;
   }
-  /** Those that may decide from now on: the newest committed one, and what was appended behind it. */
+  /** The configurations whose quorum can commit from now on: the newest committed one, and any appended after it. */
   get deciding(): readonly Configuration[] {
     const diskOf = (id: NodeId): Incarnation => {
       const witness = this.#witness(id);
@@ -209,30 +209,30 @@ export class Invariants {
     const newest = this.configurations.at(-1) ?? formedWith(new Map(first.map((id) => [id, diskOf(id)])));
     return [newest, ...this.#coming.map(({ configuration }) => configuration)];
   }
-  /** The last epoch that this node has named. */
+  /** The highest epoch that this node has sent. */
   toldBy(id: NodeId): Epoch {
     return this.#witness(id).told;
   }
 
-  // ------------------------------------------------------------------------------------------------------- lives
+  // ---------------------------------------------------------------------------------------------- node lifecycle
 
-  /** A node starts. */
+  /** Records that a node has started. */
   began(id: NodeId): void {
     const witness = this.#witness(id);
     witness.life++;
     witness.commit = null;
   }
-  /** A fault takes its log from it, or a part of that: what follows is read anew from the platter. */
+  /** Records that a fault destroyed all or part of a node's log. The audit then reads the platter again from the start. */
   logLost(id: NodeId): void {
     const witness = this.#witness(id);
     witness.lost.push({ disk: this.#disk(witness), log: witness.log });
     witness.log = [];
     witness.begin = 0;
   }
-  /** Its disk is empty now. */
+  /** Records that a node's disk was wiped. */
   identityLost(id: NodeId): void {
     this.logLost(id);
-    // Another disk has promised nothing.
+    // A new disk has made no promises.
     Object.assign(this.#witness(id), { isLearner: true, disk: undefined, told: 0, toldDurable: 0 });
   }
   becameStranger(id: NodeId): void {
@@ -245,7 +245,7 @@ export class Invariants {
 
   // ------------------------------------------------------------------------------------------------------ frames
 
-  /** A frame leaves a node; `durable()` is the lower promise of the two slots on its platter. */
+  /** Checks a frame that a node sends. `durable()` returns the lower promise of the two slots on its platter. */
   spoke(id: NodeId, what: Speech, epoch: Epoch, durable: () => Epoch): void {
     const witness = this.#witness(id);
     if (witness.isStranger) return;
@@ -255,10 +255,10 @@ export class Invariants {
     this.check(mayLead || !isInOffice, 'I14', words);
     this.check(epoch >= witness.told, 'I7', () => `${words()} after it told of ${epochWords(witness.told)}`);
     witness.told = Math.max(witness.told, epoch);
-    // Two disks of one id may open the same epoch, and not know of each other: only one may lead in it (R31).
+    // Two disks with the same node id may open the same epoch without knowing of each other, but only one may lead in it (R31).
     if (isInOffice) this.#inOffice(witness, epoch, `${epoch} on ${this.#disk(witness)}`, words);
     if (what === 'append') this.#inOffice(witness, epoch, `${epoch}`, words);
-    if (epoch === witness.toldDurable) return; // The slots never go back: once for each epoch.
+    if (epoch === witness.toldDurable) return; // Promises on disk never go back, so one check per epoch is enough.
     const onPlatter = durable();
     this.check(onPlatter >= epoch, 'I8', () => `${words()}, its platter promises ${epochWords(onPlatter)}`);
     witness.toldDurable = epoch;
@@ -276,7 +276,7 @@ export class Invariants {
       );
   }
 
-  /** An ACK that counts. */
+  /** Checks an ACK that counts towards a quorum. */
   acknowledged(id: NodeId, match: Index): void {
     const { log, begin, isStranger } = this.#witness(id);
     if (isStranger) return;
@@ -286,22 +286,22 @@ export class Invariants {
 
   // -------------------------------------------------------------------------------------------------------- logs
 
-  /** A batch enters a node's log; it is on no disk yet. */
+  /** Records that a node has appended a batch, which is not on any disk yet. */
   appended({ baseIndex: index, configuration }: Pick<Written, 'baseIndex' | 'configuration'>): void {
     if (!configuration || index <= this.#endOfCommitted) return;
-    // Counted here, whatever the nodes count with.
+    // Build our own copy, so that quorums are counted independently of the object that the nodes use.
     this.#coming.push({ index, configuration: new Configuration(configuration) });
   }
   get #endOfCommitted(): Index {
     return this.#committed.at(-1)?.endIndex ?? 0;
   }
-  /** A batch has become durable in a node's log. */
+  /** Records that a batch has become durable in a node's log. */
   wrote(id: NodeId, batch: Written): void {
     const { log, isStranger } = this.#witness(id);
     if (isStranger) return;
     const known = this.#register(id, batch);
     const gap = batch.configuration?.gap;
-    // Others copy its entry later.
+    // Only the first write of this entry is the rescue itself. Other nodes replicate the entry later.
     const isRescue = gap !== undefined && gap.wallTime > 0 && this.gaps.every(({ nextId }) => nextId < gap.nextId);
     for (const { disk } of batch.configuration?.voters ?? []) this.#named.add(disk);
     if (batch.begins) {
@@ -314,12 +314,12 @@ export class Invariants {
     this.gaps.push(gap);
     this.#rescued(this.#witness(id));
   }
-  /** What it has is what was ever committed, from now on (R42). */
+  /** After a rescue, the rescued node's log defines the committed history (R42). */
   #rescued(witness: Witness): void {
     const { log, begin } = witness;
-    witness.disk = undefined; // It votes as another one.
+    witness.disk = undefined; // The rescue gives the disk a new incarnation.
     const kept = this.#committed.findIndex((batch) => batch.endIndex > begin && !holds(log, batch));
-    // Those that are lost may have led in the same epochs, and written the same entries.
+    // The lost nodes may have led in epochs, and written at indexes, that the new cluster will use again.
     this.#offices.clear();
     this.#written.clear();
     this.#ends.clear();
@@ -337,7 +337,7 @@ export class Invariants {
     this.#coming = [];
   }
 
-  /** Its log has no entry in the place of one that was committed. */
+  /** Whether the node's log has no entry that conflicts with a committed one. */
   isAsCommitted(id: NodeId): boolean {
     return this.#witness(id).log.every((batch) => {
       const known = this.#committed[placeOf(this.#committed, batch.baseIndex)];
@@ -345,7 +345,7 @@ export class Invariants {
     });
   }
 
-  /** Its log has nothing up to this entry any more. */
+  /** Records that a node's log now starts after this index. */
   beganBehind(id: NodeId, index: Index): void {
     const witness = this.#witness(id);
     const start = this.configurations.at(-1)?.start.index ?? 1;
@@ -353,7 +353,7 @@ export class Invariants {
     witness.begin = index;
     if (witness.commit !== null) witness.commit = Math.max(witness.commit, index);
   }
-  /** A node removes a file; `isNeeded`: its next start would look for it. */
+  /** Checks the removal of a file. `isNeeded` means that the node would look for the file at its next start. */
   removed(id: NodeId, file: string, isNeeded: boolean): void {
     this.check(!isNeeded, 'I24', () => `node ${id} removes ${file}, and its log begins there or before`);
   }
@@ -408,7 +408,7 @@ export class Invariants {
 
   // ----------------------------------------------------------------------------------------------------- commits
 
-  /** A node's commit has advanced over these batches. */
+  /** Checks the batches that a node has just committed. */
   committed(id: NodeId, batches: readonly Committed[]): void {
     const witness = this.#witness(id);
     if (witness.isStranger) return;
@@ -433,7 +433,7 @@ export class Invariants {
     }
     const last = batches.at(-1);
     if (!last) return;
-    // Who has named a later epoch of another node than its own follows, and follows its own disk.
+    // A node whose latest epoch belongs to another node is a follower, and may commit only what is on its own disk.
     const leads = ownerOf(witness.told) === witness.nodeId;
     this.check(
       leads || this.#holds(witness, last),
@@ -475,7 +475,10 @@ export class Invariants {
     );
   }
 
-  /** Nobody has asked for it: what goes now is too old. Clocks that run a little fast are allowed, and seconds are whole ones. */
+  /**
+   * Checks that entries trimmed by time-based retention, rather than by an admin request, are old enough. Allows for clocks that
+   * run slightly fast and for rounding to whole seconds.
+   */
   #judgeAge({ start, keep, revision }: Configuration): void {
     const before = this.configurations.at(-1);
     const at = this.#committedAt.get(start.index - 1);
@@ -498,7 +501,7 @@ export class Invariants {
     return batch.endIndex <= begin || holds(log, batch) || lost.some((one) => holds(one.log, batch));
   }
 
-  /** A node's barrier of this epoch is committed. */
+  /** Checks a leader whose barrier for this epoch has just been committed. */
   established(id: NodeId, epoch: Epoch): void {
     const witness = this.#witness(id);
     if (witness.isStranger) return;

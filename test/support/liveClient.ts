@@ -1,4 +1,4 @@
-/** A page of the dashboard as the server sees it: opens /live, says what it wants, keeps what it hears. */
+/** A client that acts like a dashboard page: it opens /live, subscribes and records what it receives. */
 
 import { WebSocket } from 'ws';
 import type { NodeView } from '../../actors/observation.ts';
@@ -12,7 +12,7 @@ export class LiveClient {
   hello: Hello | undefined;
   bytes = 0;
   closed: { readonly code: number; readonly reason: string } | undefined;
-  /** Where the opening was refused. */
+  /** The HTTP status, if the upgrade was refused. */
   refused: number | undefined;
 
   constructor(
@@ -61,7 +61,7 @@ export class LiveClient {
   }
 }
 
-/** A view as a node makes them. */
+/** Builds a view like the ones that a real node produces. */
 export const aView = (more: Partial<NodeView> = {}): NodeView => ({
   node: 8001,
   boot: 1,

@@ -1,7 +1,8 @@
 /**
- * Clients that write without end, over connections that are kept open, and note what they saw.
+ * Clients that write continuously over keep-alive connections and record the outcomes.
  *
- * HTTP/1.1 by hand: what a load generator spends is taken from the nodes that it measures, on the same machine.
+ * They implement HTTP/1.1 directly, because any CPU time that the load generator uses is taken from the nodes on the same
+ * machine.
  *
  *   const load = startLoad({ targets, connections: 64 });  …  const operations = await load.stop();
  */
@@ -20,17 +21,17 @@ export interface Answer {
   readonly body: string;
 }
 
-/** After how long a client asks whether its home is back. */
+/** How long a client waits before it tries its home node again. */
 const awayMs = 300;
 const refusedPauseMs = 5;
 
 let clients = 0;
-/** A number for one more client of this process: no two loads or readers share one. */
+/** Returns a client number that is unique in this process, across all loads and readers. */
 export const newClient = (): number => ++clients;
 
 export const now = (): number => performance.now();
 
-/** One kept connection; one request at a time. */
+/** A keep-alive connection that carries one request at a time. */
 class HttpConnection {
   readonly #socket: Socket;
   #received = '';
@@ -60,7 +61,7 @@ class HttpConnection {
     });
   }
 
-  /** Rejects when the connection ends, or after `timeoutMs`; then the connection is of no use any more. */
+  /** Rejects if the connection closes or `timeoutMs` passes. The connection cannot be used after that. */
   send(request: string | Buffer, timeoutMs: number): Promise<Answer> {
     return new Promise((resolve, reject) => {
       if (this.closed) {
@@ -121,7 +122,7 @@ class HttpConnection {
 const postText = (path: string, body: string, more = ''): string =>
   `POST ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n${more}\r\n${body}`;
 
-/** What an answer to a write says about it. */
+/** Derives a write's outcome from its response. */
 export function outcomeOf({ status, body }: Answer): Outcome {
   const json = JSON.parse(body) as Record<string, unknown>;
   if (status === 200)
@@ -130,7 +131,7 @@ export function outcomeOf({ status, body }: Answer): Outcome {
   return json.outcome === 'not_done' ? { kind: 'not_done', code } : { kind: 'unknown', code };
 }
 
-/** Where one client connects to: its home, or while that is away the others in turn. */
+/** Chooses the node that a client connects to: its home node or, while that is down, the other nodes in turn. */
 class Route {
   readonly #targets: readonly Target[];
   readonly #home: number;
@@ -159,7 +160,7 @@ class Route {
     this.#at = (this.#at + 1) % this.#targets.length;
   }
 
-  /** Undefined when nobody is there; nothing was sent then. */
+  /** Returns undefined if the node cannot be reached. Nothing has been sent in that case. */
   async connected(): Promise<HttpConnection | undefined> {
     if (this.#at !== this.#home && now() - this.#homeFailedAt > awayMs) {
       this.close();
@@ -187,46 +188,46 @@ async function attempt(connection: HttpConnection, request: string, patienceMs: 
 }
 
 export interface LoadOptions {
-  /** Each connection has its home among these, in turn; when it fails it goes to the others until its home is back. */
+  /** Connections get a home node from this list, round-robin. They fail over to the other nodes until their home is back. */
   readonly targets: readonly Target[];
   readonly connections: number;
-  /** Begins every text, so that loads of one test do not write the same texts. */
+  /** A prefix for every message, so that different loads in one test write different texts. */
   readonly name?: string;
-  /** Length of a text; at least what makes it unique. */
+  /** Pads each message to this length. A message is never shorter than its unique part. */
   readonly bytes?: number;
-  /** What the node is told to wait at most, in milliseconds. */
+  /** The `timeout` that is passed to the node, in milliseconds. */
   readonly timeoutMs?: number;
-  /** After how long without an answer a client gives a connection up. */
+  /** How long a client waits for a response before it closes the connection. */
   readonly patienceMs?: number;
   /**
-   * Pause after each operation, in milliseconds; 0 for as fast as they are answered. By default all together write at most
-   * 400 times a second: a test that waits for something else leaves the machine to its neighbours.
+   * The pause after each operation in milliseconds, or 0 for none. The default limits all clients together to 400 writes per
+   * second, so that a test that is waiting for something else leaves CPU time for other tests.
    */
   readonly thinkMs?: number;
-  /** Sends an Idempotency-Key, and tries again with the same one until the outcome is known. */
+  /** Sends an Idempotency-Key, and retries with the same key until the write succeeds or the load stops. */
   readonly retryByKey?: boolean;
-  /** False: only counts, for long runs. */
+  /** Set to false in long runs to count operations without storing them. */
   readonly keep?: boolean;
 }
 
 export interface Load {
-  /** Operations that have ended so far. */
+  /** The operations that have finished so far. */
   readonly operations: readonly Append[];
   /** Highest id acknowledged so far. */
   readonly newestId: number;
   readonly doneCount: number;
-  /** It was stopped, or its test has failed. */
+  /** Whether the load was stopped or its test has failed. */
   readonly isOver: boolean;
-  /** What every write was answered, in all. */
+  /** The number of writes with each outcome. */
   readonly counts: Readonly<Record<string, number>>;
   /** Resolves when `more` further writes have been acknowledged; rejects after `withinMs`. */
   progress(more: number, withinMs?: number): Promise<void>;
-  /** Waits for what is under way. */
+  /** Stops the clients and waits for the writes in flight. */
   stop(): Promise<readonly Append[]>;
 }
 
 const running = new Set<() => void>();
-/** After a test that failed: clients that nobody stops any more would keep its process alive for ever. */
+/** Stops all loads after a failed test. Otherwise their clients would keep the process alive forever. */
 export function abandonLoads(): void {
   for (const end of running) end();
   running.clear();
@@ -257,12 +258,12 @@ export function startLoad(options: LoadOptions): Load {
     for (const waiter of waiters) waiter();
   };
 
-  /** One write, with its tries; undefined when it was never sent. */
+  /** Performs one write, including retries. Returns undefined if it was never sent. */
   const writeOne = async (client: number, route: Route, text: string): Promise<Append | undefined> => {
     const key = options.retryByKey === true ? `Idempotency-Key: ${text}\r\n` : '';
     const request = postText(path, `{"message":"${text}"}`, key);
     let beganAt: number | undefined;
-    /** An earlier try with this key may yet come to be. */
+    /** Set once an attempt has had an unknown outcome, because that attempt may still be committed. */
     let doubt: Outcome | undefined;
     let last: Outcome | undefined;
     let { node } = route;
@@ -303,7 +304,7 @@ export function startLoad(options: LoadOptions): Load {
       const operation = await writeOne(id, route, `${name}-${number}-${n}`.padEnd(bytes, '.'));
       if (operation === undefined) continue;
       note(operation);
-      // A refusal comes at once while nobody leads: no client asks again in the same millisecond.
+      // Without a leader, writes are refused immediately. Back off so that clients do not spin.
       if (operation.outcome.kind === 'not_done') await pause(refusedPauseMs);
       if (thinkMs > 0) await pause(thinkMs);
     }
@@ -355,7 +356,7 @@ export function startLoad(options: LoadOptions): Load {
   };
 }
 
-/** One request on a connection of its own. */
+/** Sends one request on a new connection. */
 export async function ask(port: number, request: string | Buffer, patienceMs = 15_000): Promise<Answer> {
   const connection = await HttpConnection.open(port, patienceMs);
   try {

@@ -1,4 +1,4 @@
-/** What tests of the log on disk need: a disk that may crash, an author of batches, and calls that drive the clock. */
+/** Helpers for tests of the on-disk log: a disk that can crash, a batch generator, and calls that advance the clock. */
 import {
   defaultSegments,
   type LogItem,
@@ -28,7 +28,7 @@ export function aDiskWorld(seed: string | number = 1, options: Partial<CrashDisk
   return { clock, dice, platter: new CrashDisk({ clock, dice: () => dice.next(), ...options }) };
 }
 
-/** Makes a call and moves time until it answers. */
+/** Makes a call and advances time until it calls back. */
 export function call<T>(clock: VirtualClock, begin: (done: (value: T) => void) => void): T {
   const answers: T[] = [];
   begin((value) => answers.push(value));
@@ -37,7 +37,7 @@ export function call<T>(clock: VirtualClock, begin: (done: (value: T) => void) =
   return answers[0] as T;
 }
 
-/** Makes the batches of one log, and remembers which ones stand in it. */
+/** Generates the batches of one log, and tracks which of them the log should contain. */
 export class Author {
   items: LogItem[] = [];
   #round = 1;
@@ -47,7 +47,7 @@ export class Author {
     return this.items.at(-1)?.batch.end ?? start;
   }
 
-  /** One batch of `count` messages of `bytes` bytes at the end of the log. */
+  /** Appends one batch of `count` messages, each `bytes` bytes long. */
   next(count = 1, bytes = 20, fill = 97, hasKey = false): LogItem {
     const last = this.items.at(-1)?.batch;
     const tag = { origin: 1, boot: 1, n: ++this.#n };
@@ -83,7 +83,7 @@ export class Author {
   configuration(): LogItem {
     return this.#empty('config');
   }
-  /** Tells keys again whose messages go. */
+  /** A key checkpoint entry, which preserves the idempotency keys of messages that are about to be trimmed. */
   keys(told: ToldKeys): LogItem {
     return this.#empty('keys', told);
   }
@@ -105,18 +105,18 @@ export class Author {
     );
   }
 
-  /** Some batches: what one group commit holds. */
+  /** Appends several batches, as for one group commit. */
   group(count: number, bytes = 20, fill = 97): LogItem[] {
     return Array.from({ length: count }, () => this.next(1, bytes, fill));
   }
 
-  /** Another leader: the last `batches` batches are to be replaced. */
+  /** Simulates a new leader that will replace the last `batches` batches. */
   cut(batches: number): void {
     this.items.length -= batches;
     this.#round++;
   }
 
-  /** Makes the log end where it was found to end. */
+  /** Truncates the expected log to the end that recovery found, and continues in a new epoch. */
   resume(last: Position): void {
     const kept = this.items.findIndex(({ batch }) => batch.endIndex > last.index);
     if (kept >= 0) this.items.length = kept;
@@ -139,7 +139,7 @@ export const smallSegments = { segmentBytes: 16 * 1024, cacheBytes: 4 * 1024 };
 export interface OpenedLog {
   readonly log: SegmentedLog;
   readonly recovered: Recovered;
-  /** What was reported while recovering: batches that stand at the end of it. */
+  /** The batches that recovery reported, without those that it later reported as replaced. */
   readonly reported: readonly Batch[];
 }
 
@@ -185,6 +185,6 @@ export function readAll(clock: VirtualClock, log: SegmentedLog, after: Index = 0
   }
 }
 
-/** What two logs are compared by. */
+/** Describes each batch in a string, for comparing two logs. */
 export const namesOf = (batches: readonly Batch[]): string[] =>
   batches.map(({ epoch, baseIndex, count, crc }) => `${epoch}/${baseIndex}+${count}#${crc}`);

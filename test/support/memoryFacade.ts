@@ -1,7 +1,9 @@
 /**
- * The façade's twin in memory: an honest single node, so that the edge can be tested without the house behind it.
+ * An in-memory implementation of the node facade. It behaves like a single correct node, so the HTTP layer can be tested without
+ * actors.
  *
- * It keeps real batches, numbers them, honours session tokens, keys and deadlines. Trouble comes by its switches.
+ * It stores real batches, assigns ids, and honours Lamport tokens, idempotency keys and deadlines. Tests inject errors through
+ * its fields.
  */
 import type {
   Appended,
@@ -59,37 +61,37 @@ export class MemoryFacade implements NodeFacade {
   readonly batches: Batch[] = [];
   readonly appends: AppendRequest[] = [];
   readonly reads: ReadRequest[] = [];
-  /** What its peers tell of their past. */
+  /** The incident history that its peers report. */
   pasts: readonly PastOfPeer[] = [];
-  /** Says what becomes of the next appends and read points. */
+  /** If set, later appends (or read points) fail with this error. */
   writeTrouble: Trouble | undefined;
   readTrouble: Trouble | undefined;
-  /** Appends wait for `release()`. */
+  /** If set, appends wait for `release()`. */
   holding = false;
-  /** Every write is refused before its body is read. */
+  /** If set, every write is refused before its body is read. */
   refusing: Trouble | null = null;
-  /** Thrown by the next append: a bug. */
+  /** Thrown by the next append, to simulate a bug. */
   bug: Error | undefined;
-  /** Looks at each write when its turn comes: to fail it, or to do something before. */
+  /** Called just before each write is committed. It can fail the write or run some code first. */
   judge: ((request: AppendRequest) => Trouble | undefined) | undefined;
   statusPatch: Partial<NodeStatus> = {};
   metricsPatch: Partial<MetricsReading> = {};
   clusterPatch: Partial<ClusterStatus> = {};
   readonly orders: Order[] = [];
-  /** What comes of the next orders. */
+  /** The outcome of later admin requests. */
   orderOutcome: OrderOutcome = { kind: 'done', revision: 7 };
   resets = 0;
-  /** Null: it has no entry yet. */
+  /** The log id, or null if the log has no entries yet. */
   log: string | null = 'c1-73537';
-  /** Where the log of the leader ends, if this node is behind; null: nobody leads. */
+  /** The leader's last id, for simulating a node that lags behind. Null means that there is no leader. */
   leaderLastId: number | null = 0;
-  /** What the next writes say their origin had seen; else the newest id. */
+  /** The `seen` value of later writes. Defaults to the newest id. */
   seen: number | undefined;
-  /** Bytes of log handed out by `read`, and how often. */
+  /** How many bytes `read` has returned, and how often it was called. */
   bytesRead = 0;
   readCalls = 0;
   readonly listeners = new Set<CommitListener>();
-  /** Whoever looks now, and what each wants. */
+  /** The current view subscribers, and what each has asked for. */
   readonly watchers = new Map<ViewListener, Wanted>();
   readonly nodeId: number;
   #lamport = 0;
@@ -107,12 +109,12 @@ export class MemoryFacade implements NodeFacade {
     return { kind: 'ready', lastId: this.#lastId, lastLamport: this.#lamport };
   }
 
-  /** Fills the log without a client. */
+  /** Appends messages directly, without a client. */
   fill(contents: readonly (string | Buffer)[]): Appended {
     return this.#commit(contents.map((content) => Buffer.from(content)));
   }
 
-  /** The cluster agrees on something else. */
+  /** Commits a configuration change. */
   configure(fields: Partial<ConfigurationFields>): void {
     const configuration = new Configuration({ ...this.#configurations.newest, format: 3, ...fields });
     const header = { epoch: 65_536 + this.nodeId, type: 'config', count: 1 } as const;
@@ -156,7 +158,7 @@ export class MemoryFacade implements NodeFacade {
     return done;
   }
 
-  /** As in a log whose format has no runs. */
+  /** Appends each message separately, like a log whose format does not support runs. */
   appendRun({ session, first, ...request }: RunRequest): Promise<RunOutcomes> {
     return Promise.all(
       request.contents.map((content, i) => {
@@ -204,7 +206,7 @@ export class MemoryFacade implements NodeFacade {
     return this.readTrouble ?? (await this.#reach(request)) ?? (await this.#confirm(request)) ?? this.point;
   }
 
-  /** As the leader does for a linearizable read. */
+  /** Waits for the leader's commit point, as a linearizable read does (read index). */
   async #confirm({ linearizable }: ReadRequest): Promise<Trouble | undefined> {
     if (!linearizable) return undefined;
     const { leaderLastId } = this;
@@ -220,7 +222,7 @@ export class MemoryFacade implements NodeFacade {
     return undefined;
   }
 
-  /** Waits until the commit has reached the token. */
+  /** Waits until the commit has reached the Lamport token. */
   #reach({
     lamportTime = 0,
     timeoutMs,
@@ -277,7 +279,7 @@ export class MemoryFacade implements NodeFacade {
 
   async read(afterId: number, upToId: number, maxBytes: number): Promise<readonly Batch[]> {
     this.readCalls++;
-    // The first batch that holds something after `afterId`, by halving.
+    // Binary search for the first batch that has a message after `afterId`.
     let [low, high] = [0, this.batches.length];
     while (low < high) {
       const middle = (low + high) >> 1;
@@ -370,7 +372,7 @@ export class MemoryFacade implements NodeFacade {
       end: () => this.watchers.delete(listener),
     };
   }
-  /** Shows this to all who look. */
+  /** Sends these views to all subscribers. */
   show(...views: readonly SeenView[]): void {
     for (const listener of this.watchers.keys()) listener(views);
   }

@@ -1,9 +1,9 @@
-/** What one node of three does alone: it shows what is committed, and takes nothing. */
+/** Checks for one node of three that is left alone: it serves committed messages and refuses writes. */
 import * as assert from 'uvu/assert';
 import { startLoad } from './loadClient.ts';
 import { type RealCluster, type RealNode, tell, untilTrue } from './realCluster.ts';
 
-/** Some messages that all nodes have; returns how many. */
+/** Writes some messages that reach all nodes, and returns their number. */
 export async function written(cluster: RealCluster): Promise<number> {
   const load = startLoad({ targets: cluster.targets, connections: 8 });
   await load.progress(100);
@@ -12,7 +12,7 @@ export async function written(cluster: RealCluster): Promise<number> {
 }
 const linesIn = (ndjson: Buffer): number => ndjson.toString().trimEnd().split('\n').length;
 
-/** Shows all of these messages; returns what became of the write. */
+/** Checks that the node serves all these messages but refuses a write and a linearizable read. Returns the write's outcome. */
 export async function refusesAndReads(alone: RealNode, messages: number): Promise<unknown> {
   const beganAt = performance.now();
   const [write, read, linearizable] = await Promise.all([
@@ -30,7 +30,7 @@ export async function refusesAndReads(alone: RealNode, messages: number): Promis
   assert.is(linesIn(read.body), messages);
   assert.is(linearizable.status, 503);
   assert.type(linearizable.json.code, 'string');
-  // Ten seconds are the default.
+  // The default timeout is ten seconds, so this shows that the shorter one was used.
   assert.ok(tookMs < 9_000, `${tookMs} ms for time-outs of 500 ms`);
   tell(`refused with ${write.json.code} (${write.json.outcome}) and ${linearizable.json.code}`);
   return write.json.outcome;

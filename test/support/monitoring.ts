@@ -1,8 +1,8 @@
-/** Reads what docs/monitoring/ gives to Grafana and Prometheus, as they would. */
+/** Reads the Grafana dashboard and the Prometheus alerts in docs/monitoring/. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** The built file stands one folder deeper than its source. */
+/** The path is relative to the built file, which is one folder deeper than its source. */
 export const monitoringFolder = fileURLToPath(new URL('../../../docs/monitoring/', import.meta.url));
 export const monitoringText = (file: string): string => readFileSync(`${monitoringFolder}${file}`, 'utf8');
 
@@ -12,7 +12,7 @@ export interface Panel {
   readonly title: string;
   readonly description?: string;
   readonly gridPos: { readonly x: number; readonly y: number; readonly w: number; readonly h: number };
-  /** A row has none. */
+  /** Absent if the panel is a row. */
   readonly targets?: readonly {
     readonly refId: string;
     readonly expr: string;
@@ -46,13 +46,13 @@ export const queries: readonly Query[] = dashboard.panels.flatMap(({ title, targ
   targets.map(({ expr, legendFormat, instant = false }) => ({ panel: title, expr, legend: legendFormat, instant })),
 );
 
-/** Names of alerts, in the order of the file. */
+/** The alert names, in file order. */
 export const alertNames: readonly string[] = [...monitoringText('alerts.yml').matchAll(/^ +- alert: (\w+)$/gm)].map(
   ([, name = '']) => name,
 );
 
-/** Names of series that an expression asks for. */
+/** The names of the series that an expression queries. */
 export const seriesIn = (text: string): string[] => [...new Set(text.match(/\b(?:dlog|process)_\w+/g))];
 
-/** A histogram is asked for by its buckets, its sum, its count. */
+/** Maps a series to its metric family. A histogram is queried through its `_bucket`, `_sum` and `_count` series. */
 export const familyOf = (series: string): string => series.replace(/_(?:bucket|sum|count)$/, '');

@@ -1,9 +1,9 @@
 /**
- * System packages that a test needs beside Node.
+ * The system packages that tests need in addition to Node.
  *
  *   const trace = needs('strace') ? Suite : Suite.skip;
  *
- * A missing one skips the test with a word on a person's machine, and fails it where CI is set.
+ * If a package is missing, the test is skipped with a notice on a developer's machine, and fails if CI is set.
  */
 import { spawnSync } from 'node:child_process';
 
@@ -35,25 +35,26 @@ export const packages = {
 
 const installWith = 'apt-get install';
 
-/** What to do when `command` cannot be run; undefined when it can. */
+/** Returns why `command` cannot be run and how to install it, or undefined if it is available. */
 export function lacking(command: keyof typeof packages, env: NodeJS.ProcessEnv = process.env): string | undefined {
   if (process.platform === 'win32') return `there is no ${command} on Windows`;
   if (spawnSync('sh', ['-c', `command -v ${command}`], { stdio: 'ignore', env }).status === 0) return undefined;
   return `${command} is not installed (${installWith} ${packages[command]})`;
 }
 
-/** True when `command` can be run; false, with a line for the reader, when the test is to be skipped. */
+/** Returns true if `command` is available. Otherwise prints a notice and returns false, and the test should be skipped. */
 export const needs = (command: keyof typeof packages, env?: NodeJS.ProcessEnv, say?: (line: string) => void): boolean =>
   allowed(lacking(command, env), env, say);
 
-/** The same for anything that a machine may not allow; `reason` says why it does not. */
+/** Like `needs`, for anything that a machine may not allow. `reason` says why it is not allowed. */
 export function allowed(
   reason: string | undefined,
   env: NodeJS.ProcessEnv = process.env,
   say: (line: string) => void = (line) => process.stdout.write(`\n${line}\n`),
 ): boolean {
   if (reason === undefined) return true;
-  // A package can be installed; what the machine's kernel or owner does not allow is nobody's mistake.
+  // Only a missing package fails CI, because it can be installed. A restriction set by the kernel or the owner cannot be fixed
+  // here.
   const isMissing = reason.includes(installWith);
   if (isMissing && env.CI !== undefined && env.CI !== '' && env.CI !== 'false') throw new Error(reason);
   say(`skipped: ${reason}`);

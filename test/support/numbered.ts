@@ -1,4 +1,4 @@
-/** Numbered messages for append streams, and whether the log has each once, in order. */
+/** Numbered messages for append stream tests, and checks that the log contains each of them once and in order. */
 import * as assert from 'uvu/assert';
 import { messagesIn } from '../history/messages.ts';
 import type { RealCluster } from './realCluster.ts';
@@ -6,21 +6,21 @@ import type { StreamClient } from './streamClient.ts';
 
 export const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => `message ${i + 1}`);
 
-/** The log, which must be the same wherever it is asked for. */
+/** Returns the log's messages, after asserting that all nodes have the same log. */
 export async function logOf(cluster: RealCluster): Promise<string[]> {
   const [first, ...others] = await Promise.all(cluster.nodes.map((node) => node.messages()));
   for (const other of others) assert.ok(first?.equals(other), 'all nodes have the same log');
   return messagesIn(first ?? Buffer.alloc(0)).map(({ text }) => text);
 }
 
-/** Tells the first difference; the whole of thousands would take minutes to compare for the eye. */
+/** Asserts equality but reports only the first difference, because a diff of thousands of messages would take minutes. */
 export function same(log: readonly string[], messages: readonly string[]): void {
   const at = messages.findIndex((message, i) => log[i] !== message);
   assert.is(at, -1, `place ${at} has ${log[at]} instead of ${messages[at]}`);
   assert.is(log.length, messages.length);
 }
 
-/** Sends frames n … to … of `messages` in small steps, so that the world has time to change meanwhile. */
+/** Sends messages `from` to `to` (counted from 1) with short pauses, so that faults can happen during the stream. */
 export async function sendSlowly(
   client: StreamClient,
   messages: readonly string[],

@@ -1,4 +1,4 @@
-/** An observer alone: its node is made of names that show what they are told to show. */
+/** Runs an observer in isolation. The node's other actors are stubs whose snapshots the test controls. */
 import type { EventObject } from 'xstate';
 import type { ObserverEvent, SessionsEvent, Viewer } from '../../actors/events.ts';
 import type { NodeView, SeenView, Wanted } from '../../actors/observation.ts';
@@ -13,7 +13,7 @@ import { VirtualClock } from './virtualClock.ts';
 export const basic: Wanted = { trace: false, actors: false, oneOf: 1 };
 export const everything: Wanted = { trace: true, actors: true, oneOf: 1 };
 
-/** Node 1 of three, its links up unless told otherwise. */
+/** Node 1 of three. Its links are up unless the test changes `up`. */
 export class ObserverWorld {
   readonly clock = new VirtualClock();
   readonly ear = new Ear();
@@ -90,7 +90,7 @@ export class ObserverWorld {
   }
 }
 
-/** What another node would send. */
+/** A VIEW frame as another node would send it. */
 export function viewOf(node: number, seq: number, more: Partial<NodeView> = {}): FrameOf<'view'> {
   const world = new ObserverWorld();
   world.want();

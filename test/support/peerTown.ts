@@ -1,4 +1,4 @@
-/** Real nodes' links on loopback, with strangers and impostors beside them: for the tests of the sockets themselves. */
+/** Real peer links on loopback, plus unauthenticated clients and fake listeners, for tests of the transport. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -12,14 +12,14 @@ export const host = '127.0.0.1';
 export const nonce = Buffer.alloc(32, 9);
 
 export async function until(condition: () => boolean, what: string): Promise<void> {
-  const deadline = performance.now() + 30_000; // A hang, not a measure.
+  const deadline = performance.now() + 30_000; // Generous, because it only detects hangs.
   while (!condition()) {
     if (performance.now() > deadline) throw new Error(`never: ${what}`);
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
 
-/** One node's links that note what they hear. */
+/** One node's links, with a record of everything that they receive. */
 export class Node {
   readonly links: WebSocketLinks;
   readonly connections: Connection[] = [];
@@ -49,13 +49,13 @@ export class Node {
 export interface Town {
   readonly addresses: Map<NodeId, PeerAddress>;
   node(id: NodeId, changes?: Partial<WebSocketLinksOptions>): Promise<Node>;
-  /** Node 2 has dialled node 1. */
+  /** Creates nodes 1 and 2, and has node 2 dial node 1. */
   pair(
     changes?: Partial<WebSocketLinksOptions>,
   ): Promise<{ one: Node; two: Node; here: Connection; there: Connection }>;
-  /** A WebSocket of somebody else, open. */
+  /** Opens a raw WebSocket that does not belong to a node. */
   stranger(address: PeerAddress): Promise<Stranger>;
-  /** A listener that is no node, in the place of node 1. */
+  /** Starts a fake listener at the address of node 1. */
   impostor(greet: (socket: WebSocket) => void): Promise<void>;
   socket(address: PeerAddress): Promise<Socket>;
 }
@@ -67,11 +67,11 @@ export interface Stranger {
   ended: { readonly code: number; readonly reason: string } | undefined;
   /** Waits for the challenge. */
   challenge(): Promise<Buffer>;
-  /** Greets as a node that knows the secret. */
+  /** Completes the handshake like a node that knows the secret. */
   greet(id: NodeId, listener: NodeId): Promise<Buffer>;
 }
 
-/** A test body that is given a town of its own, which is closed afterwards. */
+/** Wraps a test body, giving it its own `Town` and closing everything afterwards. */
 export function inTown(body: (town: Town) => Promise<void>): () => Promise<void> {
   return async () => {
     const addresses = new Map<NodeId, PeerAddress>([1, 2, 3].map((id) => [id, { host, port: 1 }]));
@@ -79,7 +79,7 @@ export function inTown(body: (town: Town) => Promise<void>): () => Promise<void>
     const town: Town = {
       addresses,
       node: async (self, changes = {}) => {
-        // A greeting is a matter of milliseconds; of seconds where the machine has much else to do.
+        // A handshake normally takes milliseconds, but can take seconds on a busy machine.
         const node = new Node({
           self,
           peers: addresses,

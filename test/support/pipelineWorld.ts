@@ -1,4 +1,4 @@
-/** A pipeline alone: the Lamport clock and the log store are played by the test, which says when a write is durable. */
+/** Runs a pipeline in isolation. The test plays the Lamport clock and the log store, and decides when a write is durable. */
 import * as assert from 'uvu/assert';
 import type { PipelineEvent, WriterEvent } from '../../actors/events.ts';
 import { Pipeline } from '../../actors/pipeline.ts';
@@ -126,7 +126,7 @@ export class PipelineWorld {
     this.pipeline.receive(event);
     this.#play();
   }
-  /** Answers the stamps, and delivers what the pipeline tells itself. */
+  /** Answers timestamp requests, and delivers the events that the pipeline sends to itself. */
   #play(): void {
     for (; this.#seen < this.ear.told.length; this.#seen++) {
       const { to, event } = this.ear.told[this.#seen] as (typeof this.ear.told)[number];
@@ -134,7 +134,7 @@ export class PipelineWorld {
       if (to === 'clock' && event.type === 'batch.stamp' && !this.holdsStamps) this.stamp();
     }
   }
-  /** The Lamport clock answers the newest request. */
+  /** Answers the newest timestamp request, as the Lamport clock would. */
   stamp(): void {
     const request = this.ear.named('clock', 'batch.stamp').at(-1);
     if (!request) throw new Error('no stamp was asked for');
@@ -143,7 +143,7 @@ export class PipelineWorld {
     this.pipeline.receive({ type: 'batch.stamped', epoch: request.epoch, firstLamport });
     if (this.#seen >= this.ear.told.length) this.#play();
   }
-  /** What is due at once happens, or within so long. */
+  /** Fires the timers that are due now or within `ms`. */
   turn(ms = 0): void {
     const until = this.clock.now() + ms;
     while (this.clock.nextAt <= until) {
@@ -157,12 +157,12 @@ export class PipelineWorld {
     this.#seen = 0;
   }
 
-  /** The log store has written everything that it was given, or up to this ticket. */
+  /** Reports that the log store has persisted all writes, or those up to this ticket. */
   persist(ticket = this.pipeline.core.lastTicket): void {
     this.receive({ type: 'log.persisted', ticket, ms: 1 });
   }
 
-  // -------------------------------------------------------------------------------------------------- its offices
+  // -------------------------------------------------------------------------------------------------------- roles
 
   halt(promised: Epoch, isNew = true): void {
     this.receive({ type: 'office.halted', promised, to: null, isNew });
@@ -180,7 +180,7 @@ export class PipelineWorld {
     this.receive({ type: 'office.leading', epoch });
   }
 
-  // -------------------------------------------------------------------------------------------------- its peers
+  // ------------------------------------------------------------------------------------------------------ peers
 
   connect(peer: NodeId, boot = 1, key = peer): void {
     const hello = {
@@ -210,23 +210,23 @@ export class PipelineWorld {
     const frame: Ack = { kind: 'ack', epoch, match, readRound: 0, learner: false, ...more };
     this.receive({ type: 'ack.received', peer, connection: 1, frame });
   }
-  /** Pings of all its peers have taken so long. */
+  /** Reports this round-trip time for all peers. */
   measure(rttMs: number): void {
     for (const peer of this.others) this.receive({ type: 'ping.noted', peer, ping: aPing(), rttMs });
   }
-  /** A heartbeat of this node. */
+  /** Triggers one heartbeat of this node. */
   beat(quorumConnected = true): void {
     this.receive({ type: 'ping.fill', ping: aPing(), timing, quorumConnected });
   }
 }
 
-// ------------------------------------------------------------------------------------------- in office, and its writes
+// -------------------------------------------------------------------------------------------------- leaders and writes
 
 export const e1 = e(1, 1);
 export const e2 = e(2, 2);
 export const e3 = e(3, 3);
 
-/** Node 1 was elected in `e1`; its barrier is stamped and not durable. Peers are connected. */
+/** Node 1, just elected in `e1`, with its peers connected. Its barrier has a timestamp but is not durable yet. */
 export function anElected(options: PipelineOptions = {}, epoch = e1): PipelineWorld {
   const world = new PipelineWorld(options);
   for (const peer of world.others) world.connect(peer);
@@ -234,10 +234,10 @@ export function anElected(options: PipelineOptions = {}, epoch = e1): PipelineWo
   world.lead(epoch);
   return world;
 }
-/** With the barrier committed by the others and itself. */
+/** A leader whose barrier is committed and stored on all nodes. */
 export function aLeader(options: PipelineOptions = {}, epoch = e1): PipelineWorld {
   const world = anElected(options, epoch);
-  // A node alone agrees with itself on newer formats, which takes two entries more.
+  // A single node also upgrades the log format by itself, which takes two more entries.
   for (let i = 0; i < 3; i++) {
     world.persist();
     for (const peer of world.others) world.ack(peer, epoch, world.log.last.index);

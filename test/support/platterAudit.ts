@@ -1,8 +1,8 @@
 /**
- * PlatterAudit: reads what one node's platter holds, as it grows, without asking the node.
+ * PlatterAudit: reads the log on one node's platter as it grows, without asking the node.
  *
- * It follows the chain of frames through the segments, and takes each once it would survive a power cut. That is the log
- * that this node would come back with.
+ * It follows the chain of frames through the segments, and accepts each frame once it would survive a power cut. The result is
+ * the log that the node would recover after a crash.
  *
  * Each frame is read once, in the order of the files; after damage everything is read again.
  *
@@ -38,7 +38,7 @@ export interface AuditListener {
 }
 
 export class PlatterAudit {
-  /** Holds the segments. */
+  /** The disk that holds the segments. */
   readonly #disk: CrashDisk;
   readonly #identity: CrashDisk;
   readonly #listener: AuditListener;
@@ -47,7 +47,7 @@ export class PlatterAudit {
   #beforeRot: Buffer | null = null;
   #offset = 0;
   #chain = 0;
-  /** Where the log begins, as the platter says; and behind which entry each of its segments does. */
+  /** The log's first segment according to the platter, and the index after which each segment begins. */
   #first = 0;
   #begins: Index[] = [];
 
@@ -65,7 +65,7 @@ export class PlatterAudit {
     this.#begins = [];
   }
 
-  /** Whoever starts from this platter looks for this file. */
+  /** Whether a node that starts from this platter would look for this file. */
   needs(name: string): boolean {
     return isSegment(name) && numberOf(name) >= this.#first;
   }
@@ -75,7 +75,7 @@ export class PlatterAudit {
     return this.#disk.names.some((name) => isSegment(name) && this.#disk.beforeRot(name) !== null);
   }
 
-  /** Takes what has become durable since. */
+  /** Reads whatever has become durable since the last call. */
   look(): void {
     while (this.#takeFrame() || this.#enterNext());
   }
@@ -151,19 +151,19 @@ export class PlatterAudit {
     return true;
   }
 
-  /** Older ones were trimmed. */
+  /** The lowest segment number on the disk. Older segments were trimmed. */
   get #lowest(): number {
     const names = this.#disk.names.filter(isSegment);
     return names.length === 0 ? 1 : Math.min(...names.map(numberOf));
   }
 
-  /** The lower promise of the two slots on the platter; 0 when one of them is none. */
+  /** The lower promise of the two identity slots on the platter, or 0 if either slot is unreadable. */
   get promised(): Epoch {
     const [first, second] = this.slots;
     return Math.min(first?.promised ?? 0, second?.promised ?? 0);
   }
 
-  /** What the disk calls itself; undefined while it has no name. */
+  /** The disk's incarnation, or undefined if it has no identity yet. */
   get disk(): Incarnation | undefined {
     for (const place of [0, 1]) {
       const bytes = this.#identity.onPlatter('identity', place * slotBytes, slotBytes);
@@ -172,7 +172,7 @@ export class PlatterAudit {
     }
     return undefined;
   }
-  /** What each slot of the identity says, null where it cannot be read. */
+  /** The contents of each identity slot, or null for a slot that cannot be read. */
   get slots(): readonly ({ readonly promised: Epoch; readonly sequence: number } | null)[] {
     return [0, 1].map((place) => {
       const bytes = this.#identity.onPlatter('identity', place * slotBytes, slotBytes);

@@ -1,14 +1,14 @@
-/** Ports of this machine for tests. */
+/** Allocates local ports for tests. */
 import { createSocket } from 'node:dgram';
 import { isFree } from '../../scripts/cluster/ports.ts';
 
-/** Below the range that outgoing connections take their ports from: a node that restarts finds its port free. */
+/** This is below the ephemeral range of outgoing connections, so a node that restarts finds its port still free. */
 const portRange = { min: 12_000, max: 31_000 };
 
 /**
- * False when another test has this port, or has had it in this process. A test that runs beside this one must not take the
- * port of a node that is down just now: so the UDP port of the same number is held, which nobody else uses, and which the
- * kernel gives back when this process ends.
+ * Reserves a port. Returns false if another test has it, or this process has reserved it before. A parallel test must not take
+ * the port of a node that is temporarily down, so we hold the UDP port with the same number as a lock. Nothing else uses that
+ * port, and the kernel releases it when this process exits.
  */
 export const holdPort = (port: number): Promise<boolean> =>
   new Promise((resolve) => {

@@ -1,16 +1,17 @@
 /**
- * A power cut of all nodes at such a moment: one seed decides what is under way, at which microsecond each node stops, which dirty sectors
- * are lost, whether it happens again during the recovery, and what clients had been told by then.
+ * Cuts the power of all nodes at a chosen kind of moment. One seed decides what is in flight, the microsecond at which each node
+ * stops, which dirty sectors are lost, whether the power fails again during recovery, and which responses clients have received
+ * by then.
  *
- * Afterwards all must be able to vote, nothing acknowledged may be lost, and no torn write may be taken for damage (R-D3):
- * a cluster that is down by its own caution would be as bad as one that forgets.
+ * Afterwards every node must be able to vote, no acknowledged write may be lost, and no torn write may be mistaken for damage
+ * (R-D3). A cluster that stays down out of excess caution would be as bad as one that loses data.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/timing.ts';
 import { SeededDice } from './dice.ts';
 import { Scenario } from './scenario.ts';
 
-/** When the lights go out. */
+/** The moments at which the power can be cut. */
 export const moments = ['in writes', 'in a change of segment', 'in an election', 'in the formation'] as const;
 export type Moment = (typeof moments)[number];
 
@@ -20,12 +21,12 @@ const timing = { ...defaultTiming, stableMs: 60_000 };
 export interface PowerCut {
   readonly cuts: number;
   readonly acknowledged: number;
-  /** Recoveries that found a write cut short. */
+  /** How many recoveries found a torn write. */
   readonly torn: number;
   readonly wrong: readonly string[];
 }
 
-/** Runs to a random microsecond, and cuts the power of all, nearly at once, sometimes of one after the other. */
+/** Runs until a random microsecond, then cuts the power of all nodes, either at once or in quick succession. */
 function cutAll({ cluster }: Scenario, dice: SeededDice, withinMs: number): void {
   cluster.run(dice.between(0, withinMs));
   const apartMs = dice.pick([0, 0, 0.05, 0.4, 3]);
@@ -47,12 +48,14 @@ function someWrites(scenario: Scenario, dice: SeededDice, rounds: number, bytes:
         );
     }
     scenario.run(dice.between(0, 1.5));
-    // What waits for a leader goes into one group, which must fit into a segment.
+    // Writes that wait for a leader end up in one group commit, which must fit into a segment.
     if (i % 3 === 2) scenario.cluster.runUntil(() => scenario.told.every(({ answer }) => answer !== null), 500);
   }
 }
 
-/** Faster than the disks: a follower's next write is a group of frames, of which any sectors may be lost. */
+/**
+ * Writes faster than the disks can follow, so that a follower's next write is a group of frames that can lose any of its sectors.
+ */
 function burst(scenario: Scenario, dice: SeededDice): void {
   for (let i = 8 + dice.int(12); i > 0; i--) {
     const at = dice.chance(0.7) ? 3 : dice.pick(voters);
@@ -61,7 +64,7 @@ function burst(scenario: Scenario, dice: SeededDice): void {
   }
 }
 
-/** Cuts while at least one disk is in the middle of a group commit. */
+/** Cuts the power while at least one disk is in the middle of a group commit. */
 function cutInWrite(scenario: Scenario, dice: SeededDice): void {
   const { cluster } = scenario;
   const isWriting = (): boolean => voters.some((id) => cluster.disk(id).isWriting('segment-'));
@@ -94,8 +97,8 @@ export function runPowerCut(moment: Moment, seed: number): PowerCut {
       cutAll(scenario, dice, 400);
     } else cutInWrite(scenario, dice);
   }
-  // Recovery writes too: the boot number in both slots, zeros behind a torn tail, the last write once more. What it leaves
-  // shows when later writes are cut short at the same place.
+  // Recovery also writes: the boot number in both slots, zeros after a torn tail, and the last write once more. Mistakes there
+  // show up when later writes are torn at the same place.
   let cuts = 1;
   for (; cuts < 4 && dice.chance(0.6); cuts++) {
     cluster.start();
@@ -114,7 +117,7 @@ export function runPowerCut(moment: Moment, seed: number): PowerCut {
   return { cuts, acknowledged: scenario.done().length, torn, wrong: wrong.slice(0, 5) };
 }
 
-/** A write at each node, and nobody in trouble: each of them may vote. */
+/** Checks that every node can vote: a write succeeds at each one, and none reports an identity problem. */
 function votesOf(scenario: Scenario): readonly string[] {
   const told = voters.map((id) => scenario.write(id));
   scenario.cluster.runUntil(() => told.every(({ answer }) => answer !== null), 5000);

@@ -1,16 +1,18 @@
-/** Clients that read all the time, linearizably, and note what they were shown. */
+/** Clients that make linearizable reads continuously and record the results. */
 import type { Read } from '../history/history.ts';
 import { messagesIn } from '../history/messages.ts';
 import { type Load, newClient, now } from './loadClient.ts';
 import { pause, type RealNode } from './realCluster.ts';
 
 export interface Reading {
-  /** What was shown so far. */
+  /** The successful reads so far. */
   readonly reads: readonly Read[];
   stop(): Promise<readonly Read[]>;
 }
 
-/** Three for each node, until the load is over. They ask for the newest message that is known to exist; a refusal shows nothing. */
+/**
+ * Runs three readers per node until the load stops. They read the newest message known to exist. Failed reads are not recorded.
+ */
 export function startReading(nodes: readonly RealNode[], load: Load, thinkMs = 5): Reading {
   const reads: Read[] = [];
   const reader = async (node: RealNode): Promise<void> => {
@@ -38,7 +40,7 @@ export function startReading(nodes: readonly RealNode[], load: Load, thinkMs = 5
           });
         }
       } catch {
-        // Nothing was shown.
+        // A failed read returned nothing, so there is nothing to check.
       }
       await pause(thinkMs);
     }

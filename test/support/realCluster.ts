@@ -1,10 +1,10 @@
 /**
- * A cluster of real processes on this machine, and what a world does to it: kill, pause, restart, cut its cables.
+ * A cluster of real processes on this machine, with fault injection: kill, pause, restart and network faults.
  *
  *   await withCluster({}, async (cluster) => { await cluster.ready(); await cluster.kill(3); … });
  *
- * With `cables` every peer connection runs through a proxy in this process (cable.ts), so that cutting one needs no
- * privileges. Its processes are ended and its folders removed, whatever happens (realNode.ts A1).
+ * With `cables`, every peer connection goes through a proxy in this process (cable.ts), so cutting one needs no privileges. The
+ * processes are always killed and the folders removed, however the test ends (see realNode.ts).
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ import { freePort } from './ports.ts';
 import { everyFolder, type NodeEnd, RealNode } from './realNode.ts';
 import { until } from './waiting.ts';
 
-/** What most tests of a cluster need beside it. */
+/** Re-exports the helpers that most cluster tests need. */
 export { call, type HttpAnswer, type HttpCall } from './httpCall.ts';
 export { freePort } from './ports.ts';
 export { type LogLine, type NodeEnd, NodeProcess, RealNode } from './realNode.ts';
@@ -27,13 +27,13 @@ export { pause, until, untilTrue } from './waiting.ts';
 export interface ClusterOptions {
   readonly nodes?: number;
   readonly cables?: boolean;
-  /** Beside what the cluster decides. */
+  /** Extra environment variables for all nodes. They override the cluster's own settings. */
   readonly env?: NodeJS.ProcessEnv;
-  /** Of one node, beside that. */
+  /** Extra environment variables for one node. They override `env`. */
   readonly envOf?: (id: number) => NodeJS.ProcessEnv;
-  /** A command that the node is started by, such as a tracer. */
+  /** A wrapper command to start the node with, such as a tracer. */
   readonly under?: (id: number, folder: string) => readonly string[];
-  /** Where the cluster's own folder is made. */
+  /** The directory in which the cluster's folder is created. */
   readonly parent?: string;
 }
 
@@ -91,7 +91,7 @@ export class RealCluster {
         LOG_DIR: logDir,
         CLUSTER_SECRET: 'a-secret-of-this-test-run',
         CHAOS: '1',
-        // Smaller than by default, so that a test is over sooner; what measures has the defaults.
+        // Smaller than the defaults, so that tests finish sooner. Benchmarks use the defaults.
         SEGMENT_MB: '16',
         STABLE_MS: '500',
       };
@@ -108,7 +108,7 @@ export class RealCluster {
     return new RealCluster(folder, made, laid);
   }
 
-  /** One more machine with an empty folder, which does not run yet: none of the others knows it, and it knows these alone. */
+  /** Adds a node with an empty data directory, without starting it. The others do not know it, and it knows only `knows`. */
   async join(id: number, knows = this.ids): Promise<RealNode> {
     const [first] = this.nodes;
     if (!first) throw new Error('there is nothing to join');
@@ -147,7 +147,7 @@ export class RealCluster {
     for (const id of ids.length === 0 ? this.ids : ids) this.node(id).start();
   }
 
-  /** Until /health of these is 200; of all that run, when none are named. Returns how long it took. */
+  /** Waits until /health returns 200 on these nodes, or on all running nodes if none are given. Returns the time taken. */
   async ready(...ids: readonly number[]): Promise<number> {
     const beganAt = performance.now();
     const wanted = ids.length === 0 ? this.ids.filter((id) => this.node(id).running) : ids;
@@ -165,7 +165,7 @@ export class RealCluster {
     return performance.now() - beganAt;
   }
 
-  /** Until `id` says itself that it leads. One whose disk stood still lets others lead for a while, longer each time (R23). */
+  /** Waits until `id` reports that it leads. After a disk stall, a node avoids leading for a while, longer each time (R23). */
   async leads(id: number, withinMs = 90_000): Promise<void> {
     await until(
       `${id} to lead`,
@@ -177,7 +177,7 @@ export class RealCluster {
     );
   }
 
-  /** The one that says that it leads. */
+  /** Waits for a node that reports that it is the leader. */
   leader(...among: readonly number[]): Promise<RealNode> {
     const asked = among.length === 0 ? this.ids : among;
     const leading = async (): Promise<RealNode | undefined> => {
@@ -200,7 +200,9 @@ export class RealCluster {
     this.node(id).signal('SIGCONT');
   }
 
-  /** Imposes a trouble on all cables between a node and others (all, when none are named); returns what lifts it. */
+  /**
+   * Injects a fault on the cables between a node and `others` (all nodes if none are given). Returns a function that clears it.
+   */
   trouble(trouble: Trouble, id: number, ...others: readonly number[]): () => void {
     const lifts = this.#cablesOf(id)
       .filter(({ from, to }) => others.length === 0 || others.includes(from === id ? to : from))
@@ -209,7 +211,7 @@ export class RealCluster {
       for (const lift of lifts) lift();
     };
   }
-  /** Holds back in silence what goes from one node to another; returns what lifts it. */
+  /** Silently holds back the traffic from one node to another. Returns a function that clears the fault. */
   silence(from: number, to: number): () => void {
     const lifts = this.cables.flatMap((cable) => {
       const direction = directionOf(cable, from, to);
@@ -219,22 +221,22 @@ export class RealCluster {
       for (const lift of lifts) lift();
     };
   }
-  /** Breaks the connections between a node and others; new ones get through. */
+  /** Resets the connections between a node and `others`. New connections succeed. */
   reset(id: number, ...others: readonly number[]): void {
     for (const cable of this.#cablesOf(id)) {
       if (others.length === 0 || others.includes(cable.from === id ? cable.to : cable.from)) cable.reset();
     }
   }
 
-  /** Both directions between `id` and all others. */
+  /** Cuts both directions between `id` and all other nodes. */
   cut(id: number): void {
     this.trouble({ cut: true }, id);
   }
-  /** Loses in silence what goes from one node to another. */
+  /** Silently blocks the traffic from one node to another. */
   dropFrom(from: number, to: number): void {
     this.silence(from, to);
   }
-  /** Loses in silence everything that `id` says and is told. */
+  /** Silently blocks all traffic to and from `id`. */
   dropAll(id: number): void {
     for (const other of this.ids.filter((each) => each !== id)) {
       this.dropFrom(id, other);
@@ -252,23 +254,23 @@ export class RealCluster {
     return this.cables.filter(({ from, to }) => from === id || to === id);
   }
 
-  /** What is wrong with what clients saw and what these nodes show now; nothing, if all is well. */
+  /** Checks the clients' history against the current logs of these nodes. Returns the violations, or an empty list. */
   async faults(events: readonly Event[], ...ids: readonly number[]): Promise<string[]> {
     const asked = ids.length === 0 ? this.ids : ids;
     const answers = new Map<number, Buffer>();
     const giveUpAt = performance.now() + 10_000;
-    // What nobody was answered for may be committed as late as between two of these answers: then they are taken again.
+    // An unacknowledged write may be committed between two of these reads. If that happens, read all logs again.
     do for (const id of asked) answers.set(id, await this.node(id).messages());
     while (isOneGrowing([...answers.values()]) && performance.now() < giveUpAt);
     const logs = new Map([...answers].map(([id, bytes]) => [id, messagesIn(bytes)]));
     const faults = judge({ events, faults: [] }, logs).map(({ invariant, words }) => `${invariant}: ${words}`);
-    // Also in what no checker looks at.
+    // Compare the raw bytes too, to cover fields that no checker looks at.
     const [first, ...others] = answers.values();
     if (others.some((bytes) => !first?.equals(bytes))) faults.push('nodes answer with different bytes');
     return faults;
   }
 
-  /** The sum over these nodes, since each began. */
+  /** The total number of causality violations that these nodes have counted since they started. */
   async violations(...ids: readonly number[]): Promise<number> {
     let sum = 0;
     for (const id of ids.length === 0 ? this.ids : ids) {
@@ -277,7 +279,7 @@ export class RealCluster {
     return sum;
   }
 
-  /** The last words of each node, for the reader of a failed test. */
+  /** The last log lines of each node, for diagnosing a failed test. */
   report(): string {
     return this.nodes
       .map((node) => {
@@ -293,7 +295,7 @@ export class RealCluster {
       .join('\n');
   }
 
-  /** Ends what runs; the folder stays. */
+  /** Kills all running nodes, but keeps the folder. */
   async stop(): Promise<void> {
     for (const cable of this.cables) cable.close();
     await Promise.all(this.nodes.filter(({ running }) => running).map((node) => node.kill('SIGKILL')));
@@ -306,7 +308,7 @@ export class RealCluster {
   }
 }
 
-/** They differ, but only in how far they go. */
+/** Whether the logs differ, but only in length. */
 function isOneGrowing(logs: readonly Buffer[]): boolean {
   const [shortest = Buffer.alloc(0), ...longer] = [...logs].sort((one, other) => one.length - other.length);
   const goOn = longer.every((log) => log.subarray(0, shortest.length).equals(shortest));
@@ -318,7 +320,7 @@ const directionOf = (cable: Cable, from: number, to: number): Direction | undefi
   return cable.from === to && cable.to === from ? 'down' : undefined;
 };
 
-/** Variables of a node that the person who runs the tests may have set for something else. */
+/** Removes node settings that the developer may have in their environment for some other purpose. */
 const withoutOwn = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
   Object.fromEntries(
     Object.entries(env).filter(
@@ -327,16 +329,16 @@ const withoutOwn = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
     ),
   );
 
-/** What a person who starts a node gets. */
+/** Restores the production defaults of the settings that test clusters lower. */
 export const byDefault: NodeJS.ProcessEnv = { SEGMENT_MB: '32', STABLE_MS: '2000' };
 
 /**
- * A machine that is busy for a moment must not cost a leader its office: where it has to stay, and for tests that hold a node
- * up for longer.
+ * Longer timeouts, so that a briefly busy machine does not cause a leader change. For tests that need a stable leader, or that
+ * stall a node for a while.
  */
 export const patient: NodeJS.ProcessEnv = { HEARTBEAT_MS: '100', SUSPECT_MS: '1000' };
 
-/** A cluster that is planned but not started yet; ended whatever happens. */
+/** Runs `use` with a cluster that is configured but not started. Always cleans up afterwards. */
 export async function withCluster(
   options: ClusterOptions,
   use: (cluster: RealCluster) => Promise<void>,
@@ -353,7 +355,7 @@ export async function withCluster(
   }
 }
 
-/** All started, ready, and led by the highest id. */
+/** Runs `use` once all nodes are started and ready, and the node with the highest id leads. */
 export const withRunningCluster = (
   options: ClusterOptions,
   use: (cluster: RealCluster) => Promise<void>,
@@ -365,7 +367,7 @@ export const withRunningCluster = (
     await use(cluster);
   });
 
-/** A line for the reader of the run: figures decide nothing here. */
+/** Prints a line for the person reading the test output. The numbers in it do not affect the result. */
 export const tell = (line: string): void => {
   process.stdout.write(`\n    ${line}\n`);
 };

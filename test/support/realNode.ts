@@ -1,7 +1,7 @@
 /**
  * A node as a real process on this machine.
  *
- * A1. Whatever happens, every process that was started here is ended, by its pid, and its folder removed.
+ * Every process started here is killed by its pid on exit, and its folder is removed, however the test ends.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
@@ -16,7 +16,7 @@ export interface NodeEnd {
 }
 
 const everyChild = new Set<ChildProcess>();
-/** Folders to be removed at the end, too. */
+/** Folders to remove on exit. */
 export const everyFolder = new Set<string>();
 
 function endAll(): void {
@@ -28,7 +28,7 @@ function endAll(): void {
 process.on('exit', endAll);
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1));
 
-/** Starts the script of a node; what it says is kept. */
+/** Starts the node script as a process and keeps the end of its stderr. */
 export class NodeProcess {
   readonly child: ChildProcess;
   readonly ended: Promise<NodeEnd>;
@@ -37,7 +37,7 @@ export class NodeProcess {
 
   constructor(env: NodeJS.ProcessEnv, under: readonly string[] = [], release?: string) {
     const [command = '', ...args] = [...under, process.execPath, '--enable-source-maps', nodeScript(release)];
-    // With an IPC channel a node ends by itself when this process is gone.
+    // The IPC channel makes the node exit by itself when this process dies.
     this.child = spawn(command, args, { env, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
     everyChild.add(this.child);
     this.child.stderr?.setEncoding('utf8').on('data', (text: string) => {
@@ -75,7 +75,7 @@ export class RealNode {
   readonly logFile: string;
   readonly env: NodeJS.ProcessEnv;
   readonly #under: readonly string[];
-  /** What it is started with from now on: an earlier release that is kept, or today's. */
+  /** The release for later starts: one of the kept earlier releases, or undefined for the current build. */
   release: string | undefined;
   process: NodeProcess | undefined;
 
@@ -110,7 +110,7 @@ export class RealNode {
     this.process?.child.kill(signal);
   }
 
-  /** Resolves when it has ended. */
+  /** Sends the signal and resolves when the process has exited. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<NodeEnd> {
     this.signal(signal);
     return (await this.process?.ended) ?? { code: null, signal: null };
@@ -120,7 +120,7 @@ export class RealNode {
     return call(this.port, path, options);
   }
 
-  /** The answer of /health; undefined when nobody answers. */
+  /** The response from /health, or undefined if the node does not respond. */
   async health(): Promise<HttpAnswer | undefined> {
     try {
       return await this.call('/health', { withinMs: 1_000 });
@@ -140,7 +140,7 @@ export class RealNode {
     });
   }
 
-  /** All messages, as NDJSON, by a linearizable read; asked again while nobody leads. */
+  /** Reads all messages as NDJSON with a linearizable read. Retries while there is no leader. */
   async messages(): Promise<Buffer> {
     const answer = await until(`all messages of ${this.id}`, async () => {
       const found = await this.call('/messages?consistency=linearizable', {
@@ -156,13 +156,13 @@ export class RealNode {
     return (await this.call('/metrics')).json;
   }
 
-  /** Memory in MiB, as the system counts it: also of a node that answers nobody. */
+  /** Resident memory in MiB. It comes from the operating system, so it works even if the node is unresponsive. */
   rssMib(): number {
     const status = readFileSync(`/proc/${this.process?.pid}/status`, 'utf8');
     return Math.round(Number(/VmRSS:\s+(\d+)/.exec(status)?.[1] ?? 0) / 1024);
   }
 
-  /** Lines of its log so far. */
+  /** The lines of the node's log file so far. */
   logLines(): LogLine[] {
     if (!existsSync(this.logFile)) return [];
     return readFileSync(this.logFile, 'utf8')

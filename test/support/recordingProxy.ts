@@ -1,4 +1,4 @@
-/** Somebody on the way between two nodes: hears everything, and may change it or say something else. */
+/** A proxy between two test nodes that records all traffic, and can modify it or reply by itself. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import type { PeerAddress } from '../../transport/webSocketLinks.ts';
@@ -8,9 +8,9 @@ export class RecordingProxy {
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer((near) => this.#pass(near));
   #target: PeerAddress = { host: '127.0.0.1', port: 0 };
-  /** Of what comes from the dialler: what is sent on; null: the proxy has answered itself. */
+  /** Transforms data from the dialler. Returns the bytes to forward, or null if the proxy has replied itself. */
   up: (chunk: Buffer, dialler: Socket) => Buffer | null = (chunk) => chunk;
-  /** Of what comes from the listener. */
+  /** Transforms data from the listener. */
   down: (chunk: Buffer) => Buffer = (chunk) => chunk;
   connections = 0;
 

@@ -1,4 +1,4 @@
-/** Logs on a simulated disk that were spoilt: how they are made, and what must become of them when they are opened again. */
+/** Builds logs on a simulated disk for tests to corrupt, and checks how recovery handles them. */
 import { crc32 } from 'node:zlib';
 import * as assert from 'uvu/assert';
 import type { SegmentedLog, WriteOutcome } from '../../actors/log/segments.ts';
@@ -24,12 +24,12 @@ export function quarantine({ clock }: DiskWorld, log: SegmentedLog): void {
   assert.is(outcome.kind, 'written');
 }
 
-/** Valid frames of a segment, in order. */
+/** The valid frames of a segment, in order. */
 export const framesOf = ({ platter }: DiskWorld, number: number) => [
   ...findFrames(platter.content(segment(number)), { segment: number, offset: 0 }),
 ];
 
-/** Everything on the platter. */
+/** A fingerprint of all files on the platter. */
 export const imageOf = ({ platter }: DiskWorld): string =>
   platter.names.map((name) => `${name}:${crc32(platter.content(name))}`).join(' ');
 
@@ -37,7 +37,7 @@ export interface Story extends DiskWorld {
   readonly author: Author;
 }
 
-/** A log of groups of three batches, each group one write. */
+/** Builds a log with `groups` group commits of three batches each. */
 export function aLogOf(groups: number, bytes = 100, fill = 97): Story {
   const world = aDiskWorld();
   const author = new Author();
@@ -46,7 +46,7 @@ export function aLogOf(groups: number, bytes = 100, fill = 97): Story {
   return { ...world, author };
 }
 
-/** Starts, wants this verdict and this end, writes on, starts again and wants everything. */
+/** Expects recovery to find a torn tail and this end. Then appends more, restarts and expects the whole log. */
 export function expectTorn(story: Story, end: Position): void {
   const { recovered, log } = open(story);
   assert.is(recovered.verdict.kind, 'torn');
@@ -66,7 +66,10 @@ export function writeOn(story: Story, log: SegmentedLog, end: Position): void {
   assert.equal(namesOf(again.reported), namesOf(story.author.batches));
 }
 
-/** Starts, wants damage and nothing touched; quarantines; wants this end, nothing deleted, and a log that works. */
+/**
+ * Expects recovery to report damage and this end without changing any file. Then quarantines the damage, and expects that nothing
+ * was deleted and that the log works.
+ */
 export function expectDamage(story: Story, end: Position): void {
   const before = imageOf(story);
   const rotten = story.platter.names.map((name) => story.platter.content(name));

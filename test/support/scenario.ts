@@ -1,7 +1,7 @@
 /**
- * Scenario: a simulated cluster with clients that write all the time, and the questions that a directed test asks of it.
+ * Scenario: a simulated cluster with clients that write continuously, plus the queries that directed tests need.
  *
- * What the clients were told is kept; `verdict` compares it with the logs, whatever happened in between.
+ * Every response to a client is recorded. `verdict` checks the responses against the logs, whatever faults happened in between.
  */
 import type { Appended, AppendRequest, OrderOutcome, ReadPoint, ReadRequest, Trouble } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
@@ -12,7 +12,7 @@ import { type ClusterOptions, SimulatedCluster } from './simulatedCluster.ts';
 export interface Told {
   readonly texts: readonly string[];
   readonly at: NodeId;
-  /** The life of that node: another one answers nothing that this one was asked. */
+  /** The process that received the write. After a restart, the new process will not answer it. */
   readonly node: Node;
   readonly askedAt: number;
   answer: Appended | Trouble | null;
@@ -28,7 +28,7 @@ export class Scenario {
   constructor(options: ClusterOptions = {}) {
     this.cluster = new SimulatedCluster({ segmentBytes: 128 * 1024, ...options });
   }
-  /** A cluster that has come up: the best node leads. */
+  /** Starts a cluster and waits until the node with the highest id leads. */
   static up(options: ClusterOptions = {}): Scenario {
     const scenario = new Scenario(options);
     scenario.cluster.start();
@@ -50,20 +50,20 @@ export class Scenario {
       if (told.answer) this.cluster.violations.push(`A1: ${texts[0]} was answered twice`);
       Object.assign(told, { answer, answeredAt: this.now });
     };
-    // As the façade says it: nobody is at the desk yet.
+    // Answer as the facade does while the node is not serving yet.
     if (!told.node.facade.status().serving)
       settle({ kind: 'trouble', code: 'STARTING', outcome: 'not_done', detail: 'this node is reading its log' });
     else this.cluster.append(at, texts, settle, more);
     return told;
   }
-  /** A write whose answer is waited for. */
+  /** Writes, and waits for the response. */
   written(at: NodeId, more: Partial<AppendRequest> = {}, count = 1): Appended | Trouble {
     const told = this.write(at, more, count);
     this.cluster.runUntil(() => told.answer !== null, 30_000);
     if (!told.answer) throw new Error(this.because(`node ${at} does not answer`));
     return told.answer;
   }
-  /** A change of the cluster that a person orders at this node; gives the answer. */
+  /** Sends an admin request to this node and waits for the outcome. */
   ordered(at: NodeId, change: Change): OrderOutcome {
     let outcome: OrderOutcome | null = null;
     const settle = (told: OrderOutcome): void => {
@@ -84,7 +84,7 @@ export class Scenario {
     return answer;
   }
 
-  /** From now on one write each so many milliseconds, at each running node in turn. */
+  /** Starts writing once every `everyMs` milliseconds, to each running node in turn. */
   writeAlways(everyMs = 50, more: Partial<AppendRequest> = {}): void {
     const { cluster } = this;
     this.#isWriting = true;
@@ -101,7 +101,7 @@ export class Scenario {
     this.#isWriting = false;
   }
 
-  // ----------------------------------------------------------------------------------------------------- questions
+  // ------------------------------------------------------------------------------------------------------- queries
 
   get now(): number {
     return this.cluster.clock.now();
@@ -112,13 +112,13 @@ export class Scenario {
   done(since = 0): readonly Told[] {
     return this.told.filter(({ answer, answeredAt }) => answer?.kind === 'done' && answeredAt >= since);
   }
-  /** The epochs that were led, in order; of those after `since`. */
+  /** The leader terms that began after `since`, in order. */
   leaderships(since = 0): readonly { readonly at: number; readonly id: NodeId; readonly epoch: Epoch }[] {
     const seen = new Set<Epoch>();
     const first = this.cluster.leaderships.filter(({ epoch }) => !seen.has(epoch) && seen.add(epoch));
     return first.filter(({ at }) => at > since);
   }
-  /** The longest time between two answers "done" from `since` until now. */
+  /** The longest interval without a successful write between `since` and now. */
   longestPauseMs(since: number): number {
     const times = [since, ...this.done(since).map(({ answeredAt }) => answeredAt), this.now].sort((a, b) => a - b);
     return times.reduce((longest, at, i) => Math.max(longest, at - (times[i - 1] ?? at)), 0);
@@ -128,8 +128,8 @@ export class Scenario {
   }
 
   /**
-   * Runs `ms`: in the last two seconds of it one of these nodes leads, leadership does not change, and writes pass.
-   * Gives the leader.
+   * Runs for `ms` and checks the last two seconds: one of `leaders` leads, leadership does not change, and writes succeed.
+   * Returns the leader.
    */
   settled(ms: number, leaders: readonly NodeId[] = this.cluster.voters, minDone = 15): NodeId {
     this.run(ms - 2000);
@@ -144,7 +144,7 @@ export class Scenario {
     return leader;
   }
 
-  /** Heals and restarts everything. */
+  /** Clears all faults and restarts the nodes that are down. */
   healAll(): void {
     const { cluster } = this;
     cluster.network.heal();
@@ -158,8 +158,8 @@ export class Scenario {
   }
 
   /**
-   * Waits until these nodes hold the same log, wholly committed, and gives everything that is wrong with it: of what was
-   * acknowledged all must be there, once, as it was answered; of what was not done nothing.
+   * Waits until these nodes have the same fully committed log, and returns all violations. Every acknowledged write must appear
+   * exactly once, with the id and time from its response. No write that was answered as "not done" may appear.
    */
   verdict(nodes: readonly NodeId[] = this.cluster.voters, ms = 20_000): readonly string[] {
     this.stopWriting();
@@ -180,7 +180,7 @@ export class Scenario {
     const log = logs[0] ?? [];
     const places = new Map<string, number[]>();
     const { facade } = cluster.node(nodes.find((id) => cluster.isUp(id)) ?? 0);
-    // Those before it have been removed: the simulator remembers them.
+    // Earlier messages have been trimmed, but the simulator remembers them.
     const begins = facade.idsAfter(0).first;
     for (const [i, { id, text }] of log.entries()) {
       const before = log[i - 1]?.id ?? 0;

@@ -1,4 +1,4 @@
-/** How directed scenarios begin and end: a cluster that is written to, and one in which everything has healed. */
+/** Common setup and final checks for directed scenarios: a cluster under write load, and assertions after healing. */
 import * as assert from 'uvu/assert';
 import type { Appended, ReadPoint, Trouble } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -9,17 +9,17 @@ import type { ClusterOptions } from './simulatedCluster.ts';
 export const three: readonly NodeId[] = [1, 2, 3];
 export const five: readonly NodeId[] = [1, 2, 3, 4, 5];
 
-/** Nobody hands the lead over. */
+/** Timing under which no automatic leadership transfer happens during a test. */
 export const calm = { ...defaultTiming, stableMs: 60_000 };
 
-/** A cluster that is up and written to. */
+/** A running cluster under write load. */
 export function busy(options: ClusterOptions = {}, everyMs = 50, ms = 1200): Scenario {
   const scenario = Scenario.up(options);
   scenario.writeAlways(everyMs);
   scenario.run(ms);
   return scenario;
 }
-/** The same, with more for the disks to do. */
+/** Like `busy`, but with more writes for the disks. */
 export const busyDisks = (options: ClusterOptions = {}): Scenario => busy(options, 25, 1000);
 
 export const troubleOf = (scenario: Scenario, id: NodeId): string | null =>
@@ -31,7 +31,7 @@ export function serves(scenario: Scenario, ...ids: readonly NodeId[]): void {
   assert.ok(cluster.runUntil(all, 5000), scenario.because(`nodes ${ids} do not serve`));
 }
 
-/** The end of every fault: all serve, and one of them leads. */
+/** Clears all faults, then waits until all nodes serve and one of them leads. */
 export function restart(scenario: Scenario): void {
   scenario.healAll();
   serves(scenario, ...scenario.cluster.voters);
@@ -45,7 +45,7 @@ export function doneOf(answer: Appended | Trouble | null): Appended {
 export const codeOf = (answer: Appended | ReadPoint | Trouble | null): string =>
   answer?.kind === 'trouble' ? answer.code : String(answer?.kind);
 
-/** Once every fault is gone: one leader, equal logs, everybody was told the truth, and no node is in trouble. */
+/** Heals the cluster and asserts that it has a leader, equal logs, correct responses and no identity problems. */
 export function assertAgrees(scenario: Scenario, what: string): void {
   scenario.healAll();
   assert.is.not(scenario.cluster.settleLeader(undefined, 30_000), null, scenario.because(`${what}: no leader`));
@@ -56,7 +56,7 @@ export function assertAgrees(scenario: Scenario, what: string): void {
   assert.ok(scenario.cluster.runUntil(areWell, 5000), scenario.because(`${what}: a node is in trouble`));
 }
 
-/** Once every fault is gone: the best node leads, and everybody was told the truth. */
+/** Heals the cluster and asserts that the highest node leads and that all responses were correct. */
 export function assertHeals(scenario: Scenario, what = ''): void {
   const { voters } = scenario.cluster;
   const best = Math.max(...voters);

@@ -1,11 +1,14 @@
-/** For tests that show the same thing by many seeds, or at many moments: a full run has them all, a quick one a third. */
+/** For tests that repeat over many seeds or moments. A full run uses all cases, and a quick run uses a third of them. */
 import { fullVariable } from '../../scripts/test/run.ts';
 
 const isFull = process.env[fullVariable] === '1';
 
-/** Of the first three the first, of the next three the second …: so none of two or three kinds that take turns is left out. */
+/**
+ * A quick run takes the first of the first three cases, the second of the next three, and so on. If two or three kinds of case
+ * alternate in the list, each kind is still covered.
+ */
 export const someOf = <Case>(cases: readonly Case[]): readonly Case[] =>
   isFull ? cases : cases.filter((_, i) => i % 3 === Math.floor(i / 3) % 3);
 
-/** From 1 to `count`. */
+/** Seeds from 1 to `count`, thinned out in a quick run. */
 export const seeds = (count: number): readonly number[] => someOf(Array.from({ length: count }, (_, i) => i + 1));

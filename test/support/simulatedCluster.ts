@@ -1,9 +1,9 @@
 /**
- * A whole cluster of real nodes in one process: the production actor trees over simulated disks, links and time. The same
- * seed and the same calls give the same run.
+ * A whole cluster in one process: the production actor trees on simulated disks, links and time (deterministic simulation). The
+ * same seed and the same calls give the same run.
  *
- * Clients are callbacks too: promises settle when the virtual clock is not looking, so a test talks to a node through
- * `append` and `read` here, which go the façade's way by events.
+ * Clients use callbacks too, because promises settle outside the virtual clock's control. Tests therefore call `append` and
+ * `readPoint` here, which send the same events as the facade.
  */
 import { crc32 } from 'node:zlib';
 import type { EventObject } from 'xstate';
@@ -33,7 +33,7 @@ export interface ClusterOptions extends WireShape {
   readonly voters?: readonly NodeId[];
   readonly seed?: number | string;
   readonly timing?: TimingConfig;
-  /** Of single nodes, instead. */
+  /** Per-node overrides of `timing`. */
   readonly timings?: ReadonlyMap<NodeId, TimingConfig>;
   readonly segmentBytes?: number;
   readonly tailBytes?: number;
@@ -41,28 +41,28 @@ export interface ClusterOptions extends WireShape {
   readonly memory?: boolean;
   readonly priorities?: ReadonlyMap<NodeId, number>;
   readonly writeMs?: readonly [number, number];
-  /** Bytes of each disk; endless by default. */
+  /** The size of each disk in bytes. Unlimited by default. */
   readonly totalBytes?: number;
-  /** Nodes that are configured with other voters than the rest. */
+  /** Nodes that are configured with a different voter list from the rest. */
   readonly membership?: ReadonlyMap<NodeId, readonly NodeId[]>;
-  /** How fast the clocks of nodes run; 1 by default. */
+  /** The rate of each node's monotonic clock. Default: 1. */
   readonly clockRates?: ReadonlyMap<NodeId, number>;
-  /** The same of their wall clocks. */
+  /** The rate of each node's wall clock. Default: 1. */
   readonly wallRates?: ReadonlyMap<NodeId, number>;
   readonly watch?: ClusterWatch;
   readonly past?: (id: NodeId) => Past;
 }
 
-/** Who looks on; it must change nothing while it hears. */
+/** Hooks for observing the cluster. They must not change anything. */
 export interface ClusterWatch {
   event?(id: NodeId, target: string, event: EventObject): void;
   line?(line: LogLine): void;
-  /** PREPARE, PROMISE, an APPEND, or an ACK that counts leaves a node. */
+  /** Called when a node sends PREPARE, PROMISE, APPEND, or an ACK that counts towards a quorum. */
   spoke?(id: NodeId, to: NodeId, what: Speech, epoch: Epoch): void;
   began?(id: NodeId): void;
   ended?(id: NodeId, how: Ending): void;
 }
-/** `power` and `failpoint`: the power was cut, and what was not durable may be lost. */
+/** How a process ended. `power` and `failpoint` both cut the power, so data that was not durable may be lost. */
 export type Ending = 'kill' | 'power' | 'failpoint' | 'failure' | 'stop';
 
 export interface LogLine {
@@ -74,7 +74,7 @@ export interface LogLine {
   readonly fields: LogFields;
 }
 
-const sums = new Map<string, number>(); // Each text is summed once.
+const sums = new Map<string, number>(); // Caches the checksum of each text.
 function sumOf(text: string): number {
   let sum = sums.get(text);
   if (sum === undefined) {
@@ -85,24 +85,24 @@ function sumOf(text: string): number {
 }
 
 interface Machine {
-  /** What runs there; the machine has the same number, unless it has a copy. */
+  /** The node that runs on this machine. The machine has the same number, unless it holds a copy of the node. */
   readonly nodeId: NodeId;
   readonly disk: CrashDisk;
   audit: PlatterAudit;
-  /** What was done to the platter since the last start. */
+  /** How the platter was tampered with since the last start. */
   readonly tampered: Set<Tampering>;
   process: SimulatedProcess;
   node: Node | null;
-  /** The life that was told to stop. */
+  /** The node process that was asked to stop. */
   stopping: Node | null;
-  /** Failpoints at which it dies, once each, and how many passages are left until then. */
+  /** The failpoints at which the node will die, once each, and how many more hits that takes. */
   readonly doomed: Map<FailpointName, number>;
-  /** What its wall clock shows beside the true time. */
+  /** The offset of its wall clock from the true time. */
   wallSkewMs: number;
 }
 
 const decoded = new WeakMap<Batch, readonly ShownMessage[]>();
-/** A batch's messages as clients see them; each batch of each node is decoded once. */
+/** Returns a batch's messages as clients see them. The result is cached for each batch object. */
 export function messagesIn(batch: Batch): readonly ShownMessage[] {
   let messages = decoded.get(batch);
   if (!messages) {
@@ -124,21 +124,21 @@ export class SimulatedCluster {
   readonly clock = new VirtualClock();
   readonly network: SimulatedNetwork;
   readonly voters: readonly NodeId[];
-  /** All that have a machine of their own: those voters, and who joined. */
+  /** All nodes that have their own machine: the initial voters and those that joined later. */
   readonly nodes: NodeId[];
   readonly lines: LogLine[] = [];
   readonly failures: { readonly node: NodeId; readonly reason: string }[] = [];
-  /** Every (node, epoch) that began to lead, with its time. */
+  /** The node, epoch and start time of every leader term. */
   readonly leaderships: { readonly at: number; readonly id: NodeId; readonly epoch: number }[] = [];
   readonly dice: SeededDice;
-  /** What is broken, in words: of the invariants, and what a test adds. */
+  /** Descriptions of invariant violations, plus any that a test adds. */
   readonly violations: string[] = [];
   readonly invariants: Invariants;
-  /** Sums up every event between actors with its time and its target: the same seed must give the same. */
+  /** A hash of every event between actors, including its time and target. The same seed must give the same hash. */
   trace = 0;
   /** All messages that were ever committed, in order. */
   #history: ShownMessage[] = [];
-  /** Failpoints at which a node died. */
+  /** How often a node died at each failpoint. */
   readonly reached = new Map<FailpointName, number>();
   /** How often a node started without noticing a rotten segment, because it read only that segment's summary. */
   startsOverRot = 0;
@@ -196,8 +196,8 @@ export class SimulatedCluster {
   }
 
   /**
-   * A further machine, with a copy of what this node has on disk now. Started, it is the same node a second time, at an
-   * address that nobody calls. Returns the machine's number: 1000 + id for the node's first copy, 2000 + id for its second, and so on.
+   * Adds a machine with a copy of this node's current disk. Starting it creates a duplicate node, at an address that no peer
+   * dials. Returns the machine's number: 1000 + id for the node's first copy, 2000 + id for its second, and so on.
    */
   copy(id: NodeId): NodeId {
     let machine = 1000 + id;
@@ -209,8 +209,8 @@ export class SimulatedCluster {
   }
 
   /**
-   * This node is taken for lost, and an empty disk is put in its place. Its own one goes on in a further machine, whose number this
-   * gives: started, it is found again.
+   * Treats this node as lost and gives it an empty disk. Its old disk moves to a new machine, whose number is returned. Starting
+   * that machine simulates the lost node coming back.
    */
   replace(id: NodeId): NodeId {
     this.kill(id);
@@ -219,14 +219,14 @@ export class SimulatedCluster {
     return first;
   }
 
-  /** A machine with an empty disk, whose node knows the others. It does not run yet. */
+  /** Adds a machine with an empty disk, without starting it. Its node knows the initial voters. */
   join(id: NodeId): void {
     this.invariants.join(id, id, true);
     this.#install(id, id);
     this.nodes.push(id);
   }
 
-  /** A person rescues the log of this machine, on which nothing runs (R42). Says whether that was done within `ms`. */
+  /** Rescues the log of this stopped machine, as an operator would (R42). Returns whether the rescue finished within `ms`. */
   rescue(id: NodeId, ms = 10_000): boolean {
     const machine = this.#machine(id);
     const process = new SimulatedProcess(this.clock);
@@ -261,11 +261,11 @@ export class SimulatedCluster {
     return isDone;
   }
 
-  /** Power was cut: what is on its platter now? */
+  /** Audits the node's platter again, for example after a power cut. */
   look(id: NodeId): void {
     this.#machine(id).audit.look();
   }
-  /** What this node has is all that was ever committed, from now on. */
+  /** Makes this node's log the committed history from now on, as after a rescue. */
   remember(id: NodeId): void {
     const lowest = this.node(id).facade.idsAfter(0).first;
     const { gaps } = this.invariants;
@@ -274,7 +274,7 @@ export class SimulatedCluster {
     this.#history = this.#history.filter((message) => message.id < lowest && !isLost(message));
     const left = this.messages(id);
     const lastId = left.at(-1)?.id ?? 0;
-    // More may have come meanwhile.
+    // More messages may have been committed while we were reading.
     this.#history = [...left, ...this.#history.filter((message) => message.id > lastId)];
   }
 
@@ -295,7 +295,7 @@ export class SimulatedCluster {
     this.#options.watch?.spoke?.(from, to, what, epoch);
   }
 
-  // ------------------------------------------------------------------------------------------------- life of nodes
+  // ------------------------------------------------------------------------------------------------ node lifecycle
 
   start(...ids: readonly NodeId[]): void {
     for (const id of ids.length > 0 ? ids : this.voters) this.#boot(id);
@@ -321,7 +321,7 @@ export class SimulatedCluster {
       ...(keyMemory && { keyMemory }),
       memory: memory ?? false,
       past: this.#options.past?.(id) ?? null,
-      // Who joined is not in its own PEERS.
+      // A node that joined later is not listed in its own PEERS.
       about: { release: 'simulated', address: this.voters.includes(nodeId) ? addressOf(nodeId) : peerPort },
       onEvent: (target, event) => {
         const time = (this.clock.now() * 1000) | 0;
@@ -333,7 +333,7 @@ export class SimulatedCluster {
         watch?.event?.(id, target, event);
       },
       failed: (reason) => {
-        if (!process.alive) return; // Its last breath.
+        if (!process.alive) return; // Ignore errors from a process that was already killed.
         this.failures.push({ node: id, reason });
         this.#end(id, 'failure', false);
       },
@@ -353,7 +353,7 @@ export class SimulatedCluster {
             }
           },
         },
-        // The disk of a process: what it says is heard when the process runs.
+        // Disk callbacks go through the process, so they are held back while it is paused.
         disk: memory ? logInMemory(real, heardBy(process, this.#memory(id, machine))) : real,
         links: this.network.linksFor(nodeId, process, id, peers),
         log: {
@@ -394,7 +394,7 @@ export class SimulatedCluster {
     this.invariants.began(id);
   }
 
-  /** What a process keeps in memory: nobody finds it again. */
+  /** A disk for a log that is kept in memory. Its contents are lost when the process ends. */
   #memory(id: NodeId, machine: Machine): Disk {
     const instantly = [0, 0] as const;
     const times = { readMs: instantly, writeMs: instantly, createMs: instantly };
@@ -410,7 +410,7 @@ export class SimulatedCluster {
   kill(id: NodeId): void {
     this.#end(id, 'kill', false);
   }
-  /** Power cut of one machine: un-fsynced sectors are lost, and peers hear nothing. */
+  /** Cuts the power of one machine. Unsynced sectors may be lost, and by default peers see no reset. */
   crash(id: NodeId, { silent = true } = {}): void {
     this.#end(id, 'power', silent);
   }
@@ -423,7 +423,7 @@ export class SimulatedCluster {
     machine.node = null;
     this.#options.watch?.ended?.(id, how);
   }
-  /** SIGTERM: the node leaves, and its process ends when it says so. */
+  /** SIGTERM: the node shuts down gracefully, and its process ends once the node reports that it has stopped. */
   stop(id: NodeId): void {
     const machine = this.#machine(id);
     const { process, node } = machine;
@@ -435,7 +435,7 @@ export class SimulatedCluster {
       if (node?.root.getSnapshot().status === 'active') node.root.send({ type: 'node.stop', stopped });
     });
   }
-  /** At the next passage of this point, or the n-th from now, power is cut. */
+  /** Cuts the power the next time, or the n-th time from now, that the node reaches this failpoint. */
   doom(id: NodeId, at: FailpointName, passage = 1): void {
     this.#machine(id).doomed.set(at, passage);
   }
@@ -448,11 +448,11 @@ export class SimulatedCluster {
   resume(id: NodeId): void {
     this.network.resume(id);
   }
-  /** The wall clock of one machine jumps; it may serve for nothing but the time that messages show. */
+  /** Makes one machine's wall clock jump. This must affect nothing except the timestamps on messages. */
   jumpWall(id: NodeId, ms: number): void {
     this.#machine(id).wallSkewMs += ms;
   }
-  /** It was told to stop, and has not ended. */
+  /** Whether the node was asked to stop and is still running. */
   isStopping(id: NodeId): boolean {
     const { node, stopping } = this.#machine(id);
     return node !== null && stopping === node;
@@ -460,11 +460,11 @@ export class SimulatedCluster {
   isPaused(id: NodeId): boolean {
     return this.#machine(id).process.paused;
   }
-  /** Whether there is anybody at the desk: it has read its log, and is not closing. */
+  /** Whether the node accepts requests: it has recovered its log and is not shutting down. */
   serves(id: NodeId): boolean {
     return this.#machine(id).node?.root.system.get('ingress') !== undefined;
   }
-  /** What each slot of its identity says on the platter. */
+  /** The contents of each identity slot on the node's platter. */
   slots(id: NodeId): PlatterAudit['slots'] {
     return this.#machine(id).audit.slots;
   }
@@ -490,7 +490,7 @@ export class SimulatedCluster {
   run(ms: number): void {
     this.clock.runUntil(this.clock.now() + ms);
   }
-  /** Runs until it holds, at most `ms`; says whether it did. */
+  /** Runs until the condition holds, for at most `ms`. Returns whether it holds. */
   runUntil(holds: () => boolean, ms = 10_000): boolean {
     const end = this.clock.now() + ms;
     while (!holds()) {
@@ -501,7 +501,7 @@ export class SimulatedCluster {
 
   // ------------------------------------------------------------------------------------------------------- clients
 
-  /** Something reaches a node from outside: a paused one hears it when it runs again. */
+  /** Sends an event to a node from outside. A paused node receives it when it resumes. */
   ask<Name extends keyof Mailboxes>(id: NodeId, name: Name, event: Mailboxes[Name]): void {
     const { root } = this.node(id);
     this.#machine(id).process.deliver(() => tell({ self: root, system: root.system }, name, event));
@@ -520,7 +520,9 @@ export class SimulatedCluster {
     this.ask(id, 'sessions', { type: 'read.requested', request: { timeoutMs: 10_000, ...request }, settle: done });
   }
 
-  /** The one that leads by its own word and has its barrier committed; of several the newest. */
+  /**
+   * The node that considers itself leader and has committed its barrier. If there are several, the one with the highest epoch.
+   */
   get leader(): NodeId | null {
     let best: { id: NodeId; epoch: number } | null = null;
     for (const [id, { node, nodeId }] of this.#machines) {
@@ -542,7 +544,7 @@ export class SimulatedCluster {
       if (batch.nextId > (this.#history.at(-1)?.id ?? 0) + 1) this.#history.push(...messagesIn(batch));
   }
 
-  /** The committed messages of a node, as its clients would read them; before them those that were trimmed. */
+  /** A node's committed messages as its clients would read them, preceded by the messages that were trimmed. */
   messages(id: NodeId): readonly ShownMessage[] {
     const { facade } = this.node(id);
     const before = facade.idsAfter(0).first - 1;
@@ -565,7 +567,7 @@ export class SimulatedCluster {
     return found;
   }
 
-  /** The log so far, for a failed test. */
+  /** The last log lines of all nodes, for diagnosing a failed test. */
   story(last = 60): string {
     return this.lines
       .slice(-last)

@@ -1,20 +1,20 @@
 /**
- * One connection of the simulated network: two pipes, one each way, and an end at each host.
+ * One connection in the simulated network: a pipe in each direction, and an end at each host.
  *
  *   dialler --open--> listener      (refused: --end-->)
- *   dialler <-accepted-- listener   then frames both ways, then one `end`; whatever comes behind it is lost
+ *   dialler <-accepted-- listener   then frames both ways, then one `end`; anything sent after that is lost
  *
- * A1. A pipe is ordered and loses nothing but a tail: what arrives is a prefix of what was sent.
- * A2. A pipe delivers only while its wire is passable; what is held comes in order afterwards, as TCP resends it.
- * A3. An end reports `closed` once, and nothing after it. A dead process hears nothing.
- * A4. A segment that reaches a host on which the connection's end is dead is answered by a reset, as a kernel does.
+ * - A pipe preserves order and can only lose a tail: what arrives is a prefix of what was sent.
+ * - A pipe delivers only while its wire is passable. Held segments arrive in order afterwards, as with TCP retransmission.
+ * - An end reports `closed` once, and nothing after that. A dead process receives nothing.
+ * - If a segment reaches a host whose end of the connection is dead, the host replies with a reset, as a kernel does.
  */
 import type { Caller, Clock, CloseReason, Connection, ConnectionHandlers } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { SeededDice } from './dice.ts';
 import type { SimulatedProcess } from './simulatedProcess.ts';
 
-/** The way from one host to another; all connections between them share it. */
+/** The one-way path from one host to another. All connections between the two share it. */
 export interface Wire {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -23,9 +23,9 @@ export interface Wire {
   jitterMs: number;
   bytesPerSecond: number;
   cut: boolean;
-  /** Nothing arrives before this. */
+  /** Nothing arrives before this time. */
   stalledUntil: number;
-  /** When the last byte that was handed over will have left. */
+  /** The time at which the last queued byte will have been sent. */
   freeAt: number;
   readonly pipes: Set<Pipe>;
   passable(): boolean;
@@ -34,13 +34,13 @@ export interface Wire {
 export type Segment =
   | { readonly kind: 'open' }
   | { readonly kind: 'accepted' }
-  /** The copy is what arrives: two nodes share no memory. */
+  /** The receiver gets the copy, because nodes do not share memory. */
   | { readonly kind: 'frame'; readonly frame: Buffer; readonly copy: Buffer }
   | { readonly kind: 'end'; readonly reason: string };
 
 interface InFlight {
   readonly segment: Segment;
-  /** Not before; and not before what was sent earlier (A1). */
+  /** The earliest arrival time. A segment also never overtakes one that was sent before it. */
   readonly arrivesAt: number;
 }
 
@@ -54,7 +54,7 @@ export class Pipe {
   #timer: unknown;
   #notBefore = 0;
   #ended = false;
-  /** Bytes handed over that the receiving process has not taken. */
+  /** Bytes that were sent but that the receiving process has not read yet. */
   waitingBytes = 0;
 
   constructor(world: Clock, wire: Wire, arrive: (segment: Segment) => void) {
@@ -76,7 +76,7 @@ export class Pipe {
     if (this.#inFlight.length === 1) this.#arm();
   }
 
-  /** Bytes of the frame in front that have come while the rest is on its way. */
+  /** How many bytes of the first in-flight frame have already arrived. */
   get partBytes(): number {
     const head = this.#inFlight[0];
     if (!head || !this.#wire.passable()) return 0;
@@ -85,10 +85,10 @@ export class Pipe {
     return missing > 0 && missing < bytes ? Math.floor(bytes - missing) : 0;
   }
 
-  /** Of what is in flight a prefix of random length still arrives; the rest is lost. */
+  /** Keeps a random prefix of the segments in flight and drops the rest. */
   loseTail(): void {
     this.#inFlight.length = this.#wire.dice.int(this.#inFlight.length + 1);
-    this.#ended = this.#inFlight.at(-1)?.segment.kind === 'end'; // The end of an earlier reset may be lost with the rest.
+    this.#ended = this.#inFlight.at(-1)?.segment.kind === 'end'; // The `end` of an earlier reset may be dropped too.
     if (this.#inFlight.length === 0) this.#disarm();
   }
 
@@ -98,13 +98,13 @@ export class Pipe {
     this.#arm();
   }
 
-  /** Everything that is on its way arrives until `time`. */
+  /** Makes everything in flight arrive no later than `time`. */
   hasten(time: number): void {
     this.#inFlight = this.#inFlight.map((one) => (one.arrivesAt > time ? { ...one, arrivesAt: time } : one));
     this.#arm();
   }
 
-  /** The wire is passable again: what was held is sent anew. */
+  /** Retransmits the held segments once the wire is passable again. */
   resend(): void {
     this.hold(this.#world.now() + this.#wire.latencyMs);
   }
@@ -124,7 +124,7 @@ export class Pipe {
 
   #land(): void {
     this.#timer = undefined;
-    if (!this.#wire.passable()) return; // A2: waits for `resend`.
+    if (!this.#wire.passable()) return; // The segment is held until `resend`.
     if (this.#wire.stalledUntil > this.#world.now()) {
       this.#arm();
       return;
@@ -141,17 +141,17 @@ export interface EndOptions {
   readonly self: NodeId;
   readonly peer: NodeId;
   readonly process: SimulatedProcess;
-  /** Of an end that was called. */
+  /** Set on the end that accepted the connection. */
   readonly caller?: Caller;
-  /** Of one that dialled. */
+  /** Set on the end that dialled. */
   readonly address?: string;
   readonly out: Pipe;
   readonly in: Pipe;
   readonly windowBytes: number;
   readonly maxFrameBytes: number;
-  /** The greeting is through on this side; gives the handlers. */
+  /** Called when the handshake has completed on this side. Returns the handlers. */
   readonly opened: (connection: Connection) => ConnectionHandlers;
-  /** The dialler's handlers hear of a failure before the opening too. */
+  /** The dialler's handlers, which are also notified of a failure before the connection opens. */
   readonly handlers?: ConnectionHandlers;
   readonly onFrame: (frame: Buffer) => void;
   readonly onSend: (frame: Buffer) => void;
@@ -170,7 +170,7 @@ export class End implements Connection {
   #state: 'opening' | 'open' | 'closed' = 'opening';
   #takenBytes = 0;
   #receivedBytesMax = 0;
-  /** The connection is unknown to this host: what comes is answered with a reset, or nobody hears of it. */
+  /** Whether this host has forgotten the connection. If so, it either answers segments with a reset or silently drops them. */
   #forgotten: 'no' | 'answers' | 'swallows' = 'no';
 
   constructor(options: EndOptions) {
@@ -191,7 +191,7 @@ export class End implements Connection {
     return this.#state === 'closed';
   }
 
-  /** What exceeds the buffers of both kernels waits in the sending process. */
+  /** Bytes that do not fit into the kernel buffers of both hosts wait in the sending process. */
   get bufferedBytes(): number {
     return this.#state === 'open' ? Math.max(0, this.#options.out.waitingBytes - this.#options.windowBytes) : 0;
   }
@@ -216,17 +216,17 @@ export class End implements Connection {
     if (this.#state === 'closed' || !this.process.alive) return;
     this.#state = 'closed';
     this.#options.out.push({ kind: 'end', reason });
-    this.process.clock.setTimeout(() => this.#report({ byThisSide: true, reason }), 0); // P2
+    this.process.clock.setTimeout(() => this.#report({ byThisSide: true, reason }), 0); // Ports never call back synchronously.
   }
 
-  /** The process died: the kernel resets the connection, or (silent: power cut) nobody does. */
+  /** Called when the process dies. The kernel resets the connection, unless `silent` is set (a power cut). */
   die(silent: boolean): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.breakOff(silent ? undefined : 'connection reset by peer');
   }
 
-  /** This side's connection is gone, and the other side does not know (half open). */
+  /** Drops this side of the connection without notifying the other side (a half-open connection). */
   forget(swallows: boolean): void {
     if (this.#state === 'closed' || !this.process.alive) return;
     this.#state = 'closed';
@@ -235,27 +235,27 @@ export class End implements Connection {
     this.process.deliver(() => this.#report({ byThisSide: false, reason: 'connection timed out' }));
   }
 
-  /** Loses a random tail of what this side has in flight; the other side hears the reason, if there is one. */
+  /** Drops a random tail of what this side has in flight. If a reason is given, the other side sees a close with that reason. */
   breakOff(reason: string | undefined): void {
     this.#options.out.loseTail();
     if (reason !== undefined) this.#options.out.push({ kind: 'end', reason });
   }
 
-  /** A segment has reached this host. */
+  /** Called when a segment reaches this host. */
   arrive(segment: Segment): void {
     if (this.#forgotten === 'swallows') return;
     if (this.process.alive && this.#forgotten === 'no') this.process.deliver(() => this.#take(segment));
-    else if (segment.kind !== 'end') this.#options.out.push({ kind: 'end', reason: 'connection reset by peer' }); // A4
+    else if (segment.kind !== 'end') this.#options.out.push({ kind: 'end', reason: 'connection reset by peer' });
   }
 
   #take(segment: Segment): void {
     this.#options.in.waitingBytes -= bytesOf(segment);
     this.#takenBytes += bytesOf(segment);
-    if (this.#state === 'closed') return; // A3
+    if (this.#state === 'closed') return; // Nothing is reported after `closed`.
     switch (segment.kind) {
       case 'open':
         this.#state = 'open';
-        this.#options.out.push({ kind: 'accepted' }); // Before any frame that `opened` may send.
+        this.#options.out.push({ kind: 'accepted' }); // This must precede any frame that `opened` sends.
         this.#handlers = this.#options.opened(this);
         return;
       case 'accepted':
@@ -269,7 +269,7 @@ export class End implements Connection {
         return;
       case 'end':
         this.#state = 'closed';
-        this.#options.out.push({ kind: 'end', reason: 'closed by the other side' }); // So that the other pipe ends too.
+        this.#options.out.push({ kind: 'end', reason: 'closed by the other side' }); // This ends the other pipe too.
         this.#report({ byThisSide: false, reason: segment.reason });
     }
   }

@@ -7,7 +7,7 @@ import { type NetworkOptions, SimulatedNetwork } from './simulatedNetwork.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
 import { VirtualClock } from './virtualClock.ts';
 
-/** A network of some nodes that write down, with the time, whatever happens to them. */
+/** A network whose nodes log everything that happens to them, with timestamps. */
 function aNetwork(options: Partial<NetworkOptions> = {}, seed: string | number = 1) {
   const clock = new VirtualClock();
   const network = new SimulatedNetwork({ clock, dice: new SeededDice(seed), latencyMs: 10, jitterMs: 0, ...options });
@@ -30,7 +30,7 @@ function aNetwork(options: Partial<NetworkOptions> = {}, seed: string | number =
     });
     return { links, accepted };
   };
-  /** Dials and waits for the opening. */
+  /** Dials and waits until the connection is open. */
   const open = (links: Links, self: NodeId, peer: NodeId): Connection => {
     let opened: Connection | undefined;
     links.dial(peer, { ...handlers(self), opened: (connection) => (opened = connection) });
@@ -45,7 +45,7 @@ function aNetwork(options: Partial<NetworkOptions> = {}, seed: string | number =
 const text = (value: string | number): Buffer => Buffer.from(String(value));
 const Network = suite('simulated network');
 
-Network('opens after one round trip and carries frames in one latency', () => {
+Network('opens a connection in one round trip and delivers frames after one latency', () => {
   const { clock, boot, open, taken } = aNetwork();
   boot(1);
   const { links } = boot(2);
@@ -70,7 +70,7 @@ Network('holds everything during a cut and delivers it in order once healed', ()
   assert.equal(taken(), ['1110 1 got a', '1110 1 got b']);
 });
 
-Network('heals one way alone, when asked to', () => {
+Network('can heal just one direction', () => {
   const { clock, network, boot, open, taken } = aNetwork();
   const { accepted } = boot(1);
   const connection = open(boot(2).links, 2, 1);
@@ -85,7 +85,7 @@ Network('heals one way alone, when asked to', () => {
   assert.equal(taken(), ['1110 1 got there']);
 });
 
-Network('isolates and partitions', () => {
+Network('isolates a node and partitions the network', () => {
   const { clock, network, boot, open, taken } = aNetwork();
   const { accepted } = boot(1);
   const two = boot(2).links;
@@ -109,7 +109,7 @@ Network('isolates and partitions', () => {
   assert.is(reached(), '12');
 });
 
-Network('says nothing to the peers of a node that lost power, until it runs again', () => {
+Network('does not notify the peers of a node that lost power until it restarts', () => {
   const { clock, network, boot, open, taken } = aNetwork();
   boot(1);
   const connection = open(boot(2).links, 2, 1);
@@ -134,7 +134,7 @@ Network('resets the connections of a node that crashed, one latency later', () =
   assert.equal(taken(), ['110 2 closed: connection reset by peer']);
 });
 
-Network('loses a tail, never a part in the middle, when a connection breaks', () => {
+Network('loses only a tail of the frames when a connection breaks', () => {
   const lengths = new Set<number>();
   for (let seed = 0; seed < 50; seed++) {
     const { clock, network, boot, open, taken } = aNetwork({}, seed);
@@ -152,7 +152,7 @@ Network('loses a tail, never a part in the middle, when a connection breaks', ()
   assert.is(lengths.size, 6);
 });
 
-Network('tells both sides of a broken connection, once each', () => {
+Network('reports a broken connection once to each side', () => {
   const { clock, network, boot, open, taken } = aNetwork();
   boot(1);
   open(boot(2).links, 2, 1);
@@ -174,7 +174,7 @@ Network('delivers stranded frames of an old connection after those of a newer on
   assert.equal(taken(), ['100 2 closed itself: replaced', '210 1 got new', '600 1 got old', '600 1 closed: replaced']);
 });
 
-Network('stalls a wire for a time', () => {
+Network('stalls a wire for a given time', () => {
   const { clock, network, boot, open, taken } = aNetwork();
   boot(1);
   const connection = open(boot(2).links, 2, 1);
@@ -185,7 +185,7 @@ Network('stalls a wire for a time', () => {
   assert.equal(taken(), ['300 1 got under way', '300 1 got after']);
 });
 
-Network('lets bufferedBytes grow on a slow wire, and shrink as the peer takes the bytes', () => {
+Network('grows bufferedBytes on a slow wire and shrinks it as the peer reads', () => {
   const { clock, network, boot, open } = aNetwork({ windowBytes: 1_000 });
   boot(1);
   const connection = open(boot(2).links, 2, 1);
@@ -198,7 +198,7 @@ Network('lets bufferedBytes grow on a slow wire, and shrink as the peer takes th
   assert.is(connection.bufferedBytes, 0);
 });
 
-Network('holds everything for a paused node, its own timers too, and fills the buffers of who sends to it', () => {
+Network('holds the frames and timers of a paused node, and fills the buffers of its senders', () => {
   const { clock, network, boot, open, taken, processes, log } = aNetwork({ windowBytes: 0 });
   boot(1);
   const connection = open(boot(2).links, 2, 1);
@@ -214,7 +214,7 @@ Network('holds everything for a paused node, its own timers too, and fills the b
   assert.is(connection.bufferedBytes, 0);
 });
 
-Network('gives up a dial of a node that does not answer, and never opens it later', () => {
+Network('times out a dial to an unresponsive node, and never opens it later', () => {
   const { clock, network, boot, taken } = aNetwork({ greetingDeadlineMs: 300 });
   boot(1);
   const { links } = boot(2);

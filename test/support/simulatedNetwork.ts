@@ -1,18 +1,21 @@
 /**
- * SimulatedNetwork: all hosts and wires of a test, in one process, over virtual time and seeded dice.
+ * SimulatedNetwork: all the hosts and wires of a test in one process, with virtual time and seeded randomness.
  *
- * Behaves as authenticated WebSockets over TCP do (`Links` in ports.ts). Inside one connection nothing is lost but a tail,
- * nothing is doubled, nothing overtakes; across connections everything may happen: frames of an old connection arrive
- * after a newer one was opened, and what a node sends again arrives twice.
+ * It behaves like authenticated WebSockets over TCP (`Links` in ports.ts). Within one connection, only a tail can be lost, and
+ * nothing is duplicated or reordered. Across connections anything can happen: frames from an old connection can arrive after a
+ * newer one was opened, and a frame that a node resends can arrive twice.
  *
- *   cut       nothing arrives, connections stay open; healed, what was held arrives in order
- *   stall     as a cut that ends by itself           strand    holds open connections only, newer ones pass
- *   reset     connections end, with part of what was in flight      shape     latency, jitter, bandwidth
- *   forget    one side's connections end, the other side is not told (a half-open connection)
- *   pause     SIGSTOP: the process stands still, its host answers   crash     with a reset, or silent (power cut)
+ *   cut       nothing arrives, but connections stay open; after healing, the held frames arrive in order
+ *   stall     a cut that heals by itself
+ *   strand    holds only the connections that are open now; newer ones work
+ *   reset     closes connections and loses part of what was in flight
+ *   shape     sets latency, jitter and bandwidth
+ *   forget    closes one side of the connections without notifying the other (half-open)
+ *   pause     SIGSTOP: the process stops running, but its host still responds
+ *   crash     kills the process, with a reset or silently (power cut)
  *
- * A1. Deterministic: the same seed and the same calls give the same run. Each wire has dice of its own.
- * A2. Faults change when and whether frames arrive, never what they hold; a frame changed by its sender after `send` throws.
+ * - Runs are deterministic: the same seed and the same calls give the same run. Each wire has its own random source.
+ * - Faults change when and whether frames arrive, but never their content. Modifying a frame after `send` causes an error.
  */
 
 import type { Clock, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
@@ -21,14 +24,14 @@ import type { SeededDice } from './dice.ts';
 import { End, Pipe, type Wire } from './simulatedConnection.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
 
-/** Where others reach a host; it knows its port. */
+/** The port part of every host's address. A host knows its own port, but not its own name. */
 export const peerPort = ':1';
 const hostName = (host: NodeId): string => `machine ${host}`;
 export const addressOf = (host: NodeId): string => hostName(host) + peerPort;
 
 export interface WireShape {
   readonly latencyMs?: number;
-  /** Added to the latency: evenly distributed in [0, jitterMs). Never reorders inside a connection. */
+  /** Extra latency, uniformly distributed in [0, jitterMs). It never reorders frames within a connection. */
   readonly jitterMs?: number;
   readonly bytesPerSecond?: number;
 }
@@ -36,20 +39,20 @@ export interface WireShape {
 export interface NetworkOptions extends WireShape {
   readonly clock: Clock;
   readonly dice: SeededDice;
-  /** What the two kernels of a connection hold before `bufferedBytes` begins to grow. */
+  /** How many bytes the kernels at both ends buffer before `bufferedBytes` starts to grow. */
   readonly windowBytes?: number;
   readonly greetingDeadlineMs?: number;
   readonly maxFrameBytes?: number;
-  /** Sees each frame as it is taken by its receiver. */
+  /** Called for each frame when its receiver reads it. */
   readonly onFrame?: (from: NodeId, to: NodeId, frame: Buffer) => void;
-  /** Sees each frame as its sender hands it over on an open connection. */
+  /** Called for each frame that is sent on an open connection. */
   readonly onSend?: (from: NodeId, to: NodeId, frame: Buffer) => void;
 }
 
 interface Host {
   process: SimulatedProcess | undefined;
   accept: ((connection: Connection) => ConnectionHandlers) | undefined;
-  /** Without power: swallows everything. */
+  /** Whether the host has lost power. If so, nothing reaches it. */
   down: boolean;
   isolated: boolean;
 }
@@ -76,9 +79,9 @@ export class SimulatedNetwork {
   }
 
   /**
-   * The links of a new incarnation of node `id`. The one before must have crashed. `at`: the host where it runs, if that is not
-   * where its peers look for it: a host is a number as well, and nobody dials any but those of nodes. `peers`: whose addresses it
-   * knows by itself; all by default.
+   * Returns the links for a new process of node `id`. The previous process must have crashed. `at` is the host that it runs on,
+   * if that is not where its peers look for it. Hosts are numbered like nodes, and only hosts with a node's number are dialled.
+   * `peers` lists the nodes whose addresses it is configured with (default: all).
    */
   linksFor(id: NodeId, process = new SimulatedProcess(this.#options.clock), at = id, peers?: readonly NodeId[]): Links {
     const host = this.#host(at);
@@ -93,13 +96,13 @@ export class SimulatedNetwork {
         if (!peers || peers.includes(peer) || told === addressOf(peer)) this.#dial(id, at, peer, process, handlers);
         else {
           const reason = told === '' ? `the address of node ${peer} is not known` : `nobody is at ${told}`;
-          process.clock.setTimeout(() => handlers.closed({ byThisSide: true, reason }), 0); // P2
+          process.clock.setTimeout(() => handlers.closed({ byThisSide: true, reason }), 0); // Ports call back asynchronously.
         }
       },
     };
   }
 
-  /** What was handed over before goes on with the new bandwidth, where that is the faster way. */
+  /** Changes a wire's properties. Data that is already queued uses the new bandwidth if that makes it arrive sooner. */
   shape(from: NodeId, to: NodeId, shape: WireShape): void {
     const wire = this.#wire(from, to);
     const now = this.#options.clock.now();
@@ -129,7 +132,7 @@ export class SimulatedNetwork {
     this.#host(id).isolated = true;
   }
 
-  /** Ends the cuts and stalls between two nodes; without arguments those of all nodes, isolation too. */
+  /** Clears the cuts and stalls between two nodes. Without arguments, clears them for all nodes and also ends isolation. */
   heal(a?: NodeId, b?: NodeId, { oneWay = false } = {}): void {
     this.#unblock(() => {
       for (const wire of this.#wires.values()) {
@@ -141,17 +144,17 @@ export class SimulatedNetwork {
     });
   }
 
-  /** For `ms` nothing arrives from `from` at `to`; then all of it does. */
+  /** Holds the traffic from `from` to `to` for `ms`, then delivers all of it. */
   stall(from: NodeId, to: NodeId, ms: number): void {
     this.#wire(from, to).stalledUntil = this.#options.clock.now() + ms;
   }
 
-  /** What the connections open now carry from `from` to `to` arrives only after `ms`; newer connections pass. */
+  /** Holds the traffic from `from` to `to` for `ms`, but only on connections that are open now. Newer connections work. */
   strand(from: NodeId, to: NodeId, ms: number): void {
     for (const pipe of this.#wire(from, to).pipes) pipe.hold(this.#options.clock.now() + ms);
   }
 
-  /** Ends all connections between two nodes from outside. Each side hears it when its wire is passable. */
+  /** Resets all connections between two nodes. Each side sees the reset once its wire is passable. */
   reset(a: NodeId, b: NodeId): void {
     for (const end of this.#ends) {
       const { self, peer } = end;
@@ -160,14 +163,14 @@ export class SimulatedNetwork {
   }
 
   /**
-   * The connections of `id` with `other` are lost on its side alone: it hears a reset, the other side nothing. Swallowing:
-   * not even when it sends again (a gateway that forgot the connection); else the host answers that with a reset.
+   * Drops the connections between `id` and `other` on the side of `id` only. `id` sees them close, and `other` sees nothing. When
+   * `other` sends again, the host answers with a reset, unless `swallows` is set (like a gateway that forgot the connection).
    */
   forget(id: NodeId, other: NodeId, { swallows = false } = {}): void {
     for (const end of this.#ends) if (end.self === id && end.peer === other) end.forget(swallows);
   }
 
-  /** Ends a node's incarnation; its ports are dead (P3). Silent: its peers hear nothing until it runs again. */
+  /** Kills a node's process, so its ports never call back again. If `silent`, its peers notice nothing until it restarts. */
   crash(id: NodeId, { silent = false } = {}): void {
     const host = this.#host(id);
     host.down = silent;
@@ -225,7 +228,7 @@ export class SimulatedNetwork {
     }, greetingDeadlineMs);
   }
 
-  /** The listening host's end of a connection, or a refusal. */
+  /** Creates the listening host's end of a connection, or refuses the connection. */
   #answer(id: NodeId, from: NodeId, to: NodeId, dialler: SimulatedProcess, there: Pipe, back: Pipe): End | undefined {
     const { process, accept } = this.#host(to);
     const refuse = (reason: string): undefined => void back.push({ kind: 'end', reason });
@@ -285,7 +288,7 @@ export class SimulatedNetwork {
     return wire;
   }
 
-  /** Makes a change; what was held by a wire that it makes passable is then sent again. */
+  /** Applies a change, then retransmits what was held on any wire that has become passable. */
   #unblock(change: () => void): void {
     const now = this.#options.clock.now();
     const blocked = [...this.#wires.values()].filter((wire) => !wire.passable() || wire.stalledUntil > now);

@@ -1,20 +1,21 @@
 /**
- * SimulatedProcess: one life of a simulated node, between its start and its crash. Holds what the operating system does to
- * a process: it may be paused (SIGSTOP, a long GC, a moved VM) and killed. Its `clock` is the node's Clock port; the
- * network and the disk of the simulation reach the node through `deliver`.
+ * SimulatedProcess: one run of a simulated node, from its start to its crash. It models what the operating system can do to a
+ * process: pause it (SIGSTOP, a long GC, a VM migration) or kill it. Its `clock` is the node's Clock port, and the simulated
+ * network and disk reach the node through `deliver`.
  *
- * A1. While paused, nothing of the node runs. At resume come first the timers that are overdue, in due order, and then what
- *     was delivered meanwhile, in its order: the order in which libuv looks, and the worst one for R20.
- * A2. After `kill` nothing of the node ever runs again (P3).
- * A3. The node's clock runs at its own rate and from its own start, and never goes back. When a timer fires, `now()` is
- *     at least its due time, whatever the rounding.
+ * - While the process is paused, none of the node's code runs. On resume, overdue timers fire first, in due order, followed by
+ *   the held deliveries in their order. This is libuv's order, and the worst case for R20 (read the sockets before suspecting a
+ *   peer).
+ * - After `kill`, none of the node's code ever runs again.
+ * - The node's clock has its own rate and start time, and never goes back. When a timer fires, `now()` is at least its due time,
+ *   regardless of rounding.
  */
 import type { Clock, Disk, DiskCallback, DiskFile } from '../../actors/ports.ts';
 
 export interface ProcessOptions {
-  /** How fast this node's clock runs; 1.001 = a millisecond a second too fast. Default 1. */
+  /** The rate of this node's clock: 1.001 gains one millisecond per second. Default: 1. */
   readonly rate?: number;
-  /** What this node's clock shows at its start. Default: what the world's clock shows. */
+  /** The initial reading of this node's clock. Default: the current time of the world's clock. */
   readonly startsAt?: number;
 }
 
@@ -28,13 +29,13 @@ interface NodeTimer {
 let processes = 0;
 
 export class SimulatedProcess {
-  /** Of this life, and of no other. */
+  /** A name that is unique to this process. */
   readonly name = `process ${++processes}`;
   readonly clock: Clock;
   readonly #world: Clock;
   readonly #overdue: NodeTimer[] = [];
   readonly #delivered: (() => void)[] = [];
-  /** The latest time that this node's clock has shown. */
+  /** The latest time that this node's clock has returned. */
   #shown: number;
   #paused = false;
   #alive = true;
@@ -60,7 +61,7 @@ export class SimulatedProcess {
       clearTimeout: (id) => {
         const timer = id as NodeTimer | null | undefined;
         if (!timer) return;
-        timer.cleared = true; // It may be overdue already, and held.
+        timer.cleared = true; // It may already be in the overdue queue.
         world.clearTimeout(timer.outer);
       },
     };
@@ -88,11 +89,13 @@ export class SimulatedProcess {
     this.#delivered.length = 0;
   }
 
-  /** Something reaches the process from outside: at once when it runs, at resume when it is paused, never when killed. */
+  /**
+   * Runs a callback from outside: immediately if the process is running, on resume if it is paused, and never if it was killed.
+   */
   deliver(callback: () => void): void {
     if (!this.#alive) return;
     if (this.#paused || this.#delivered.length > 0)
-      this.#delivered.push(callback); // Behind what waits: keeps the order.
+      this.#delivered.push(callback); // Queue it after the waiting ones to preserve the order.
     else callback();
   }
 
@@ -103,11 +106,11 @@ export class SimulatedProcess {
   }
 
   #run(timer: NodeTimer): void {
-    this.#shown = Math.max(this.#shown, timer.dueAt); // A3
+    this.#shown = Math.max(this.#shown, timer.dueAt); // Rounding must not make the timer appear early.
     timer.callback();
   }
 
-  /** One step of the world for each held callback, so that a checker can look in between, and a pause can come. */
+  /** Runs each held callback in its own simulation step, so that checkers can run and another pause can happen in between. */
   #drainSoon(): void {
     if (this.#draining || this.#overdue.length + this.#delivered.length === 0) return;
     this.#draining = true;
@@ -125,7 +128,7 @@ export class SimulatedProcess {
   }
 }
 
-/** The disk as a process hears it: a paused one hears nothing until it runs again. */
+/** Wraps a disk so that its callbacks go through the process. A paused process receives them when it resumes. */
 export function heardBy(process: SimulatedProcess, disk: Disk): Disk {
   const soon =
     <T>(done: DiskCallback<T>): DiskCallback<T> =>

@@ -1,10 +1,10 @@
-/** What binds a node as soon as it has said it: read from the frames that leave it, not from what it believes. */
+/** Extracts the commitments that a node makes from the frames that it sends, rather than from its internal state. */
 import type { Epoch, Index } from '../../actors/protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../../actors/protocol/frameCodec.ts';
 import type { Speech } from './invariants.ts';
 
 const position = { epoch: 1, index: 1 };
-/** By the code that a frame begins with. */
+/** The frame kinds of interest, by their first byte (the frame code). */
 const speeches = new Map<number | undefined, Speech>(
   (
     [
@@ -15,10 +15,13 @@ const speeches = new Map<number | undefined, Speech>(
     ] as const
   ).map((frame) => [encodeFrame(frame, 0)[0], frame.kind]),
 );
-/** Where the epoch of each of them lies: behind the code, the checksum and the sender's Lamport time (frameCodec.ts). */
+/** The offset of the epoch in these frames: after the code, the checksum and the sender's Lamport time (frameCodec.ts). */
 const epochAt = 13;
 
-/** `match` is what an ACK vouches for; null for other frames, and for the ACK of a learner, which does not count. */
+/**
+ * `match` is the index that an ACK acknowledges. Returns null for other frame kinds, and for a learner's ACK, which does not
+ * count.
+ */
 export function speechIn(
   frame: Buffer,
 ): { readonly what: Speech; readonly epoch: Epoch; readonly match?: Index } | null {

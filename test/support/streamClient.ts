@@ -1,4 +1,4 @@
-/** Clients of append streams: a good one, and the bytes that bad ones send. */
+/** A well-behaved client for append streams, and helpers that build raw bytes for misbehaving ones. */
 import { randomFillSync } from 'node:crypto';
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
@@ -20,16 +20,16 @@ export interface StreamEnd {
   readonly code: number;
   readonly reason: string;
   readonly lines: readonly AnswerLine[];
-  /** The last line, where it is an error. */
+  /** The last line, if it is an error. */
   readonly failure: AnswerLine | undefined;
 }
 
 export class StreamClient {
   readonly socket: WebSocket;
   readonly lines: AnswerLine[] = [];
-  /** Frames of answers. */
+  /** The number of response frames received. */
   frames = 0;
-  /** The newest frame that is answered. */
+  /** The number of the newest frame that has been acknowledged. */
   answered = 0;
   isClosed = false;
   readonly closed: Promise<StreamEnd>;
@@ -63,7 +63,7 @@ export class StreamClient {
     for (const frame of frames) this.socket.send(frame);
     return this;
   }
-  /** Says that this was all; resolves when everything is answered. */
+  /** Ends the stream, and resolves once every frame has been answered. */
   finish(): Promise<StreamEnd> {
     this.socket.close();
     return this.closed;

@@ -1,4 +1,4 @@
-/** Clients of a cluster whose nodes are of several releases, and what must hold in the end. */
+/** Clients for a cluster whose nodes run different releases, and the checks to make at the end. */
 import * as assert from 'uvu/assert';
 import { isDone } from '../history/facts.ts';
 import type { Append, Event, Read } from '../history/history.ts';
@@ -7,15 +7,15 @@ import { startReading } from './readers.ts';
 import { type RealCluster, tell, untilTrue } from './realCluster.ts';
 
 export interface Clients {
-  /** Until every node that runs has done so many more writes of each kind, and shown as many linearizable reads. */
+  /** Waits until every running node has served `count` more writes of each kind and `count` more linearizable reads. */
   served(count: number): Promise<void>;
   stop(): Promise<readonly Event[]>;
 }
 
-/** Starts of nodes are most of these tests: clients leave them the processors. */
+/** These tests spend most of their time starting nodes, so the clients pause to leave them CPU time. */
 const thinkMs = 50;
 
-/** Some write once, some try again by key, some read. */
+/** Starts three kinds of client: writers that never retry, writers that retry with an idempotency key, and readers. */
 export function startClients({ targets, nodes }: RealCluster): Clients {
   const once = startLoad({ targets, connections: 9, name: 'once', thinkMs });
   const byKey = startLoad({ targets, connections: 9, name: 'key', retryByKey: true, thinkMs });
@@ -40,7 +40,10 @@ export function startClients({ targets, nodes }: RealCluster): Clients {
   };
 }
 
-/** A cluster whose first message an earlier release has written: only a person upgrades its log. All run this one in the end. */
+/**
+ * Has an earlier release write the cluster's first message, so that only an operator can upgrade the log format. Then restarts
+ * all nodes on the current build.
+ */
 export async function begunBy(release: string, cluster: RealCluster): Promise<void> {
   for (const next of [release, undefined]) {
     for (const node of cluster.nodes) node.release = next;
@@ -53,7 +56,7 @@ export async function begunBy(release: string, cluster: RealCluster): Promise<vo
   }
 }
 
-/** Nothing that was acknowledged is lost, doubled or moved, and every folder was whole whenever it was opened. */
+/** Asserts that no acknowledged write was lost, duplicated or moved, and that no start found a damaged log. */
 export async function allIsWell(cluster: RealCluster, events: readonly Event[], starts: number): Promise<void> {
   assert.equal(await cluster.faults(events), []);
   assert.is(await cluster.violations(), 0);

@@ -7,7 +7,7 @@ import { VirtualClock } from './virtualClock.ts';
 
 const Time = suite('virtual clock');
 
-Time('fires timers by due time, and those of one instant in the order of setting', () => {
+Time('fires timers by due time, and ties in the order they were set', () => {
   const clock = new VirtualClock();
   const fired: string[] = [];
   for (const [name, delayMs] of [
@@ -23,7 +23,7 @@ Time('fires timers by due time, and those of one instant in the order of setting
   assert.equal(fired, ['first', 'a', 'b', 'c', 'd']);
 });
 
-Time('agrees with a sorted list over many random settings and clearings', () => {
+Time('matches a sorted list when many timers are set and cleared at random', () => {
   const clock = new VirtualClock();
   const dice = new SeededDice('random settings');
   const fired: number[] = [];
@@ -45,7 +45,7 @@ Time('agrees with a sorted list over many random settings and clearings', () => 
   );
 });
 
-Time('shows a timer its own due time, and the end of the stretch afterwards', () => {
+Time('reads the due time inside a timer, and the target time afterwards', () => {
   const clock = new VirtualClock(100);
   const seen: number[] = [];
   clock.setTimeout(() => seen.push(clock.now()), 7.5);
@@ -55,7 +55,7 @@ Time('shows a timer its own due time, and the end of the stretch afterwards', ()
   assert.is(clock.now(), 200, 'time never goes back');
 });
 
-Time('fires timers that are set on the way', () => {
+Time('fires timers that are set while time advances', () => {
   const clock = new VirtualClock();
   const seen: number[] = [];
   const again = (): void => {
@@ -67,7 +67,7 @@ Time('fires timers that are set on the way', () => {
   assert.equal(seen, [50, 100, 150]);
 });
 
-Time('never fires a timer within the call that sets it, nor one that was cleared', () => {
+Time('never fires a timer synchronously or after it was cleared', () => {
   const clock = new VirtualClock();
   let fired = 0;
   const timer = clock.setTimeout(() => fired++, 0);
@@ -79,7 +79,7 @@ Time('never fires a timer within the call that sets it, nor one that was cleared
   assert.is(fired, 0);
 });
 
-Time('lets a timer clear another one of the same instant', () => {
+Time('lets a timer clear another one that is due at the same time', () => {
   const clock = new VirtualClock();
   const fired: string[] = [];
   clock.setTimeout(() => clock.clearTimeout(second), 5);
@@ -102,13 +102,13 @@ Time('stays usable after a callback threw', () => {
   assert.is(clock.pending, 0);
 });
 
-Time('refuses a delay that is no number', () => {
+Time('rejects a delay that is not a finite number', () => {
   const clock = new VirtualClock();
   assert.throws(() => clock.setTimeout(() => {}, Number.NaN), /finite delay/);
   assert.throws(() => clock.setTimeout(() => {}, Number.POSITIVE_INFINITY), /finite delay/);
 });
 
-Time('notices timers of no delay that set one another for ever', () => {
+Time('detects an endless loop of zero-delay timers', () => {
   const clock = new VirtualClock();
   const again = (): unknown => clock.setTimeout(again, 0);
   again();
@@ -140,7 +140,7 @@ Time('sets, clears and fires a million timers without getting slow', () => {
   }
   clock.advance(1_000);
   assert.is(fired, 500_000);
-  // A second or two; hours if the time of each grew with their number.
+  // This takes a second or two. It would take hours if each operation were linear in the number of timers.
   assert.ok(Number(process.hrtime.bigint() - started) < 60e9);
 });
 
@@ -148,7 +148,7 @@ Time.run();
 
 const Process = suite('simulated process');
 
-Process('runs overdue timers at resume, late, and what was delivered after them, in order', () => {
+Process('runs overdue timers on resume, then the held deliveries in order', () => {
   const world = new VirtualClock();
   const node = new SimulatedProcess(world);
   const seen: string[] = [];
@@ -164,7 +164,7 @@ Process('runs overdue timers at resume, late, and what was delivered after them,
   assert.equal(seen, ['timer at 100', 'frame 1', 'frame 2', 'frame 3']);
 });
 
-Process('holds the rest when it is paused again while it catches up', () => {
+Process('holds the remaining callbacks if it is paused again while catching up', () => {
   const world = new VirtualClock();
   const node = new SimulatedProcess(world);
   const seen: number[] = [];
@@ -182,7 +182,7 @@ Process('holds the rest when it is paused again while it catches up', () => {
   assert.equal(seen, [1, 2]);
 });
 
-Process('does not run an overdue timer that was cleared while it caught up', () => {
+Process('does not run an overdue timer that is cleared while catching up', () => {
   const world = new VirtualClock();
   const node = new SimulatedProcess(world);
   const seen: string[] = [];
@@ -207,7 +207,7 @@ Process('runs nothing after it was killed', () => {
   assert.is(ran, 0);
 });
 
-Process('keeps a clock that drifts, and never fires a timer before its time', () => {
+Process('has a drifting clock, and never fires a timer early', () => {
   const world = new VirtualClock(1_000);
   const node = new SimulatedProcess(world, { rate: 1.1, startsAt: 0 });
   const early: number[] = [];
@@ -224,9 +224,9 @@ Process('keeps a clock that drifts, and never fires a timer before its time', ()
 
 Process.run();
 
-const Luck = suite('seeded dice');
+const Luck = suite('seeded random source');
 
-Luck('repeats itself from the same seed, and differs between close seeds', () => {
+Luck('gives the same numbers for the same seed, and different ones for adjacent seeds', () => {
   const draw = (seed: number): number[] =>
     Array.from(
       { length: 5 },
@@ -239,7 +239,7 @@ Luck('repeats itself from the same seed, and differs between close seeds', () =>
   assert.not.equal(draw(7), draw(8));
 });
 
-Luck('gives a fork its own stream, whatever was drawn before', () => {
+Luck('gives a fork its own stream, regardless of earlier draws', () => {
   const a = new SeededDice(7);
   const b = new SeededDice(7);
   b.next();
@@ -247,7 +247,7 @@ Luck('gives a fork its own stream, whatever was drawn before', () => {
   assert.is.not(a.fork('net').next(), a.fork('disk').next());
 });
 
-Luck('spreads evenly over [0, 1)', () => {
+Luck('is uniformly distributed over [0, 1)', () => {
   const dice = new SeededDice('even');
   const buckets = new Array<number>(20).fill(0);
   for (let n = 0; n < 100_000; n++) {

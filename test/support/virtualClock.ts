@@ -1,13 +1,13 @@
 /**
  * VirtualClock: time that moves only when a test moves it, jumping from one due timer to the next.
  *
- * One such clock drives a whole simulated world; XState takes it as its clock. (XState's own SimulatedClock sorts all
- * timers on every step and jumps over nested ones.)
+ * One such clock drives a whole simulation, and XState uses it as its clock. (XState's own SimulatedClock sorts all timers on
+ * every step and skips nested ones.)
  *
- * A1. Timers fire in the order of (due time, order of setting): the same calls give the same run.
- * A2. While a timer's callback runs, `now()` is exactly its due time. Time never goes back.
- * A3. A callback never runs inside the `setTimeout` call that set it, and never after `clearTimeout`.
- * A4. A callback that throws is used up; the clock stays usable and the error reaches whoever moved the time.
+ * - Timers fire by due time, and ties in the order they were set, so the same calls give the same run.
+ * - While a timer's callback runs, `now()` is exactly its due time. Time never goes back.
+ * - A callback never runs inside the `setTimeout` call that set it, or after `clearTimeout`.
+ * - If a callback throws, its timer is consumed, the clock stays usable, and the error reaches the caller that advanced time.
  */
 import type { Clock } from '../../actors/ports.ts';
 
@@ -16,21 +16,21 @@ interface Timer {
   /** Breaks ties: first set, first fired. */
   readonly sequence: number;
   readonly callback: () => void;
-  /** Where it stands in the heap; -1 when it has fired or was cleared. */
+  /** The timer's position in the heap, or -1 once it has fired or been cleared. */
   place: number;
 }
 
-/** More timers than this at one instant mean that two of them call each other for ever. */
+/** If more timers than this fire at one instant, they must be scheduling each other in an endless loop. */
 const maxTimersAtOneInstant = 1_000_000;
 
 const isBefore = (a: Timer, b: Timer): boolean => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.sequence < b.sequence);
 
 export class VirtualClock implements Clock {
-  /** A binary heap: the children of i stand at 2i + 1 and 2i + 2. Each timer knows its place, so clearing is O(log n). */
+  /** A binary heap: the children of i are at 2i + 1 and 2i + 2. Each timer stores its position, so clearing is O(log n). */
   readonly #heap: Timer[] = [];
   #now: number;
   #set = 0;
-  /** Timers that have fired. */
+  /** The number of timers that have fired. */
   fired = 0;
   #firedAtThisInstant = 0;
 
@@ -41,7 +41,7 @@ export class VirtualClock implements Clock {
   now(): number {
     return this.#now;
   }
-  /** Timers that are set and have not fired. */
+  /** The number of timers that are set and have not fired. */
   get pending(): number {
     return this.#heap.length;
   }
@@ -50,7 +50,7 @@ export class VirtualClock implements Clock {
     return this.#heap[0]?.dueAt ?? Number.POSITIVE_INFINITY;
   }
 
-  /** A delay below 0 counts as 0; one that is no finite number is a bug of the caller. */
+  /** A negative delay counts as 0. A delay that is not finite is a bug in the caller, and throws. */
   setTimeout(callback: () => void, delayMs: number): unknown {
     if (!Number.isFinite(delayMs)) throw new RangeError(`a timer needs a finite delay, not ${delayMs}`);
     const timer: Timer = { dueAt: this.#now + Math.max(0, delayMs), sequence: this.#set++, callback, place: -1 };
@@ -80,7 +80,7 @@ export class VirtualClock implements Clock {
     return true;
   }
 
-  /** Fires everything that is due until `time`, timers set on the way too; then it is `time`. */
+  /** Fires every timer that is due by `time`, including those set along the way, then sets the clock to `time`. */
   runUntil(time: number): void {
     while (this.nextAt <= time) this.runNext();
     if (time > this.#now) this.#now = time;

@@ -1,4 +1,6 @@
-/** The election's statechart alone: a fake clock, neighbours that only listen, and peers that answer pings or do not. */
+/**
+ * Runs the election statechart in isolation, with a virtual clock, stub neighbours, and peers that may or may not answer pings.
+ */
 import * as assert from 'uvu/assert';
 import { type ElectionInput, election } from '../../actors/election.ts';
 import { start } from '../../actors/protocol/epoch.ts';
@@ -11,9 +13,9 @@ import { VirtualClock } from './virtualClock.ts';
 
 export class Voter {
   readonly world: MachineWorld<typeof election>;
-  /** Who answers its pings. */
+  /** The peers that answer its pings. */
   answering: readonly number[] = [];
-  /** What those say of themselves. */
+  /** The fields that those peers send in their pings. */
   ping: Partial<Ping> = {};
 
   constructor(input: Partial<ElectionInput> = {}) {
@@ -65,7 +67,7 @@ export class Voter {
       rttMs: 0,
     } as never);
   }
-  /** Time goes by, and who answers pings does so every few milliseconds. */
+  /** Advances time, while the `answering` peers answer a ping every few milliseconds. */
   advance(ms: number): void {
     const end = this.world.clock.now() + ms;
     for (;;) {
@@ -82,7 +84,7 @@ export class Voter {
   persisted(epoch = this.ballot.promised, position = start): void {
     this.world.send({ type: 'promise.persisted', epoch, position, ms: 0 } as never);
   }
-  /** Frames of one kind, as [peer, frame]. */
+  /** The sent frames of one kind, as [peer, frame]. */
   sent<K extends FrameKind>(kind: K) {
     return this.ear
       .named('clock', 'frame.send')
@@ -93,7 +95,7 @@ export class Voter {
     return this.ear.to('replicator').map(({ type }) => type);
   }
 
-  /** Granted by its peers, promised by itself durably, and by node 1. */
+  /** Wins an election: the peers grant the pre-vote, its own promise becomes durable, and the first answering peer promises. */
   elect(): void {
     this.until('probing');
     for (const peer of this.answering) this.receive(peer, { kind: 'probeOk', nonce: this.ballot.nonce, seenEpoch: 0 });

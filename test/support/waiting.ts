@@ -1,13 +1,13 @@
-/** Waits of tests with real time: for a while, or until something is so. */
+/** Helpers for tests that wait in real time, either for a duration or for a condition. */
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Lets this whole process stand still, as it does where nobody gives it a processor. */
+/** Blocks this whole process, as if it were starved of CPU time. */
 export function standStill(ms: number): void {
   for (const end = performance.now() + ms; performance.now() < end; );
 }
 
-/** Asks until the answer is not undefined; throws after `withinMs`, with what was waited for. */
+/** Polls until `look` returns something other than undefined. After `withinMs`, throws an error that names `what`. */
 export async function until<T>(
   what: string,
   look: () => T | undefined | Promise<T | undefined>,
@@ -23,7 +23,7 @@ export async function until<T>(
   }
 }
 
-/** For a condition that is either true or not. */
+/** Like `until`, for a boolean condition. */
 export const untilTrue = async (
   what: string,
   look: () => boolean | Promise<boolean>,

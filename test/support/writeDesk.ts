@@ -1,4 +1,4 @@
-/** The desk for client writes as tests see it: node 1, its clients, and what it tells the rest of the node. */
+/** Runs the ingress actor of node 1 in isolation. Tests play its clients and inspect what it sends to the rest of the node. */
 import type { IngressEvent } from '../../actors/events.ts';
 import type { Appended, AppendRequest, Trouble } from '../../actors/facade.ts';
 import { Ingress } from '../../actors/ingress.ts';
@@ -15,11 +15,11 @@ export const e2 = e(2, 2);
 
 export interface Asked {
   readonly answers: (Appended | Trouble)[];
-  /** 'waits', 'done', or the code and the outcome of the trouble. */
+  /** 'waits', 'done', or the error's code and outcome. */
   readonly outcome: string;
 }
 
-/** Sends and deadlines are delivered as their timers fire. */
+/** Delivers the ingress actor's events to itself (sends and deadlines) as their timers fire. */
 export class WriteDesk {
   readonly clock = new VirtualClock(1000);
   readonly ear: Ear;
@@ -99,7 +99,7 @@ export class WriteDesk {
     const frame = { kind: 'forwardOk', results: [{ n, firstId, firstLamport: 20, earlier: null }] } as const;
     this.receive({ type: 'forwardOk.received', peer, connection: 1, frame });
   }
-  /** A batch became committed: a barrier, or these sends of this node. */
+  /** Commits a batch: either a barrier or these writes from this node. */
   commit(
     epoch: Epoch,
     what: 'barrier' | readonly { readonly n: number; readonly boot?: number; readonly origin?: number }[],
@@ -117,7 +117,7 @@ export class WriteDesk {
     return batch;
   }
 
-  /** The n of everything that was forwarded or submitted, in order. */
+  /** The send number `n` of every write that was forwarded or submitted, in order. */
   get sends(): number[] {
     const forwarded = this.ear.framesOf('forward').flatMap(({ writes }) => writes);
     const submitted = this.ear.named('pipeline', 'write.submitted').flatMap(({ writes }) => writes);
@@ -125,7 +125,7 @@ export class WriteDesk {
   }
 }
 
-/** Node 3 leads in `e1` and was greeted on connection 5. */
+/** An ingress whose leader is node 3 in `e1`, with the handshake completed on connection 5. */
 export function aDesk(format = newestFormat): WriteDesk {
   const desk = new WriteDesk(format);
   desk.greet(3, 5);
@@ -133,7 +133,7 @@ export function aDesk(format = newestFormat): WriteDesk {
   return desk;
 }
 
-/** Of everything that was forwarded, in order. */
+/** The texts of all forwarded writes, in order. */
 export const textsOf = (desk: WriteDesk): string[] =>
   desk.ear
     .framesOf('forward')
