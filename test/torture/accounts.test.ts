@@ -1,4 +1,4 @@
-/** A history that is wrong in just this way is found, and one that is right is not (T1, T4 to T8). */
+/** Each torture check (T1, T4 to T8) flags a history that violates it, and accepts one that does not. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { append, done, notDone } from '../history/example.ts';
@@ -17,13 +17,13 @@ import {
 } from './accounts.ts';
 import { Recorder } from './recorder.ts';
 
-const Accounts = suite('accounts of a torture');
+const Accounts = suite('the final checks of a torture run');
 
 const line = (id: number, content: string): string =>
   JSON.stringify({ id, content, lamport_timestamp: id + 10, node_id: 1, seen: 0 });
 const log = (recorder: Recorder, ...lines: readonly string[]) => recorder.ndjson(Buffer.from(lines.join('\n')));
 
-Accounts('T1: a message that is gone, changed or in another place after the restart is found at each node', () => {
+Accounts('T1: detects a message that is lost, changed or moved on any node after the restart', () => {
   const recorder = new Recorder();
   const [a, b, c] = [line(1, 'a'), line(2, 'b'), line(3, 'c')];
   const before = new Map([1, 2, 3].map((id) => [id, log(recorder, a, b, c)]));
@@ -40,12 +40,12 @@ Accounts('T1: a message that is gone, changed or in another place after the rest
   assert.is(judgeRestart(before, new Map()).length, 3);
 });
 
-Accounts('T4: what a node counted itself is told', () => {
+Accounts('T4: reports causality violations that a node counted itself', () => {
   assert.equal(judgeCounters(0), []);
   assert.equal(judgeCounters(2), [{ invariant: 'T4', words: 'a node counted 2 violations of the order' }]);
 });
 
-Accounts('T5: an answer that is none of the API is told, ten of them at most', () => {
+Accounts('T5: reports up to ten responses that the API does not allow', () => {
   const recorder = new Recorder();
   assert.equal(judgeAnswers(recorder.complaints), []);
   recorder.message({ id: 1, content: 5 });
@@ -54,7 +54,7 @@ Accounts('T5: an answer that is none of the API is told, ten of them at most', (
   assert.is(judgeAnswers(recorder.complaints).length, 10);
 });
 
-Accounts('T6: a time without an acknowledged write is told when it is long and nothing was broken', () => {
+Accounts('T6: reports a long period without an acknowledged write outside of faults', () => {
   const write = (at: number, more: Partial<Append> = {}): Append =>
     append(1, [at, at], `at-${at}`, { outcome: done(1), ...more });
   const fault = (beganAt: number, endedAt: number): FaultWindow => ({ name: 'kill', beganAt, endedAt });
@@ -69,11 +69,11 @@ Accounts('T6: a time without an acknowledged write is told when it is long and n
   assert.equal(judged([...silence, write(30_000)]), []);
   assert.equal(judged(silence, [fault(9_000, 12_000)]), [], 'a part of it was a fault');
   assert.equal(judged(silence, [fault(2_000, 10_000 - graceMs)]), [words], 'the fault was over');
-  // It never came back, and the clients stopped.
+  // The cluster never recovered before the clients stopped.
   assert.is(judged([write(1_000)], [fault(1_000, 2_000)]).length, 1);
 });
 
-Accounts('T7: what was acknowledged without an id is told when it is not there', () => {
+Accounts('T7: reports a lost message that was acknowledged without an id', () => {
   const recorder = new Recorder();
   const logs = new Map([[1, log(recorder, line(1, 'a'), line(2, 'b'), line(3, 'c'))]]);
   const judged = (...texts: readonly string[]) =>
@@ -83,7 +83,7 @@ Accounts('T7: what was acknowledged without an id is told when it is not there',
   assert.equal(judged('a', 'd', 'c'), ['T7: d was acknowledged to client 9, and is lost']);
 });
 
-Accounts('T8: a call that ends long after its deadline is told, however it ended', () => {
+Accounts('T8: reports a call that ends long after its deadline, whatever its outcome', () => {
   const recorder = new Recorder();
   const took = (ms: number, withinMs?: number) => {
     recorder.calls.length = 0;

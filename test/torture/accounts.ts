@@ -1,10 +1,10 @@
-/** What a torture finds beside the invariants of the checkers, once all is over (T1, T4 to T8 of run.ts). Pure. */
+/** Pure checks that run at the end of a torture run, in addition to the history checkers (T1 and T4 to T8 in run.ts). */
 import { unavailability } from '../history/checkers.ts';
 import type { FinalLogs, History, Violation } from '../history/history.ts';
 import { seconds } from './fault.ts';
 import type { CallRecord, Promised } from './recorder.ts';
 
-/** T1. What is the same is the same object: see the recorder. */
+/** T1: a restart must not lose or change messages. The recorder interns equal messages, so comparing by identity is enough. */
 export function judgeRestart(before: FinalLogs, after: FinalLogs): Violation[] {
   return [...before].flatMap(([id, shown]) => {
     const place = shown.findIndex((message, i) => after.get(id)?.[i] !== message);
@@ -12,7 +12,7 @@ export function judgeRestart(before: FinalLogs, after: FinalLogs): Violation[] {
   });
 }
 
-/** T4. */
+/** T4: no node may have counted a causality violation. */
 export const judgeCounters = (causalityViolations: number): Violation[] =>
   causalityViolations === 0
     ? []
@@ -20,16 +20,18 @@ export const judgeCounters = (causalityViolations: number): Violation[] =>
 
 const mostComplaints = 10;
 
-/** T5. */
+/** T5: every response must be one that the API allows. */
 export const judgeAnswers = (complaints: readonly string[]): Violation[] =>
   complaints.slice(0, mostComplaints).map((words) => ({ invariant: 'T5', words }));
 
-/** How long after its mending a fault still counts as going on: a node starts again, an election is held. */
+/** How long a fault still counts as active after its repair, to allow for a restart and an election. */
 export const graceMs = 3_000;
-/** Some seconds are usual; the rest is for a machine that others keep busy. */
+/** The longest allowed gap between acknowledged writes. A few seconds are normal; the rest is margin for a busy machine. */
 export const silentMsMax = 45_000;
 
-/** T6. A fault's window ends when all is mended: from then on a majority is there. */
+/**
+ * T6: writes must be acknowledged outside of faults. A fault's window ends with its repair, after which a majority is available.
+ */
 export function judgeSilence(history: History, from: number, to: number): Violation[] {
   const { ms, at } = unavailability(history, from, to, graceMs).outside;
   if (ms <= silentMsMax) return [];
@@ -37,7 +39,7 @@ export function judgeSilence(history: History, from: number, to: number): Violat
   return [{ invariant: 'T6', words }];
 }
 
-/** T7. */
+/** T7: every message that the library acknowledged without an id must be in the log. */
 export function judgePromises(promises: readonly Promised[], logs: FinalLogs): Violation[] {
   const [log = []] = logs.values();
   const there = new Set(log.map(({ text }) => text));
@@ -47,10 +49,10 @@ export function judgePromises(promises: readonly Promised[], logs: FinalLogs): V
   });
 }
 
-/** What a call may take beyond its deadline on a machine that others keep busy. */
+/** How far a call may overrun its deadline on a busy machine. */
 export const lateMsMax = 10_000;
 
-/** T8. */
+/** T8: every call that has a deadline must end on time. */
 export const judgeDeadlines = (calls: readonly CallRecord[]): Violation[] =>
   calls
     .filter(({ ms, withinMs }) => withinMs !== undefined && ms > withinMs + lateMsMax)

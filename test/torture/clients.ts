@@ -1,11 +1,11 @@
 /**
- * Clients that write, read and talk to each other all the time, and record what they saw.
+ * Clients that continuously write, read and pass Lamport tokens to each other, and record what they observe.
  *
- * C1. A client makes one call at a time, over a connection to each node that it keeps; it goes to another node when it
- *     likes to, and when a call fails.
- * C2. Its token is the newest that it was given or told. Not every call sends it: then nothing is owed to that call.
- * C3. Without a key a write is sent once. With one it is tried at other nodes until it is acknowledged, at most
- *     `triesMax` times, and sometimes once more: the answers must agree.
+ * - A client makes one call at a time, and keeps a connection to each node. It switches nodes at random, and when a call fails.
+ * - Its Lamport token is the newest one that it got from a node or another client. Some calls omit the token, and then get no
+ *   session guarantees.
+ * - A write without an idempotency key is sent once. A write with a key is retried at other nodes until it is acknowledged, at
+ *   most `triesMax` times. Sometimes it is repeated even after that, and the responses must agree.
  */
 import { Agent } from 'node:http';
 import type { Append, Outcome } from '../history/history.ts';
@@ -18,28 +18,28 @@ import { type CallKind, drawnText, type Recorder } from './recorder.ts';
 export interface Crowd {
   readonly targets: readonly Target[];
   readonly recorder: Recorder;
-  /** Pause after a call, on average. */
+  /** The average pause after a call. */
   readonly thinkMs: number;
   stopping: boolean;
-  /** Newest session token of each client, for others to be told. */
+  /** Each client's newest Lamport token, which other clients can pick up. */
   readonly tokens: number[];
 }
 
 const triesMax = 8;
-/** How long the nodes are told that a call may wait. */
+/** The `timeout` values that are passed to the nodes. */
 const timeoutsMs = [300, 1_000, 2_000, 4_000];
-/** A client waits this much longer before it takes the connection for dead. */
+/** A client waits this much longer than the timeout before it considers the connection dead. */
 const graceMs = 1_500;
 
 type Done = Extract<Outcome, { kind: 'done' }>;
 
-/** One request of a write; undefined when it was not sent. */
+/** One attempt at a write that was actually sent. */
 interface Try {
   readonly outcome: Outcome;
   readonly token?: number;
 }
 
-/** What is sent, each time the same. */
+/** The request for a write. Every attempt sends the same one. */
 interface WriteRequest {
   readonly kind: CallKind;
   readonly path: string;
@@ -55,7 +55,7 @@ const codeOf = (error: unknown): string => {
   const { code, message } = error as NodeJS.ErrnoException;
   return code === 'ABORT_ERR' ? 'no answer in time' : (code ?? message);
 };
-/** Refusals that trouble explains; any other is a fault of the node or of this client. */
+/** Whether a fault can explain this error status. Any other status is a bug in the node or in this client. */
 const isExpected = (status: number): boolean => status === 503 || status === 507;
 
 export class Client {
@@ -98,15 +98,15 @@ export class Client {
     if (token !== undefined && token > this.#token) this.#crowd.tokens[this.#number] = token;
     this.#newestId = Math.max(this.#newestId, newestId);
   }
-  /** To another node, if there is one. */
+  /** Switches to another node, if there is one. */
   #goOn(): void {
     const { length } = this.#crowd.targets;
     if (length > 1) this.#at = (this.#at + 1 + this.#dice.int(length - 1)) % length;
   }
 
-  /** Rejects when there is no whole answer. */
+  /** Rejects if no complete response arrives. */
   #ask(path: string, options: HttpCall, timeoutMs: number): Promise<HttpAnswer> {
-    // Now and then one hangs up early: the node goes on with a call that nobody waits for.
+    // Occasionally disconnect early, so that the node has to finish a call whose client is gone.
     const withinMs = this.#dice.chance(0.02) ? 1 + this.#dice.int(100) : timeoutMs + graceMs;
     const separator = path.includes('?') ? '&' : '?';
     return call(this.#target.port, `${path}${separator}timeout=${timeoutMs}`, {
@@ -116,7 +116,7 @@ export class Client {
     });
   }
 
-  /** Another client says what it has seen. */
+  /** Picks up another client's Lamport token, as if the two had communicated out of band. */
   #hear(): void {
     const { tokens, recorder } = this.#crowd;
     const by = this.#dice.int(tokens.length);
@@ -203,7 +203,7 @@ export class Client {
       }
       tries.push(made);
       const isDone = made.outcome.kind === 'done';
-      // C3. Once is enough; a second answer now and then must be the same.
+      // One acknowledgement is enough, but occasionally repeat the write to check that the response is the same.
       if (!hasKey || (isDone && (tries.length > 3 || this.#dice.chance(0.8)))) break;
     }
     return tries;
@@ -257,7 +257,7 @@ export class Client {
     const linearizable = this.#dice.chance(0.3);
     const withToken = this.#dice.chance(0.6);
     const luck = this.#dice.next();
-    // Mostly what is new; sometimes from the middle, rarely everything.
+    // Mostly read recent messages, sometimes from the middle of the log, and rarely the whole log.
     let afterId = Math.max(0, this.#newestId - this.#dice.int(30));
     let limit = this.#dice.chance(0.4) ? 1 + this.#dice.int(40) : undefined;
     if (luck < 0.1) {
@@ -266,7 +266,7 @@ export class Client {
     } else if (luck < 0.11 && this.#newestId < 5_000) {
       [afterId, limit] = [0, undefined];
     }
-    // A page, and sometimes the next ones, not always at the same node.
+    // Read a page and sometimes the following ones, possibly from different nodes.
     for (let page = 0; page < 3 && !this.#crowd.stopping; page++) {
       const lastId = await this.#list({ linearizable, withToken, afterId, limit });
       if (lastId === undefined) return;
@@ -275,7 +275,7 @@ export class Client {
     }
   }
 
-  /** The last id of a page that is full, and so may have a next one. */
+  /** Reads one page. If it is full, and so may be followed by another, returns its last id. */
   async #list(wanted: {
     readonly linearizable: boolean;
     readonly withToken: boolean;

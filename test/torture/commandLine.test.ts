@@ -1,4 +1,4 @@
-/** What `npm run torture` says before it starts anything. */
+/** Tests what `npm run torture` prints before it starts any node. */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
@@ -9,15 +9,15 @@ const script = fileURLToPath(new URL('./torture.js', import.meta.url));
 const command = (...args: readonly string[]) =>
   spawnSync(process.execPath, [script, ...args], { encoding: 'utf8', timeout: 100_000 });
 
-const Line = suite('the command line of torture');
+const Line = suite('the torture command line');
 
-Line('has help, which names every option', () => {
+Line('lists every option in its help', () => {
   const { status, stdout } = command('--help');
   assert.is(status, 0);
   for (const name of ['minutes', 'nodes', 'clients', 'library', 'releases', 'faults', 'list', 'seed', 'out', 'keep'])
     assert.match(stdout, new RegExp(`^  --${name}\\b`, 'm'));
 });
-Line('lists every fault, with what it needs where it cannot be had', () => {
+Line('lists every fault, with the reason if it is unavailable', () => {
   const { status, stdout } = command('--list');
   assert.is(status, 0);
   const listed = stdout.trimEnd().split('\n');
@@ -26,7 +26,7 @@ Line('lists every fault, with what it needs where it cannot be had', () => {
     allFaults.map(({ name }) => name),
   );
 });
-Line('refuses what it does not understand, and starts nothing', () => {
+Line('rejects invalid arguments without starting anything', () => {
   for (const [args, words] of [
     [['--minuts', '1'], /minuts/],
     [['--nodes', '4'], /--nodes 4 is not possible/],

@@ -1,36 +1,37 @@
 /**
- * What a fault is, and what it may touch: the only thing that faults and the runner know of each other.
+ * Defines a fault and what it may touch. This is the only interface between the faults and the runner.
  *
- * F1. A fault mends everything that it broke before it resolves, also when it fails: then it rejects after mending.
- * F2. It takes the nodes that it breaks by `world.take`, so that faults that overlap never share a node, and gives them
- *     back when they are mended. One that touches every node or the whole network is `alone`.
- * F3. Chance comes from the dice only. What it learns by asking the cluster (who leads) may differ from run to run.
+ * - A fault repairs everything that it broke before it resolves. If it fails, it still repairs, and then rejects.
+ * - A fault acquires nodes with `world.take`, so that overlapping faults never share a node, and releases them once they are
+ *   repaired. A fault that affects every node or the whole network sets `alone`.
+ * - All randomness comes from the seeded source. What a fault learns from the cluster, such as who leads, may differ between
+ *   runs.
  */
 
 import type { SeededDice } from '../support/dice.ts';
 import type { RealCluster } from '../support/realCluster.ts';
 
-/** How a node is, for the picture of the run. */
+/** A node's state, as shown in the chart of the run. */
 export type NodeState = 'up' | 'down' | 'paused' | 'cut' | 'slow' | 'disk';
 
 export interface World {
   readonly cluster: RealCluster;
-  /** One node that no other fault holds; `wanted` if that is free. */
+  /** Acquires a node that no other fault holds, preferring `wanted` if it is free. */
   take(dice: SeededDice, wanted?: number): number;
-  /** The node is mended. */
+  /** Releases a node after it has been repaired. */
   giveBack(id: number): void;
-  /** The one that says that it leads, or who did last. */
+  /** The current leader, or the most recent one if there is none. */
   leader(): number;
-  /** From now on the node is like this; the runner marks nothing by itself. */
+  /** Records the node's new state. The runner never does this by itself. */
   mark(id: number, state: NodeState): void;
   pause(ms: number): Promise<void>;
-  /** The rest of this fault cannot be done here: noted as skipped, with the reason. */
+  /** Records that the rest of this fault cannot run on this machine, and why. */
   skip(reason: string): void;
-  /** What must be taken down when the run is over and no node runs any more (mounts, namespaces); the last one first. */
+  /** Registers cleanup (mounts, namespaces) to run after all nodes have stopped. Cleanups run in reverse order. */
   atEnd(undo: () => void | Promise<void>): void;
 }
 
-/** What a run did not do, and why. */
+/** Something that a run skipped, and why. */
 export interface Skipped {
   readonly name: string;
   readonly reason: string;
@@ -38,17 +39,17 @@ export interface Skipped {
 
 export interface Fault {
   readonly name: string;
-  /** Why it cannot be done on this machine; asked before the nodes start. */
+  /** Why the fault cannot run on this machine, if it cannot. This is read before the nodes start. */
   readonly needs?: string | undefined;
-  /** No other fault while this one lasts. */
+  /** Whether no other fault may run at the same time. */
   readonly alone?: boolean;
-  /** Once, before any node starts: mounts under a node's data folder, namespaces and the like. */
+  /** Runs once before any node starts, for example to mount a data directory or to create namespaces. */
   readonly prepare?: (world: World) => Promise<void>;
-  /** Breaks something, waits, mends it; resolves with what was done, in a few words: `kill 2 for 0.4 s`. */
+  /** Breaks something, waits, and repairs it. Resolves with a short description, such as `kill 2 for 0.4 s`. */
   readonly run: (world: World, dice: SeededDice) => Promise<string>;
 }
 
-/** F1: these nodes are like this for a while, and whatever happens meanwhile, they are mended. */
+/** Marks these nodes with `state` while `during` runs. Then repairs and releases them, even if `during` throws. */
 export async function broken(
   world: World,
   ids: readonly number[],

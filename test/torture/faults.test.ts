@@ -1,13 +1,13 @@
-/** Nothing is left out in silence. */
+/** A torture run must report every fault that it leaves out. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { allFaults, faultsWithCables, faultsWithPackets, leftOut, ordinaryFaults } from './faults.ts';
 
-const LeftOut = suite('what a torture leaves out');
+const LeftOut = suite('faults that a torture run leaves out');
 
 const names = (chosen: Parameters<typeof leftOut>[0]): string[] => leftOut(chosen).map(({ name }) => name);
 
-LeftOut('is told by kind', () => {
+LeftOut('are reported by kind', () => {
   assert.equal(names(allFaults), []);
   assert.equal(names(faultsWithCables), ['packet faults']);
   assert.equal(names(faultsWithPackets), ['cable faults']);
@@ -18,7 +18,7 @@ LeftOut('is told by kind', () => {
   assert.equal(names([kill]).slice(1), ['cable faults', 'disk faults', 'packet faults']);
 });
 
-LeftOut('is told with the reason, and how to get it', () => {
+LeftOut('are reported with the reason and how to include them', () => {
   assert.match(leftOut(faultsWithCables)[0]?.reason ?? '', /^.+; use --faults packets$/);
   assert.is(leftOut(faultsWithPackets)[0]?.reason, 'not chosen; run without --faults');
 });

@@ -1,7 +1,7 @@
 /**
- * The faults that need no privileges: ends of processes, pauses, a busy machine, and troubles of the cables.
+ * The faults that need no privileges: killed and paused processes, a busy machine, and network faults in the proxies (cables).
  *
- * See fault.ts for the rules. `broken` keeps F1: whatever happens in between, what was broken is mended.
+ * See fault.ts for the rules. The `broken` helper ensures that whatever was broken is always repaired.
  */
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
@@ -19,7 +19,7 @@ const takeSome = (world: World, dice: SeededDice, count: number, first?: number)
 
 // ------------------------------------------------------------------------------------------------------- processes
 
-/** How long a node stays away: often hardly, sometimes long enough for the others to go on without it. */
+/** How long a node stays down: often very briefly, sometimes long enough for the others to carry on without it. */
 const away = (dice: SeededDice): number => (dice.chance(0.4) ? dice.between(0, 300) : dice.between(300, 2_500));
 
 interface EndOfNodes {
@@ -29,7 +29,10 @@ interface EndOfNodes {
   readonly alone?: boolean;
 }
 
-/** With exit code 0, or late, and then it says so. One that has only just been started does not hear the order yet. */
+/**
+ * Checks that a node shut down gracefully: it exited with code 0, or logged that it stopped late. A node that has only just
+ * started may not handle the signal yet.
+ */
 function endedInPeace(world: World, id: number, end: NodeEnd | undefined): void {
   if (end?.code === 0) return;
   const node = world.cluster.node(id);
@@ -59,7 +62,7 @@ const endOf = ({ name, pick, signal, alone = false }: EndOfNodes): Fault => ({
   },
 });
 
-/** Killed again while it reads its log, greets its peers or catches up. */
+/** Kills a node a second time while it recovers its log, connects to its peers or catches up. */
 const killTwice: Fault = {
   name: 'kill twice',
   run: async (world, dice) => {
@@ -100,7 +103,7 @@ const pauseOf = (name: string, pick: EndOfNodes['pick'], alone = false): Fault =
   },
 });
 
-/** Other processes take every core: timers fire late on all nodes at once. */
+/** Other processes occupy every core, so timers fire late on all nodes at once. */
 const busyMachine: Fault = {
   name: 'busy machine',
   run: async (world, dice) => {
@@ -142,12 +145,12 @@ const processFaults: readonly Fault[] = [
 const cableTime = (dice: SeededDice): number => (dice.chance(0.4) ? dice.between(100, 400) : dice.between(400, 3_000));
 const othersOf = (world: World, id: number): number[] => world.cluster.ids.filter((each) => each !== id);
 
-/** One node's cables, or all but those inside of a part. */
+/** A fault on the cables of one node, or on the cables between a group of nodes and the rest. */
 interface CableFault {
   readonly name: string;
   readonly state: NodeState;
   readonly pick?: EndOfNodes['pick'];
-  /** Breaks the cables of these nodes; returns what lifts it, and what it is in words. */
+  /** Breaks the cables of these nodes. Returns a function that clears the fault, and a description. */
   readonly begin: (
     world: World,
     ids: readonly number[],
@@ -178,7 +181,7 @@ const cableFault = ({ name, state, pick = one, begin }: CableFault): Fault => ({
 const all = (lifts: readonly (() => void)[]) => (): void => {
   for (const lift of lifts) lift();
 };
-/** The same trouble on all cables of these nodes to nodes outside of the group. */
+/** Injects the same fault on all cables between these nodes and the nodes outside the group. */
 const imposeOn = (world: World, ids: readonly number[], trouble: Trouble): (() => void) =>
   all(
     ids.map((id) =>
@@ -189,7 +192,7 @@ const imposeOn = (world: World, ids: readonly number[], trouble: Trouble): (() =
       ),
     ),
   );
-/** Nobody outside hears the first, or it hears nobody, or both. */
+/** Silently blocks what the node sends ('says'), what it receives ('hears'), or both. */
 function silence(
   world: World,
   id: number,
@@ -216,7 +219,7 @@ const cableFaults: readonly Fault[] = [
     pick: theLeader,
     begin: (world, ids) => ({ lift: imposeOn(world, ids, { cut: true }) }),
   }),
-  // Less than a majority; with three nodes the same as one.
+  // Cuts off the largest possible minority. With three nodes that is a single node.
   cableFault({
     name: 'split',
     state: 'cut',
@@ -260,7 +263,7 @@ const cableFaults: readonly Fault[] = [
       return { lift: silence(world, id, ['says'], [peer]), words: `to ${peer}` };
     },
   }),
-  // As when a firewall in between forgets: what was held back never comes.
+  // Like a firewall that drops its connection state: the data that was held back never arrives.
   cableFault({
     name: 'silent and reset',
     state: 'cut',
@@ -336,7 +339,7 @@ const cableFaults: readonly Fault[] = [
 ];
 
 export const ordinaryFaults: readonly Fault[] = [...processFaults, ...cableFaults];
-/** Nodes are joined by cables or by a network of packets, so these are for different runs. */
+/** Nodes are connected either by cables or by a kernel network, so the two kinds of fault need separate runs. */
 export const faultsWithCables: readonly Fault[] = [...ordinaryFaults, ...rootFaults];
 export const faultsWithPackets: readonly Fault[] = [...processFaults, ...packetFaults, ...rootFaults];
 export const allFaults: readonly Fault[] = [...faultsWithCables, ...packetFaults];
@@ -355,7 +358,7 @@ const kinds: readonly { readonly name: string; readonly faults: readonly Fault[]
   },
 ];
 
-/** What a run of these faults does not include, kind by kind, with the reason and how to get it. */
+/** Lists the kinds of fault that a run with `chosen` leaves out, each with the reason and how to include it. */
 export const leftOut = (chosen: readonly Fault[]): readonly Skipped[] =>
   kinds.flatMap(({ name, faults, why }) => {
     const { length: missing } = faults.filter((fault) => !chosen.includes(fault));

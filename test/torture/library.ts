@@ -1,10 +1,11 @@
 /**
- * Clients of the library: programs that write, read and follow by `client/`, through all that happens to the nodes.
+ * Clients that write, read and follow the log through the library in `client/` while faults hit the nodes.
  *
- * L1. What it tells them goes into the same history as the answers of nodes, so the same checkers judge it. It does not say which
- *     node it asked: 0 stands for that.
- * L2. A client is two users of one connection, each with a session of its own: one writes and reads, one follows and reads.
- * L3. In the end the follower comes to the newest message that its writer knows, and `close` waits for the last append.
+ * - The library's results go into the same history as the nodes' responses, so the same checkers verify them. The library does
+ *   not reveal which node it used, so the node is recorded as 0.
+ * - Each client has two users that share a connection but have their own sessions. One writes and reads, and the other follows
+ *   and reads.
+ * - At the end, the follower must reach the newest message that its writer knows, and `close` must wait for the last append.
  */
 import { connect } from '../../client/node.ts';
 import type { Log } from '../../client/types.ts';
@@ -13,9 +14,9 @@ import { pause } from '../support/realCluster.ts';
 import type { Crowd } from './clients.ts';
 import { LibraryUser } from './libraryUser.ts';
 
-/** A hang limit: how long a follower may need for what is there. */
+/** How long a follower may take to catch up. This limit only detects hangs. */
 const comeWithinMs = 60_000;
-/** Users rest longer than clients that do without the library: there may be many. */
+/** Library users pause this many times longer than plain clients, because there may be many of them. */
 const restful = 10;
 
 export class LibraryClient {
@@ -24,7 +25,7 @@ export class LibraryClient {
   readonly #writer: LibraryUser;
   readonly #follower: LibraryUser;
 
-  /** The numbers of its two users. */
+  /** The first argument gives the client numbers of the two users. */
   constructor([writer, follower]: readonly [number, number], crowd: Crowd, dice: SeededDice) {
     const urls = crowd.targets.map(({ port }) => `http://127.0.0.1:${port}`);
     this.#log = connect(dice.shuffle(urls));

@@ -1,4 +1,4 @@
-/** A log that breaks one promise of the library: what a user of it records gives that away. */
+/** Checks that when a log breaks one of the library's guarantees, the history that a user records reveals it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LogError } from '../../client/errors.ts';
@@ -30,7 +30,7 @@ type Lie =
   | 'repeats in a tail'
   | 'loses of a stream';
 
-/** In memory, with one user, who is told the truth but for one lie. */
+/** An in-memory log for one user that behaves correctly except for one chosen defect. */
 class FalseLog implements Log<string> {
   readonly messages: Message<string>[] = [];
   readonly #lie: Lie | undefined;
@@ -130,7 +130,7 @@ async function found(lie?: Lie): Promise<string[]> {
 
 const User = suite('a user of the library');
 
-User('finds nothing wrong with a log that keeps all promises', async () => {
+User('finds no violation in a correct log', async () => {
   assert.equal(await found(), []);
 });
 

@@ -1,9 +1,10 @@
 /**
- * One user of the library, with a session: makes a call, and records how it ended.
+ * One user of the client library, with its own session. It makes calls and records their outcomes.
  *
- * U1. Some calls have a short deadline, and some are given up by a signal. Whatever they were given, they keep to it (T8).
- * U2. What failed with a key of the user's own is tried again with it, by a session that goes on from there: the answers must agree.
- * U3. Where the library says that something is done, but not where it stands, it must be there all the same (T7).
+ * - Some calls have a short deadline, and some are aborted by a signal. Every call must end on time (T8).
+ * - A write with the user's own idempotency key is retried with that key, in a session resumed from the bookmark. The results
+ *   must agree.
+ * - If the library reports a write as done without giving its position, the write must still be in the log (T7).
  */
 import { LogError } from '../../client/errors.ts';
 import type { CallOptions, Log, Message, Position, ReadOptions, Session } from '../../client/types.ts';
@@ -14,20 +15,20 @@ import { now } from '../support/loadClient.ts';
 import { type CallKind, drawnText, type Recorder } from './recorder.ts';
 
 const triesMax = 4;
-/** Of the library, where a call has none of its own. */
+/** The library's default timeout. */
 const usualMs = 30_000;
 
 type Done = Extract<Outcome, { kind: 'done' }>;
 
-/** What a call is given, and until when it must be over. */
+/** The options for a call, and the time within which it must end. */
 interface Limits {
   readonly options: CallOptions;
   readonly withinMs: number;
 }
 
-/** What a node of an earlier release says to `last`, while no other one answers. */
+/** The error that a node of an earlier release returns for `last`. It reaches the user if no other node responds. */
 const ofOlderNode = 'UNKNOWN_PARAMETER';
-/** Refusals of nodes that trouble explains, and what the library says itself. */
+/** Whether a fault can explain this error code, which may come from a node or from the library itself. */
 const isTrouble = (code: string): boolean =>
   code !== 'BUFFER_FULL' && (['REQUEST_TIMEOUT', ofOlderNode].includes(code) || (statusOf(code) ?? 503) >= 500);
 const statusOf = (code: string): number | undefined =>
@@ -39,7 +40,7 @@ const gravest = (outcomes: readonly Outcome[]): Outcome =>
 
 export class LibraryUser {
   readonly dice: SeededDice;
-  /** That it was told or shown. */
+  /** The highest id that this user has written or read. */
   newestId = 0;
   readonly #number: number;
   readonly #log: Log<string>;
@@ -57,7 +58,7 @@ export class LibraryUser {
 
   // ------------------------------------------------------------------------------------------------------- writes
 
-  /** Some at the same time: they must come in this order. */
+  /** Starts several appends concurrently. They must appear in the log in this order (per-producer ordering). */
   async appendAtOnce(count: number): Promise<void> {
     const name = `${this.#number}-${this.#written}`;
     await Promise.all(Array.from({ length: count }, (_, place) => this.append({ name, place })));
@@ -74,7 +75,7 @@ export class LibraryUser {
     const token = this.#token;
     const beganAt = now();
     const outcomes = [await this.#append({ texts, kept, key: ownKey }, this.#limits(dice))];
-    // U2. Not of some at the same time: what comes later is in no order.
+    // Retry with the user's own key, except for concurrent appends, because a retry would not keep their order.
     const mayRepeat = ownKey !== undefined && lane === undefined;
     while (mayRepeat && outcomes.length < triesMax && (outcomes.at(-1)?.kind !== 'done' || dice.chance(0.1))) {
       this.#session = this.#log.session(this.#session.bookmark);
@@ -106,7 +107,7 @@ export class LibraryUser {
       return this.#doneOf(positions, texts.length);
     } catch (error) {
       const outcome = this.#failed('libraryWrite', error, beganAt, withinMs);
-      if (outcome === 'done') this.#recorder.promises.push({ by: `client ${this.#number}`, texts: kept }); // U3
+      if (outcome === 'done') this.#recorder.promises.push({ by: `client ${this.#number}`, texts: kept }); // For T7.
       return { kind: outcome === 'not_done' ? 'not_done' : 'unknown', code: codeOf(error) };
     }
   }
@@ -120,7 +121,7 @@ export class LibraryUser {
     return { kind: 'done', firstId: id, firstLamport: lamport };
   }
 
-  /** A stream, which is taken up where it stopped. */
+  /** Appends a stream, and resumes it where it stopped after a failure. */
   async appendFrom(): Promise<void> {
     const name = `l${this.#number}-${this.#written++}`;
     const dice = this.dice.fork(name);
@@ -145,12 +146,12 @@ export class LibraryUser {
           this.#recorder.complain(`${values.length} values from ${from} on ended with ${JSON.stringify(done)}`);
         this.#recorder.call('libraryWrite', 0, beganAt, 'acknowledged');
       } catch (error) {
-        // Its deadline is for each answer.
+        // The deadline applies to each acknowledgement, not to the whole stream.
         const outcome = this.#failed('libraryWrite', error, beganAt, answeredAt - beganAt + withinMs);
         outcomes.push({ kind: outcome === 'not_done' ? 'not_done' : 'unknown', code: codeOf(error) });
       }
     }
-    this.#recorder.promises.push({ by: `client ${this.#number}`, texts: texts.slice(0, next - 1) }); // U3
+    this.#recorder.promises.push({ by: `client ${this.#number}`, texts: texts.slice(0, next - 1) }); // For T7.
     for (const [i, text] of texts.entries())
       this.#recorder.event({
         ...this.#call(streamBeganAt, token),
@@ -176,7 +177,7 @@ export class LibraryUser {
     const wanted = { ...options, ...place, linearizable, ...(limit !== undefined && { limit }) };
     const shown: ShownMessage[] = [];
     let complete = limit === undefined;
-    let shownAt = beganAt; // Its deadline is for each step.
+    let shownAt = beganAt; // The deadline applies to each step of the read.
     try {
       for await (const message of this.#session.read(wanted)) {
         shown.push(this.#shown(message));
@@ -191,7 +192,7 @@ export class LibraryUser {
     this.#list({ kind: 'read', linearizable, complete }, shown, { ...place, beganAt, token });
   }
 
-  /** What it knows of must be there, at any node. */
+  /** Gets a message that this session has already seen, so any node must return it. */
   async #get(id: number): Promise<void> {
     const token = this.#token;
     const beganAt = now();
@@ -212,7 +213,7 @@ export class LibraryUser {
     }
   }
 
-  /** For so long, or until this id is shown. */
+  /** Follows the log for `forMs`, or until `untilId` arrives. */
   async follow(forMs: number, untilId = Number.POSITIVE_INFINITY): Promise<void> {
     const { dice } = this;
     const after = this.newestId;
@@ -248,21 +249,21 @@ export class LibraryUser {
     shown: readonly ShownMessage[],
     asked: { readonly after?: number; readonly beganAt: number; readonly token: number | undefined },
   ): void {
-    // The last ones begin wherever they begin.
+    // A read with `last` has no `after`, so derive it from the first message returned.
     const afterId = asked.after ?? (shown[0]?.id ?? 1) - 1;
     const call = this.#call(asked.beganAt, asked.token, shown.at(-1)?.lamport);
     this.#recorder.event({ ...call, ...list, afterId, shown } as List);
   }
 
-  // ------------------------------------------------------------------------------------------------------ records
+  // ---------------------------------------------------------------------------------------------------- recording
 
-  /** What this session sends with its next call, at least. */
+  /** A lower bound on the Lamport token that this session sends with its next call. */
   get #token(): number | undefined {
     const [, time = ''] = this.#session.bookmark.split('@');
     return Number(time) || undefined;
   }
 
-  /** U1. */
+  /** Randomly gives a call a short deadline, an abort signal, or neither. */
   #limits(dice: SeededDice): Limits {
     const timeoutMs = dice.chance(0.4) ? dice.pick([100, 500, 2_000, 5_000]) : undefined;
     if (dice.chance(0.04)) {
@@ -290,7 +291,7 @@ export class LibraryUser {
     };
   }
 
-  /** What the error says became of it. */
+  /** Records a failed call, and returns the outcome that its error reports. */
   #failed(kind: CallKind, error: unknown, beganAt: number, withinMs: number): LogError['outcome'] {
     const { code, outcome } = error instanceof LogError ? error : new LogError('NO_LOG_ERROR', '');
     if (!(error instanceof LogError) || !isTrouble(code))

@@ -1,10 +1,10 @@
 /**
- * The picture of a torture, as SVG: what was broken when, what clients saw of it, who led, and how each node was.
+ * Draws a torture run as an SVG chart: when each fault happened, what clients saw, who led, and the state of each node.
  *
- *   faults      a bar each, with its name; its band goes down through all that follows
- *   calls       stacked, a column a second
- *   leader      a colour each; hatched where no majority named the same one
- *   nodes       a lane each
+ *   faults      one labelled bar per fault, with a band that extends down through the rest of the chart
+ *   calls       stacked columns, one per second
+ *   leader      one colour per leader; hatched while no majority agreed on one
+ *   nodes       one row per node
  */
 import type { NodeState } from './fault.ts';
 import { callKinds } from './recorder.ts';
@@ -36,7 +36,7 @@ const barHeight = 15;
 const rowHeight = 19;
 const plotHeight = 200;
 const laneHeight = 22;
-/** Of 11 px sans-serif, on average; a little more than most are. */
+/** The average character width of 11 px sans-serif, rounded up a little. */
 const letterWidth = 6.1;
 
 const escaped = (text: string): string =>
@@ -65,7 +65,7 @@ const label = (x: number, y: number, text: string, more: Attributes = {}): strin
 const line = (x1: number, y1: number, x2: number, y2: number, stroke: string, more: Attributes = {}): string =>
   element('line', { x1, y1, x2, y2, stroke, ...more });
 
-/** About `count` steps of a round size up to `top`. */
+/** A round step size that divides the range up to `top` into about `count` steps. */
 function stepOf(top: number, count: number): number {
   const rough = top / count;
   const power = 10 ** Math.floor(Math.log10(rough));
@@ -78,7 +78,7 @@ interface Frame {
   readonly width: number;
 }
 
-/** Rows from the top; a bar goes where it and its name have room. */
+/** Places each fault's bar in the topmost row that has room for the bar and its label. */
 function faultBars({ result, x, width }: Frame, top: number): { readonly svg: string[]; readonly bottom: number } {
   const free: number[] = [];
   const svg = result.faults.map(({ name, fromMs, toMs }) => {
@@ -122,7 +122,7 @@ function calls({ result, x, width }: Frame, top: number): string[] {
   );
   columns.forEach((column, second) => {
     const from = x(second * 1000);
-    // The last second is mostly a part of one.
+    // The last second is usually incomplete.
     const wide = Math.min(x((second + 1) * 1000), left + width) - from;
     let at = bottom;
     column.forEach((value, i) => {
@@ -215,7 +215,7 @@ function lane({ result, x, width }: Frame, node: number, y: number): string[] {
   return svg;
 }
 
-/** Coloured squares with words, as many in a row as there is room for. */
+/** Coloured squares with labels, wrapped into as many rows as needed. */
 function legend(width: number, top: number): { readonly svg: string[]; readonly bottom: number } {
   const entries = [
     ...outcomes.map(({ name, colour }) => [colour, name] as const),

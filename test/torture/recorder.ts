@@ -1,17 +1,17 @@
 /**
- * What the clients of a torture write down: the history for the checkers, and each call for the figures.
+ * Records what the torture clients observe: the history for the checkers, and every call for the metrics.
  *
- * R1. A message that was shown often is kept once; one that differs in anything from what was shown before is kept as it is.
- * R2. Long texts are kept short: a text of `name:length:` and dots is `name:length`, any other is kept whole.
+ * - A message that is read many times is stored once. A message that differs in any way from the first copy is stored separately.
+ * - Long texts are abbreviated: `name:length:` followed by dots is stored as `name:length`. Any other text is stored in full.
  */
 import type { Event, ShownMessage } from '../history/history.ts';
 import type { SeededDice } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
 
-/** The last two are calls of the library, with all their tries. */
+/** The last two kinds are library calls, each including its retries. */
 export const callKinds = ['append', 'batch', 'read', 'linearizable', 'tail', 'libraryWrite', 'libraryRead'] as const;
 export type CallKind = (typeof callKinds)[number];
-/** Unsent: nobody took the connection. */
+/** `unsent` means that the connection was refused. */
 export type CallOutcome = 'acknowledged' | 'refused' | 'unknown' | 'unsent';
 
 export interface CallRecord {
@@ -22,11 +22,11 @@ export interface CallRecord {
   readonly outcome: CallOutcome;
   /** Why it was not acknowledged. */
   readonly code: string;
-  /** The deadline that it was given, if it must keep one. */
+  /** The call's deadline, if it must meet one. */
   readonly withinMs?: number;
 }
 
-/** Texts that were acknowledged without a word of where they stand. */
+/** Messages that were acknowledged without their position in the log. */
 export interface Promised {
   readonly by: string;
   readonly texts: readonly string[];
@@ -35,7 +35,7 @@ export interface Promised {
 export const longText = (name: string, length: number): string => `${name}:${length}:`.padEnd(length, '.');
 export const shortText = (name: string, length: number): string => `${name}:${length}`;
 
-/** Mostly short; some longer than a packet, few longer than a socket's buffers. */
+/** Draws a random message text. Most are short, some are longer than a packet, and a few exceed a socket's buffers. */
 export function drawnText(dice: SeededDice, name: string): { readonly sent: string; readonly kept: string } {
   const luck = dice.next();
   if (luck > 0.03) return { sent: name, kept: name };
@@ -52,7 +52,7 @@ function shortened(text: string): string {
 export class Recorder {
   readonly events: Event[] = [];
   readonly calls: CallRecord[] = [];
-  /** Answers that the API does not promise. */
+  /** Responses that the API does not allow. */
   readonly complaints: string[] = [];
   readonly promises: Promised[] = [];
   readonly #shown = new Map<number, ShownMessage>();
@@ -69,7 +69,7 @@ export class Recorder {
     if (this.complaints.length < 1_000) this.complaints.push(words);
   }
 
-  /** One message as a node shows it in JSON. */
+  /** Records one message in a node's JSON format. */
   message(json: unknown): ShownMessage {
     const { id, content, lamport_timestamp: lamport, node_id: origin, seen } = json as Record<string, unknown>;
     const numbers = [id, lamport, origin, seen];

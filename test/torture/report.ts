@@ -1,4 +1,4 @@
-/** Runs a torture, tells of it, and leaves its figures and its picture in a folder. */
+/** Runs a torture test, prints a summary, and saves its metrics and chart in a folder. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,19 +9,19 @@ import { type Configuration, type Result, resultOf } from './result.ts';
 import { type TortureOptions, torture } from './run.ts';
 
 export interface ReportOptions extends Omit<TortureOptions, 'atEnd'> {
-  /** The folder. */
+  /** The output folder. */
   readonly out: string;
-  /** Keeps data and logs of the nodes even if nothing was violated. */
+  /** Keeps the nodes' data and logs even if nothing was violated. */
   readonly keep?: boolean;
-  /** Leaves nothing when all is well. */
+  /** Saves the metrics and chart only if something was violated. */
   readonly onlyViolated?: boolean;
-  /** How to do the same again. */
+  /** The command that repeats this run. */
   readonly command: string;
 }
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(2)} s`;
 
-/** One line for all that have the same reason. */
+/** Prints one line for each reason, listing everything that was skipped for it. */
 const notRun = (skipped: readonly Skipped[]): string[] =>
   [...new Set(skipped.map(({ reason }) => reason))].map((reason) => {
     const names = skipped.filter((each) => each.reason === reason).map(({ name }) => name);
@@ -62,7 +62,7 @@ export async function reported(options: ReportOptions): Promise<Result> {
     atEnd: (cluster, violations) => {
       if (!keep && violations.length === 0) return;
       mkdirSync(out, { recursive: true });
-      // Images of disks are mostly holes, which a copy by Node would fill.
+      // Disk images are sparse files, and a copy made by Node would fill in the holes.
       execFileSync('cp', [process.platform === 'linux' ? '-a' : '-pR', cluster.folder, `${base}-data`]);
       say(`data and logs of the nodes: ${base}-data`);
     },

@@ -1,4 +1,4 @@
-/** The figures of a torture, as they go into its JSON file and its picture. Times are milliseconds since its beginning. */
+/** The metrics of a torture run, for its JSON file and its chart. Times are in milliseconds since the start of the run. */
 import { execFileSync } from 'node:child_process';
 import { cpus, totalmem } from 'node:os';
 import { type Gap, longestGap, unavailability } from '../history/checkers.ts';
@@ -21,7 +21,7 @@ export interface Second {
   readonly unknown: number;
   readonly unsent: number;
 }
-/** A node was like this in [fromMs, toMs]; up where nothing is said. */
+/** A period in which a node was in this state. Outside of all such periods, the node was up. */
 export interface Spell {
   readonly node: number;
   readonly state: NodeState;
@@ -55,10 +55,10 @@ export interface Result {
   readonly violations: readonly Violation[];
   readonly messages: number;
   readonly counts: Readonly<Record<string, Readonly<Record<CallOutcome, number>>>>;
-  /** Why calls were not acknowledged. */
+  /** The number of unacknowledged calls for each error code. */
   readonly codes: Readonly<Record<string, number>>;
   readonly latencyMs: Readonly<Record<string, Percentiles>>;
-  /** Longest time without an acknowledged append. */
+  /** The longest time without an acknowledged append. */
   readonly unavailability: { readonly longest: Outage; readonly inFaults: Outage; readonly outside: Outage };
   readonly slowestRecoveryMs: number;
   readonly faults: readonly { readonly name: string; readonly fromMs: number; readonly toMs: number }[];
@@ -71,9 +71,9 @@ export interface Result {
   readonly skipped: readonly Skipped[];
   readonly leaders: readonly { readonly leader: number | null; readonly fromMs: number; readonly toMs: number }[];
   readonly spells: readonly Spell[];
-  /** When nodes did not say that they are healthy. */
+  /** The periods in which a node did not report itself as healthy. */
   readonly unready: readonly { readonly node: number; readonly fromMs: number; readonly toMs: number }[];
-  /** By kind of call: one entry a second. */
+  /** For each kind of call, one entry per second. */
   readonly seconds: Readonly<Record<string, readonly Second[]>>;
 }
 
@@ -95,7 +95,7 @@ function secondsOf(calls: readonly CallRecord[], beganAt: number, count: number)
   return seconds;
 }
 
-/** From the marks: overlapping ones of a node end at the next. */
+/** Turns state changes into periods. Each period ends at the same node's next state change. */
 function spellsOf({ marks, beganAt, endedAt }: Torture): Spell[] {
   return marks.flatMap(({ node, state, at }, i) => {
     if (state === 'up') return [];

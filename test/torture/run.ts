@@ -1,19 +1,20 @@
 /**
- * One torture: clients that never rest, faults one after the other or together, and in the end the accounts.
+ * One torture run: clients work continuously while faults hit the cluster, alone or overlapping. At the end the history is
+ * checked.
  *
- *   start, serve --> [ fault (sometimes more) --> mended: ready and serving again in bounded time --> calm ] ...
- *         --> clients stop --> logs read --> kill -9 of all, start --> logs read again --> judged
+ *   start, serve --> [ fault (sometimes several) --> repaired: ready and serving again in bounded time --> pause ] ...
+ *         --> clients stop --> read logs --> kill -9 all nodes, restart --> read logs again --> check
  *
- * Beside the invariants H1, H2 … of the checkers:
+ * These are checked in addition to the checkers' invariants H1, H2 …, and their ids appear in the output:
  *
- * T1. What a node showed in the end, it shows again after kill -9 of all.
- * T2. After each fault all nodes are ready, and clients are served, within `mendWithinMs`. No bound for speed: a hang limit.
- * T3. A node ends only when it is told to, or a fault takes it down.
- * T4. The nodes' own counter of messages against the order stays 0.
- * T5. Every answer is one that the API promises.
- * T6. Outside of faults writes are acknowledged: never none for `silentMsMax`. A hang limit, too.
- * T7. What the library took as a stream, or said to be done without an id, is in the log.
- * T8. Each call of the library ends within its deadline, and `lateMsMax` for a busy machine.
+ * T1. Every message that a node served at the end is still there after kill -9 of all nodes.
+ * T2. After each fault, all nodes are ready and clients are served within `mendWithinMs`. This detects hangs, not slowness.
+ * T3. A node exits only when it is asked to, or when a fault takes it down.
+ * T4. The nodes' own counter of causality violations stays at 0.
+ * T5. Every response is one that the API allows.
+ * T6. Outside of faults, the gap between acknowledged writes never exceeds `silentMsMax`. This also only detects hangs.
+ * T7. Whatever the library acknowledged in a stream, or reported as done without an id, is in the log.
+ * T8. Every library call ends within its deadline, plus `lateMsMax` for a busy machine.
  */
 
 import { judge } from '../history/checkers.ts';
@@ -34,27 +35,27 @@ export interface TortureOptions {
   readonly seed: string;
   readonly nodes: number;
   readonly clients: number;
-  /** More of them, that use the library. */
+  /** The number of additional clients that use the client library. */
   readonly library?: number;
-  /** Each start of a node takes this release or one that is kept. */
+  /** Whether each start of a node randomly picks the current release or a kept earlier one. */
   readonly releases?: boolean;
   readonly faults: readonly Fault[];
-  /** For so long, or until each fault has been done so many times; what is not begun by `orMs` is skipped. */
+  /** Either a duration, or how many times to run each fault. Faults that have not started by `orMs` are skipped. */
   readonly length: { readonly minutes: number } | { readonly rounds: number; readonly orMs: number };
-  /** How often a fault gets another one beside it, and how many there are at most. */
+  /** The probability of adding an overlapping fault, and (`together`) the maximum number of faults at once. */
   readonly overlap?: number;
   readonly together?: number;
-  /** Longest pause between episodes. */
+  /** The longest pause between episodes. */
   readonly calmMs?: number;
-  /** Pause of a client after a call, on average. */
+  /** A client's average pause after a call. */
   readonly thinkMs?: number;
-  /** A line for each episode. */
+  /** Called with one line of output for each episode. */
   readonly say: (line: string) => void;
-  /** Looks at the cluster when the nodes have ended, before its folder is removed. */
+  /** Called with the cluster after the nodes have stopped, and before its folder is removed. */
   readonly atEnd?: (cluster: RealCluster, violations: readonly Violation[]) => void;
 }
 
-/** One fault, or some that overlap, until the cluster served again. */
+/** One fault or several overlapping ones, up to the moment when the cluster serves again. */
 export interface Episode {
   readonly words: readonly string[];
   readonly beganAt: number;
@@ -77,11 +78,11 @@ export interface Torture {
 }
 
 const mendWithinMs = 60_000;
-/** The same for a fault itself, which waits for ends of processes. */
+/** The time limit for a fault itself, which may have to wait for processes to exit. */
 const breakWithinMs = 120_000;
 const servedAfterMend = 20;
 const writeKinds: readonly CallKind[] = ['append', 'batch', 'libraryWrite'];
-/** One of so many clients follows the log instead of asking. */
+/** One in this many clients follows the live tail instead of making requests. */
 const clientsPerTail = 5;
 
 export async function torture(options: TortureOptions): Promise<Torture> {
@@ -103,7 +104,7 @@ const within = <T>(ms: number, work: Promise<T>): Promise<T> =>
     work.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 
-/** Why a node has ended, as it said itself. */
+/** The reason that a node printed for exiting. */
 const lastWords = ({ process }: RealNode): string => {
   const lines = process?.stderr.trim().split('\n') ?? [];
   return lines.find((line) => line.startsWith('node ')) ?? 'without a word';
@@ -146,7 +147,7 @@ class Run {
     await this.#world.stopWatching();
     const history: History = { events: this.#recorder.events, faults: this.#windows };
     const logs = await this.#finalLogs();
-    // Against no log everything would be wrong: what has been found already must do.
+    // Without logs every check would fail, so report only the violations that were already found.
     if (logs.size > 0) this.#violations.push(...judge(history, logs), ...judgePromises(this.#recorder.promises, logs));
     this.#violations.push(...judgeCounters(this.#world.causalityViolations));
     this.#violations.push(...judgeAnswers(this.#recorder.complaints));
@@ -234,7 +235,7 @@ class Run {
       if (!done.has(name)) this.#world.skip('the run was over before; a longer one has them', name);
   }
 
-  /** Every kind once, in another order each time; undefined after the last round. */
+  /** Picks the next fault. Each round runs every fault once, in a new random order. Returns undefined after the last round. */
   #next(isWanted: (fault: Fault) => boolean = () => true): Fault | undefined {
     if (this.#left.length === 0) {
       const { length } = this.#options;
@@ -280,7 +281,7 @@ class Run {
     }
   }
 
-  /** T2 and T3. */
+  /** Checks that no node has exited by itself (T3), and that the cluster recovers in time (T2). */
   async #mended(words: string): Promise<boolean> {
     for (const node of this.#cluster.nodes) {
       if (node.running) continue;
@@ -345,7 +346,7 @@ class Run {
     );
   }
 
-  // ------------------------------------------------------------------------------------------------------ accounts
+  // -------------------------------------------------------------------------------------------------- final checks
 
   async #logsNow(): Promise<Map<number, ShownMessage[]>> {
     const logs = new Map<number, ShownMessage[]>();
@@ -353,7 +354,7 @@ class Run {
     return logs;
   }
 
-  /** None when nodes cannot show theirs any more. */
+  /** Returns the logs of all nodes, or an empty map if the nodes can no longer serve them. */
   async #finalLogs(): Promise<FinalLogs> {
     if (this.#isHung) return new Map();
     try {
@@ -367,7 +368,7 @@ class Run {
     }
   }
 
-  /** T1. */
+  /** Reads the logs before and after killing and restarting all nodes, and compares them (T1). */
   async #logsTwice(): Promise<FinalLogs> {
     const before = await this.#logsNow();
     await Promise.all(this.#cluster.nodes.map((node) => node.kill()));

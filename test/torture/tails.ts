@@ -1,7 +1,7 @@
 /**
- * Clients that follow the log by server-sent events, and go on at another node where they stopped.
+ * Clients that follow the live tail through server-sent events, and resume at a random node where they left off.
  *
- * T1. An event counts when it came whole. What a broken connection cut off is asked for again, by `Last-Event-ID`.
+ * An event counts only if it arrived completely. One that a broken connection cut off is requested again with `Last-Event-ID`.
  */
 import { request } from 'node:http';
 import type { ShownMessage } from '../history/history.ts';
@@ -14,7 +14,7 @@ export class TailClient {
   readonly #number: number;
   readonly #crowd: Crowd;
   readonly #dice: SeededDice;
-  /** The newest that was shown here. */
+  /** The newest id that this client has received. */
   #lastId = 0;
   #failed = false;
 
@@ -38,7 +38,7 @@ export class TailClient {
     const afterId = this.#lastId;
     const own = tokens[this.#number] ?? 0;
     const token = own > 0 && this.#dice.chance(0.5) ? own : undefined;
-    // Both ways of saying where to begin.
+    // Exercise both ways of giving the start position: `Last-Event-ID` and `after`.
     const resumes = afterId > 0 && this.#dice.chance(0.7);
     const shown: ShownMessage[] = [];
     const beganAt = now();
@@ -108,7 +108,7 @@ export class TailClient {
   #take(event: string, shown: ShownMessage[]): void {
     const lines = event.split('\n');
     const data = lines.find((line) => line.startsWith('data: '))?.slice(6);
-    if (data === undefined) return; // A heartbeat, or how long to wait before a reconnect.
+    if (data === undefined) return; // A heartbeat, or the reconnection delay.
     const message = this.#crowd.recorder.message(JSON.parse(data));
     const id = lines.find((line) => line.startsWith('id: '))?.slice(4);
     if (id !== `${message.id}`) this.#crowd.recorder.complain(`an event has id ${id} and message ${message.id}`);

@@ -1,8 +1,8 @@
 /**
- * `npm run torture`: real nodes under real faults, clients that note everything, and checkers over all of it.
+ * `npm run torture`: runs real nodes under real faults, records everything that clients observe, and checks the history.
  *
- * See `--help`. Leaves a JSON file and a picture in `results/`. Exit code 1 when anything was violated; then data and logs are kept there
- * as well. The seed repeats which faults come when and what clients do; the machine's timing it cannot repeat.
+ * See `--help`. It writes a JSON file and a chart to `results/`. If anything was violated, it exits with code 1 and also keeps
+ * the nodes' data and logs there. The seed reproduces the fault schedule and the clients' choices, but not the machine's timing.
  */
 import { parseArgs } from 'node:util';
 import type { Fault } from './fault.ts';
@@ -63,8 +63,8 @@ function numberOf(name: string, text: string, isValid: (value: number) => boolea
 }
 
 /**
- * Faults by name; a word chooses all whose names begin with it. By default those of cables; `packets` alone stands for all
- * that go with a network of packets.
+ * Selects faults by name. A word that is not a full name selects all faults that start with it. The default is every fault that
+ * works with cables. `packets` on its own selects every fault that works with the kernel network.
  */
 function chosen(words: string | undefined): readonly Fault[] {
   if (words === undefined) return faultsWithCables;

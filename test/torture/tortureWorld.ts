@@ -1,4 +1,6 @@
-/** The world of a torture: who is broken by whom, how each node is, who leads; sampled and written down. */
+/**
+ * The state of a torture run: which nodes faults hold, each node's state and the leader. It polls the nodes and records changes.
+ */
 
 import type { SeededDice } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
@@ -10,20 +12,20 @@ export interface Mark {
   readonly state: NodeState;
   readonly at: number;
 }
-/** Whether the node says that it is healthy. */
+/** A change in whether a node reports itself as healthy. */
 export interface Readiness {
   readonly node: number;
   readonly ready: boolean;
   readonly at: number;
 }
-/** Null: no majority names the same leader. */
+/** The start of a leader term. `leader` is null if no majority agrees on a leader. */
 export interface Reign {
   readonly leader: number | null;
   readonly at: number;
 }
 
 const lookEveryMs = 100;
-/** A look at the counters costs more. */
+/** Reading the metrics costs more than a health check, so it is done less often. */
 const countEveryMs = 1_000;
 
 export class TortureWorld implements World {
@@ -32,7 +34,7 @@ export class TortureWorld implements World {
   readonly reigns: Reign[] = [];
   readonly readiness: Readiness[] = [];
   readonly skipped: Skipped[] = [];
-  /** Highest counter of messages against the order that a node has shown. */
+  /** The highest count of causality violations that any node has reported. */
   causalityViolations = 0;
   readonly #held = new Set<number>();
   readonly #undos: (() => void | Promise<void>)[] = [];
@@ -72,12 +74,12 @@ export class TortureWorld implements World {
     this.#undos.push(undo);
   }
 
-  /** When no node runs any more. */
+  /** Runs the registered cleanups. Call it after all nodes have stopped. */
   async takeDown(): Promise<void> {
     for (const undo of this.#undos.splice(0).reverse()) await undo();
   }
 
-  /** Asks every node again and again who leads, until `stopWatching`. */
+  /** Polls every node for its health and its leader until `stopWatching` is called. */
   watch(): void {
     this.#watching = Promise.all(this.cluster.ids.map((id) => this.#watchNode(id)));
   }
@@ -109,7 +111,7 @@ export class TortureWorld implements World {
       const { causality_violations: found } = await this.cluster.node(id).metrics();
       this.causalityViolations = Math.max(this.causalityViolations, found as number);
     } catch {
-      // Gone meanwhile.
+      // The node has gone down in the meantime.
     }
   }
 

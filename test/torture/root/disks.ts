@@ -1,12 +1,14 @@
 /**
- * A disk for each node: a small ext4 of its own, whose power can be cut and which can be filled.
+ * Gives each node its own small ext4 file system, which can lose power or be filled up.
  *
- *   data folder = ext4 on a loop device on a sparse file in the cluster's folder, mounted where nobody else sees it
+ *   data directory = ext4 on a loop device on a sparse file in the cluster's folder, mounted in a private namespace
  *
- * A1. A power cut loses what was not synced: from the shutdown on the kernel writes nothing to the device, neither data
- *     nor journal, and what it held in memory goes with the unmounting. `reasonAgainstDisks` has seen that happen here.
- * A2. Nothing is synced by chance: the journal's own commits come far apart, and no page gets old enough in a test.
- * A3. Mounted again, the file system is as it is after a real cut: the journal is replayed, nothing else is repaired.
+ * - A power cut loses whatever was not synced. After the shutdown ioctl the kernel writes neither data nor journal to the device,
+ *   and unmounting discards its cache. `reasonAgainstDisks` verifies that this works on this machine.
+ * - Nothing is synced by accident: the journal's periodic commits are far apart, and no page gets old enough for writeback in a
+ *   test.
+ * - After remounting, the file system is as it would be after a real power cut: the journal is replayed, and nothing else is
+ *   repaired.
  */
 import { mkdir, rm, statfs, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,17 +17,17 @@ import { type ClusterOptions, type RealCluster, until, withCluster } from '../..
 import { Room, reasonAgainst, startBy } from './room.ts';
 import { stopped, type Torn, tear, type Written, writtenIn } from './tornWrites.ts';
 
-/** EXT4_IOC_SHUTDOWN, _IOR('X', 125, __u32), and its flag "without writing the journal out" (fs/ext4/ext4.h). */
+/** EXT4_IOC_SHUTDOWN, _IOR('X', 125, __u32), and its flag for not flushing the journal (fs/ext4/ext4.h). */
 const shutdownRequest = 0x8004587d;
 const shutdownFlag = 2;
 const shutdownScript = `for (@ARGV) { open(my $folder, "<", $_) or die "$_: $!"; my $flag = pack("L", ${shutdownFlag});
   defined ioctl($folder, ${shutdownRequest}, $flag) or die "shutdown of $_: $!" }`;
 
 const makeOptions = ['-q', '-F', '-t', 'ext4', '-m', '0', '-N', '2048', '-J', 'size=8', '-E', 'nodiscard'];
-/** Seconds between commits of the journal that nobody asked for (5 by default). */
+/** `commit` is the number of seconds between the journal's periodic commits (default: 5). */
 const mountOptions = 'loop,noatime,commit=300';
 
-/** A file that was synced is there after a power cut, one that was not is gone. */
+/** A script that checks that a synced file survives a power cut and an unsynced one does not. */
 const trial = `folder=$(mktemp -d); trap 'umount "$folder/disk" 2> /dev/null; rm -rf "$folder"' EXIT
 cd "$folder"; truncate -s 32M image; mkdir disk; mke2fs ${makeOptions.join(' ')} image; mount -o ${mountOptions} image disk
 echo synced > disk/synced; sync disk/synced; sync disk; echo lost > disk/lost
@@ -33,20 +35,20 @@ perl -e '${shutdownScript}' disk; umount disk; mount -o ${mountOptions} image di
 grep -q synced disk/synced || { echo 'a power cut loses what was synced' >&2; exit 1; }
 [ ! -e disk/lost ] || { echo 'a power cut loses nothing here' >&2; exit 1; }`;
 
-/** Why disks of their own cannot be had here. */
+/** Why this machine cannot give nodes their own disks, or undefined if it can. */
 export const reasonAgainstDisks = (): string | undefined =>
   reasonAgainst('mount', trial, 'mount', 'losetup', 'mke2fs', 'perl');
 
 const ballast = '.ballast';
-/** Less than the smallest segment (16 MiB), more than what ext4 wants for itself. */
+/** The space left on a full disk: less than the smallest segment (16 MiB), but more than ext4 needs for itself. */
 const leftBytes = 4 * 1024 * 1024;
 
 export class Disks {
   readonly #cluster: RealCluster;
   readonly #room: Room;
-  /** Of nodes whose power was cut: what may still get onto their disks. */
+  /** For each node whose power was cut, its file contents just before the cut. Some of that may still reach the disk. */
   readonly #written = new Map<number, Written>();
-  /** Whose disks are to have no room now. */
+  /** The nodes whose disks should currently be full. */
   readonly #full = new Set<number>();
 
   private constructor(cluster: RealCluster, room: Room) {
@@ -54,7 +56,7 @@ export class Disks {
     this.#room = room;
   }
 
-  /** Before the nodes start. `mib` is no more than a bound: only what is written takes room. */
+  /** Creates the disks. Call it before the nodes start. `mib` is only an upper bound, because the images are sparse. */
   static async under(cluster: RealCluster, mib = 2048): Promise<Disks> {
     const disks = new Disks(cluster, await Room.open('mount'));
     for (const { id, dataDir } of cluster.nodes) {
@@ -68,30 +70,30 @@ export class Disks {
     return disks;
   }
 
-  /** The node's data folder, for this process. */
+  /** The path by which this process can reach the node's data directory. */
   folder(id: number): string {
     return this.#room.path(this.#cluster.node(id).dataDir);
   }
 
-  /** All of these in the same instant, more or less; their nodes end. */
+  /** Cuts the power of these disks at almost the same instant, and kills their nodes. */
   async cutPower(...ids: readonly number[]): Promise<void> {
     await this.#room.run('perl', '-e', shutdownScript, ...ids.map((id) => this.#cluster.node(id).dataDir));
     await Promise.all(ids.map((id) => this.#cluster.kill(id)));
   }
 
-  /** The same, but when the power is back the disks have some of what was not synced (tornWrites.ts). */
+  /** Like `cutPower`, but some unsynced data is on the disks when the power returns (tornWrites.ts). */
   async cutPowerOfCaches(...ids: readonly number[]): Promise<void> {
-    // Node after node would be no power cut: the others would go on for a while.
+    // Stop all nodes together. If they stopped one by one, the others would keep running for a while, unlike in a power cut.
     await Promise.all(ids.map((id) => stopped(this.#cluster.node(id).process?.pid ?? 0)));
     for (const id of ids) this.#written.set(id, writtenIn(this.folder(id)));
     await this.cutPower(...ids);
   }
 
-  /** What is left on the disks can be read again; the nodes are still down. */
+  /** Remounts the disks with whatever survived. The nodes stay down. */
   async restorePower(dice: SeededDice, ...ids: readonly number[]): Promise<Torn> {
     const torn = { unsynced: 0, kept: 0 };
     for (const id of ids) {
-      // Busy for a moment after the end of a process that held a file.
+      // The mount stays busy for a moment after a process with an open file has exited.
       await until(`the disk of ${id} to be unmounted`, () =>
         this.#room.run('umount', this.#cluster.node(id).dataDir).then(
           () => true,
@@ -99,7 +101,7 @@ export class Disks {
         ),
       );
       await this.#mount(id);
-      // The removal of a ballast was not synced, so the power cut may have brought it back.
+      // The removal of the ballast file was not synced, so the power cut may have brought it back.
       if (!this.#full.has(id)) await this.makeRoom(id);
       const { unsynced, kept } = tear(this.folder(id), this.#written.get(id) ?? new Map(), dice);
       this.#written.delete(id);
@@ -109,7 +111,7 @@ export class Disks {
     return torn;
   }
 
-  /** Leaves no room for another segment. */
+  /** Fills the disk so that another segment does not fit. */
   async fill(id: number): Promise<void> {
     this.#full.add(id);
     const { bavail, bsize } = await statfs(this.folder(id));
@@ -122,7 +124,7 @@ export class Disks {
     await rm(join(this.folder(id), ballast), { force: true });
   }
 
-  /** When no node runs any more. */
+  /** Releases the disks. Call it after all nodes have stopped. */
   end(): Promise<void> {
     return this.#room.end();
   }
@@ -136,7 +138,7 @@ export class Disks {
   }
 }
 
-/** A cluster, not started yet, whose nodes have disks of their own. */
+/** Runs `use` with a cluster that is not started yet, and whose nodes have their own disks. */
 export const withDisks = (
   options: ClusterOptions,
   use: (cluster: RealCluster, disks: Disks) => Promise<void>,

@@ -1,7 +1,7 @@
 /**
- * The faults that only root can make, or a tracer: power cuts, full disks, and disks that fail or are slow.
+ * The faults that need root or a tracer: power cuts, full disks, and failing or slow disks.
  *
- * See fault.ts for the rules. All nodes get disks of their own (disks.ts) as soon as one of these faults needs them.
+ * See fault.ts for the rules. If any fault in a run needs them, all nodes get their own disks (disks.ts).
  */
 import type { SeededDice } from '../../support/dice.ts';
 import { until } from '../../support/realCluster.ts';
@@ -9,7 +9,7 @@ import { broken, type Fault, seconds, type World } from '../fault.ts';
 import { Disks, reasonAgainstDisks } from './disks.ts';
 import { failSyncs, reasonAgainstTracing, refuseRoom, slowSyncs, type Tracer } from './tracing.ts';
 
-/** Asked once, and only when somebody wants to know. */
+/** Calls `ask` on first use and caches the result. */
 export function once<T>(ask: () => T): () => T {
   let found: { readonly value: T } | undefined;
   return () => {
@@ -43,7 +43,7 @@ interface PowerCut {
   readonly name: string;
   readonly alone?: boolean;
   readonly pick: (world: World, dice: SeededDice) => readonly number[];
-  /** How often more while they start again. */
+  /** How many more times to cut the power while the nodes restart. */
   readonly again: (dice: SeededDice) => number;
 }
 
@@ -111,10 +111,12 @@ const timesFull = (world: World, id: number): number =>
 
 // ---------------------------------------------------------------------------------------------------------- fsyncs
 
-/** It has to write as often as the fault lets it, while another fault may last, or all other disks be slow. */
+/**
+ * How long the node may take to reach the failing write and exit. Another fault may be active, or the other disks may be slow.
+ */
 const endsMs = 60_000;
 
-/** R-D2: the node ends itself; nobody has to kill it. */
+/** After a failed fsync, the node must exit by itself (R-D2). */
 const failingSync: Fault = {
   name: 'failing fsync',
   get needs() {
@@ -142,7 +144,7 @@ const failingSync: Fault = {
   },
 };
 
-/** R-D2: no room for messages is no failure. For a promise there must always be some: then the node ends. */
+/** Having no space for messages is not fatal. But a node that has no space to save a promise must exit (R-D2). */
 const noRoom: Fault = {
   name: 'no room to write',
   get needs() {

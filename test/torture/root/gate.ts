@@ -1,6 +1,6 @@
 /**
- * A node's client port, for clients outside of its network namespace: runs inside, and is given a socket that listens
- * outside. (A socket stays in the namespace in which it was made.) Ends with the process that started it.
+ * Forwards a node's client port to clients outside its network namespace. This process runs inside the namespace and is handed a
+ * socket that listens outside (a socket stays in the namespace in which it was created). It exits with its parent.
  */
 import { connect, type Server } from 'node:net';
 

@@ -1,9 +1,9 @@
 /**
- * Loaded into a node before its own code (`node --import`): a write reaches the page cache first, and the disk in a call
- * of its own, before the node hears that it is done.
+ * Preloaded into a node (`node --import`) to split each write in two: a write to the page cache, then a separate fdatasync. The
+ * node gets its callback only after both.
  *
- * What a node promises is the same, but now a power cut can come between the two. A write with O_DSYNC does both inside
- * the kernel, where nothing stops it half done, although a real disk without power does.
+ * The node's guarantees stay the same, but a power cut can now land between the two steps. With O_DSYNC both happen inside the
+ * kernel, where a test cannot interrupt them, although a real power cut can.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';

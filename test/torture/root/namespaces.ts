@@ -1,15 +1,15 @@
 /**
- * Nodes in network namespaces of their own, joined by a switch: what is cut or lost here are packets, in the kernel.
+ * Puts each node in its own network namespace, connected by a bridge, so that faults act on packets in the kernel.
  *
  *   clients --127.0.0.1:port--> gate 1 > node 1 --eth0 10.99.0.1--.
  *                               gate 2 > node 2 --eth0 10.99.0.2--+-- a bridge in a namespace that has no node
  *                               gate 3 > node 3 --eth0 10.99.0.3--'
  *
- * Once moved, the cluster's own `cut`, `dropFrom`, `dropAll`, `delay` and `heal` work on packets.
+ * After that, the cluster's own `cut`, `dropFrom`, `dropAll`, `delay` and `heal` act on packets.
  *
- * A1. Rules stand where packets come in, in the namespace of the node that is not to hear them: one-way is the rule, both
- *     ways are two. They are replaced all at once, so that nothing passes in between.
- * A2. Clients are never cut off: they come through the gate, over no link that is touched here.
+ * - Rules filter incoming packets in the receiver's namespace. Each rule blocks one direction, so blocking both takes two rules.
+ *   A node's rules are replaced atomically, so no packet slips through during a change.
+ * - Clients are never cut off, because they connect through the gate and not over any link that is changed here.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -22,7 +22,7 @@ const pairOfLinks = 'ip link add eth0 type veth peer name far; ip link add switc
 const rulesFile = (rules: readonly string[]): string =>
   ['table ip torture {', 'chain in {', 'type filter hook input priority 0', ...rules, '}', '}', ''].join('\n');
 
-/** Why namespaces and rules for packets cannot be had here. */
+/** Why this machine cannot provide namespaces and packet filters, or undefined if it can. */
 export const reasonAgainstNamespaces = (): string | undefined =>
   reasonAgainst(
     'net',
@@ -39,7 +39,7 @@ const narrow = (mbit: number): string => `tbf rate ${mbit}mbit burst 16kb latenc
 const addressOf = (id: number): string => `10.99.0.${id}`;
 const gateScript = fileURLToPath(new URL('./gate.js', import.meta.url));
 
-/** What becomes of packets: in silence, with a word to the sender, or this many of a hundred in silence. */
+/** What happens to packets: drop them silently, reject them with a reset, or drop this percentage silently. */
 type Verdict = 'drop' | 'reject' | number;
 type Way = readonly [from: number, to: number];
 interface Rule {
@@ -47,7 +47,7 @@ interface Rule {
   readonly to: number;
   readonly verdict: Verdict;
 }
-/** Ends what was imposed, and nothing else. */
+/** Clears one fault and leaves the others in place. */
 export type Lift = () => void;
 
 const ruleOf = (verdict: Verdict): string => {
@@ -66,7 +66,7 @@ export class Namespaces {
     this.#cluster = cluster;
   }
 
-  /** Before the nodes start. */
+  /** Creates the namespaces. Call it before the nodes start. */
   static async around(cluster: RealCluster): Promise<Namespaces> {
     const made = new Namespaces(cluster);
     try {
@@ -83,22 +83,22 @@ export class Namespaces {
     return made;
   }
 
-  /** `to` does not hear `from`, and nobody is told. */
+  /** Silently drops the packets from `from` to `to`. */
   drop(from: number, to: number): Lift {
     return this.#impose([[from, to]], 'drop');
   }
 
-  /** `id` neither hears nor is heard, and nobody is told. */
+  /** Silently drops all packets to and from `id`. */
   isolate(id: number): Lift {
     return this.#impose(this.#waysOf(id), 'drop');
   }
 
-  /** Both ends of each connection hear that it is over, and nobody gets through. */
+  /** Rejects all packets to and from `id`, so both ends of each connection see a reset. */
   cut(id: number): Lift {
     return this.#impose(this.#waysOf(id), 'reject');
   }
 
-  /** Loses this many of a hundred packets, of a node or between all. */
+  /** Drops this percentage of the packets to and from these nodes, or between all nodes if none are given. */
   lose(percent: number, ...ids: readonly number[]): Lift {
     const all = ids.length === 0 ? this.#cluster.ids : ids;
     return this.#impose(
@@ -107,30 +107,30 @@ export class Namespaces {
     );
   }
 
-  /** Packets leave this much later; only with netem. */
+  /** Delays outgoing packets. Requires netem. */
   delay(ms: number): void {
     this.#shape(`netem delay ${ms}ms`);
   }
 
-  /** Links carry no more than this; what a node sends beyond it waits, then is lost. */
+  /** Limits the bandwidth of all links. Packets above the limit are queued, and then dropped. */
   narrow(mbit: number): void {
     this.#shape(narrow(mbit));
   }
 
-  /** Lifts everything. */
+  /** Clears all faults. */
   heal(): void {
     this.#rules.clear();
     for (const id of this.#cluster.ids) this.#apply(id);
     this.#shape(undefined);
   }
 
-  /** When no node runs any more. */
+  /** Releases the namespaces. Call it after all nodes have stopped. */
   async end(): Promise<void> {
     for (const gate of this.#gates) gate.kill('SIGKILL');
     await Promise.all([...this.#rooms.values(), ...(this.#switch ? [this.#switch] : [])].map((room) => room.end()));
   }
 
-  /** From and to everybody else. */
+  /** Both directions between `id` and every other node. */
   #waysOf(id: number): readonly Way[] {
     return this.#cluster.ids
       .filter((other) => other !== id)
@@ -154,7 +154,7 @@ export class Namespaces {
     };
   }
 
-  /** A1. */
+  /** Atomically replaces the rules in the receiver's namespace. */
   #apply(to: number): void {
     const rules = [...this.#rules]
       .filter((rule) => rule.to === to)
@@ -219,7 +219,7 @@ export class Namespaces {
   }
 }
 
-/** A cluster that runs, whose nodes have networks of their own. */
+/** Runs `use` with a running cluster whose nodes have their own network namespaces. */
 export const withNamespaces = (
   options: ClusterOptions,
   use: (cluster: RealCluster, network: Namespaces) => Promise<void>,

@@ -1,8 +1,8 @@
 /**
- * Faults of the network in the kernel: packets that get lost, while no proxy stands between the nodes.
+ * Network faults in the kernel, such as packet loss, with no proxy between the nodes.
  *
- * The first of them moves the cluster into namespaces (namespaces.ts). Then no cable joins the nodes any more, so these and
- * the faults of cables are for different runs: a cable fault would break nothing, and says so.
+ * Preparing the first of them moves the cluster into namespaces (namespaces.ts). The nodes then no longer use cables, so packet
+ * faults and cable faults need separate runs. A cable fault would have no effect, so it throws instead.
  */
 import type { SeededDice } from '../../support/dice.ts';
 import { broken, type Fault, seconds, type World } from '../fault.ts';
@@ -34,7 +34,7 @@ const theNetwork = ({ cluster }: World): Namespaces => {
   return network;
 };
 
-/** Often hardly noticed, sometimes so long that TCP tries again only now and then. */
+/** How long a fault lasts: often barely noticeable, sometimes long enough for TCP's retransmissions to back off. */
 const time = (dice: SeededDice): number => (dice.chance(0.4) ? dice.between(100, 500) : dice.between(500, 5_000));
 const one = (world: World, dice: SeededDice): number[] => [world.take(dice)];
 const theLeader = (world: World, dice: SeededDice): number[] => [world.take(dice, world.leader())];
@@ -42,10 +42,10 @@ const nobody = (): number[] => [];
 
 interface PacketFault {
   readonly name: string;
-  /** Nobody: the whole network. */
+  /** Picks the affected nodes. An empty list means the whole network. */
   readonly pick?: (world: World, dice: SeededDice) => number[];
   readonly needs?: () => string | undefined;
-  /** Returns what lifts it, and what it is in words. */
+  /** Starts the fault. Returns a function that clears it, and a description. */
   readonly begin: (at: {
     readonly network: Namespaces;
     readonly id: number;

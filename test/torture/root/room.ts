@@ -1,12 +1,12 @@
 /**
- * Namespaces that a child of this process holds: mounts and networks that the rest of the machine never sees.
+ * Mount and network namespaces that are held by a child process and are invisible to the rest of the machine.
  *
  *   const room = await Room.open('mount');  await room.run('mount', …);  room.end();
  *
- * A1. Nothing is left behind, whatever happens to this process: the holder ends when its standard input is closed, which
- *     the kernel does, and without a process in them the namespaces go, with their mounts, loop devices and links.
- *     So nothing has a name outside, and nothing needs to be cleaned.
- * A2. Nothing of the machine's own mounts, links, routes and rules is touched.
+ * - Nothing is left behind, however this process ends. The holder exits when the kernel closes its standard input, and a
+ *   namespace without processes disappears along with its mounts, loop devices and links. So nothing has a name outside, and no
+ *   cleanup is needed.
+ * - The machine's own mounts, links, routes and rules are never touched.
  */
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ export type RoomKind = 'net' | 'mount';
 
 const outputBytesMax = 1024 * 1024;
 
-/** What the command says on stdout; rejects with what it says on stderr. */
+/** Resolves with the command's stdout, or rejects with its stderr. */
 export const run = (...command: readonly string[]): Promise<string> =>
   new Promise((resolve, reject) => {
     const [program = '', ...args] = command;
@@ -27,14 +27,14 @@ export const run = (...command: readonly string[]): Promise<string> =>
     });
   });
 
-/** The same, at once: for what must not be overtaken. */
+/** Runs a command synchronously, for changes that must take effect before anything else happens. */
 export function runNow(command: readonly string[], input = ''): void {
   const [program = '', ...args] = command;
   const { status, stderr } = spawnSync(program, args, { input, encoding: 'utf8' });
   if (status !== 0) throw new Error(`${command.join(' ')}: ${stderr.trim()}`);
 }
 
-/** Why commands in a namespace of their own fail here; undefined when this one, a line for sh, works. */
+/** Tries the shell command `line` in a new namespace. Returns why that fails on this machine, or undefined if it works. */
 export function reasonAgainst(
   kind: RoomKind,
   line: string,
@@ -60,7 +60,8 @@ export class Room {
   }
 
   static async open(kind: RoomKind): Promise<Room> {
-    // Mounts that others end must end here too. A session of its own: Ctrl-C is for us, who end it when we are done.
+    // Unmounts made outside must propagate into the namespace. The holder gets its own session, so that Ctrl-C reaches only this
+    // process, which stops the holder when it is done.
     const own = kind === 'mount' ? ['--mount', '--propagation', 'slave'] : ['--net'];
     const holder = spawn('unshare', [...own, 'sh', '-c', 'echo here; exec cat'], {
       stdio: ['pipe', 'pipe', 'inherit'],
@@ -76,7 +77,7 @@ export class Room {
     return this.#holder.pid ?? 0;
   }
 
-  /** Begins a command that is to run inside. */
+  /** The prefix that makes a command run inside the namespace. */
   get enter(): readonly string[] {
     const file = this.kind === 'mount' ? 'mnt' : 'net';
     return ['nsenter', `--${this.kind}=/proc/${this.pid}/ns/${file}`, '--'];
@@ -86,12 +87,12 @@ export class Room {
     return run(...this.enter, ...command);
   }
 
-  /** A path inside, as one from outside. */
+  /** Translates a path inside the namespace to one that works from outside. */
   path(inside: string): string {
     return `/proc/${this.pid}/root${inside}`;
   }
 
-  /** The namespace goes when the last process in it has ended. */
+  /** Kills the holder. The namespace disappears when its last process has exited. */
   async end(): Promise<void> {
     if (this.#holder.exitCode !== null || this.#holder.signalCode !== null) return;
     const ended = once(this.#holder, 'close');
@@ -102,7 +103,7 @@ export class Room {
 
 const commandsOf = new WeakMap<RealNode, string[]>();
 
-/** From its next start on the node is started by this command, and by those it was given before. */
+/** Makes future starts of the node run under this wrapper command, in addition to any earlier wrappers. */
 export function startBy(node: RealNode, command: readonly string[]): void {
   const under = commandsOf.get(node) ?? [];
   commandsOf.set(node, under);

@@ -1,15 +1,15 @@
 /**
- * What a power cut may leave of writes that were not synced: any part of their sectors, in no order (R-D3).
+ * Simulates torn writes: after a power cut, any subset of the unsynced sectors may be on the disk (R-D3).
  *
- *   stop the node > read its files: what was written > cut > read the disk: what was synced
- *                 > where they differ, chance says for each sector which of both is there
+ *   stop the node > read its files (what was written) > cut the power > read the disk (what was synced)
+ *                 > for each sector that differs, choose one of the two versions at random
  *
- * The cut itself (disks.ts) leaves none of them, a disk with a cache of its own leaves some: a record may have its end and
- * not its beginning.
+ * The cut itself (disks.ts) keeps none of those sectors, but a disk with its own cache keeps some. For example, the end of a
+ * record may survive without its beginning.
  *
- * A1. Only sectors that were written before the cut, at their place, get onto the disk: nothing is made up.
- * A2. A node that has stopped begins no write, and syncs nothing but what was written already. So what was read before
- *     the cut is never older than what the disk has.
+ * - Only sectors that were written before the cut reach the disk, each at its own offset. No data is invented.
+ * - A stopped node starts no new writes, and syncs only what it has already written. So the contents read before the cut are
+ *   never older than what is on the disk.
  */
 import { closeSync, fsyncSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,16 +20,16 @@ const sectorBytes = 512;
 const blockBytes = 64 * 1024;
 
 export interface Torn {
-  /** Sectors that differed. */
+  /** The number of sectors that differed. */
   readonly unsynced: number;
-  /** Those of them that got onto the disk all the same. */
+  /** How many of those reached the disk anyway. */
   readonly kept: number;
 }
 
-/** By name. */
+/** File contents by file name. */
 export type Written = ReadonlyMap<string, Buffer>;
 
-/** Resolves when no thread of this process does anything any more. */
+/** Stops a process with SIGSTOP, and resolves once all its threads have stopped. */
 export async function stopped(pid: number): Promise<void> {
   process.kill(pid, 'SIGSTOP');
   const tasks = `/proc/${pid}/task`;
@@ -38,21 +38,22 @@ export async function stopped(pid: number): Promise<void> {
     try {
       stat = readFileSync(join(tasks, task, 'stat'), 'utf8');
     } catch {
-      return true; // It ended just now.
+      return true; // The thread has just exited.
     }
-    // After the name, which is in brackets and may hold anything: T stopped, t held by a tracer.
+    // The state follows the name, which is in parentheses and may contain any character. T means stopped, and t stopped by a
+    // tracer.
     return /^[Tt]$/.test(stat.slice(stat.lastIndexOf(')') + 2, stat.lastIndexOf(')') + 3));
   };
   await until(`${pid} to stop`, () => (readdirSync(tasks).every(isStopped) ? true : undefined), 30_000, 1);
 }
 
-/** Everything in the files of a folder, synced or not, but for those that have no name yet. */
+/** Reads the files in a folder, including unsynced data. Skips files whose name starts with a dot, such as temporary ones. */
 export function writtenIn(folder: string): Written {
   const files = readdirSync(folder, { withFileTypes: true }).filter((each) => each.isFile() && each.name[0] !== '.');
   return new Map(files.map(({ name }) => [name, readFileSync(join(folder, name))]));
 }
 
-/** Sectors of `written` that are not on the disk. */
+/** Yields the offsets of the sectors in `written` that are not on the disk. */
 function* differing(written: Buffer, synced: Buffer): Generator<number> {
   for (let block = 0; block < synced.length; block += blockBytes) {
     const end = block + blockBytes;
@@ -63,7 +64,7 @@ function* differing(written: Buffer, synced: Buffer): Generator<number> {
   }
 }
 
-/** After the cut. */
+/** After the power cut, writes a random subset of the unsynced sectors to the disk. */
 export function tear(folder: string, written: Written, dice: SeededDice): Torn {
   let [unsynced, kept] = [0, 0];
   for (const [name, bytes] of [...written].sort()) {
@@ -72,7 +73,7 @@ export function tear(folder: string, written: Written, dice: SeededDice): Torn {
     try {
       synced = readFileSync(join(folder, name));
     } catch {
-      continue; // Its name was not synced.
+      continue; // The file's directory entry was not synced.
     }
     if (synced.length !== bytes.length) continue;
     const fd = openSync(join(folder, name), 'r+');

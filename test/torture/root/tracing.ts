@@ -1,7 +1,7 @@
 /**
- * Disks that fail or are slow, by a tracer that answers a running node's system calls in place of the kernel.
+ * Simulates failing or slow disks by using strace to inject errors and delays into a running node's system calls.
  *
- * A1. Only threads of the one process are touched; when the tracer has gone all is as before.
+ * Only the threads of that one process are affected, and they behave normally again once the tracer has detached.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -10,12 +10,12 @@ import { lacking } from '../../support/needs.ts';
 import { until } from '../../support/realCluster.ts';
 
 const writes = 'pwritev,pwritev2,pwrite64';
-/** The log's writes sync by themselves (O_DSYNC). */
+/** Writes count as syncs, because the log is opened with O_DSYNC. */
 const syncs = `${writes},fdatasync,fsync`;
-/** Of Yama: who may trace whom. */
+/** The Yama setting that controls which processes may be traced. */
 const scopeFile = '/proc/sys/kernel/yama/ptrace_scope';
 
-/** Why a tracer cannot answer for the kernel here; a process that was told that its disk failed has been seen otherwise. */
+/** Why strace cannot inject errors on this machine. Returns undefined only after an injected fsync error has been observed. */
 export function reasonAgainstTracing(): string | undefined {
   const reason = lacking('strace');
   if (reason !== undefined) return reason;
@@ -65,23 +65,23 @@ export class Tracer {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
-  /** Resolves when the process is its own again. */
+  /** Resolves when the tracer has detached from the process. */
   async detach(): Promise<void> {
     if (!this.#ended) this.#child.kill('SIGINT');
     await until('the tracer to end', () => (this.#ended ? true : undefined));
   }
 }
 
-/** From the `nth` on, in each thread, every write that syncs, and every fsync, of this process fails. */
+/** Makes the process's synchronous writes and fsyncs fail, starting with the `nth` one in each thread. */
 export const failSyncs = (pid: number, nth = 1): Promise<Tracer> => Tracer.attach(pid, syncs, `error=EIO:when=${nth}+`);
 
-/** Every write that syncs, and every fsync, of this process begins later. */
+/** Delays the start of each of the process's synchronous writes and fsyncs. */
 export const slowSyncs = (pid: number, ms: number): Promise<Tracer> =>
   Tracer.attach(pid, syncs, `delay_enter=${ms * 1000}`);
 
-/** The same for a node whose writes sync in a call of their own (lateSyncs.ts): meanwhile they are in the page cache. */
+/** Like `slowSyncs`, for a node that syncs in a separate call (lateSyncs.ts). During the delay, the data is in the page cache. */
 export const slowLateSyncs = (pid: number, ms: number): Promise<Tracer> =>
   Tracer.attach(pid, 'fdatasync', `delay_enter=${ms * 1000}`);
 
-/** A disk that finds room only when it writes, as those that copy on write do: from now on there is none. */
+/** Makes all writes fail with ENOSPC, as on a full copy-on-write file system, which allocates space only when it writes. */
 export const refuseRoom = (pid: number): Promise<Tracer> => Tracer.attach(pid, writes, 'error=ENOSPC');
