@@ -1,8 +1,9 @@
 /**
- * This log beside others and beside what the machine allows, by turns (pairs.ts). All run at once; one at a time has load.
+ * Checks the performance targets by comparing this log with other systems and with the machine's limits, in alternating turns
+ * (pairs.ts). All systems run at once, but only one is under load at a time.
  *
- * A1. Each ratio is also taken for the bare majorities of disks: they show what sockets and disks alone cost. They gather writes
- *     only while their disk is busy, so with several clients a log can do better.
+ * Each ratio is also computed for the bare quorums (bareQuorum.ts), which show the cost of sockets and disks alone. They batch
+ * writes only while their disk is busy, so a real log can beat them when there are several clients.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,15 +18,15 @@ import { restMs, type Stage, textBytes, words } from './stage.ts';
 import type { Endpoint, Running } from './systems.ts';
 
 const bare = ['quorum', 'quorum-ws'];
-/** By the names of systems. */
+/** The endpoints of each system, by its name. */
 type Places = ReadonlyMap<string, { readonly leader: Endpoint; readonly others: readonly Endpoint[] }>;
-/** What each side got in each turn. */
+/** Each side's result in each turn. */
 type Found = ReadonlyMap<string, readonly number[]>;
 type Aim = readonly [side: string, beside: string, least: number];
 
 const ofDisks: Aim = ['ours', 'quorum', 0.85];
 const ofRedis: Aim = ['ours', 'redis', 1.2];
-/** By clients. */
+/** The targets for each number of clients. */
 const closedLoops: ReadonlyMap<number, readonly Aim[]> = new Map([
   [256, [ofDisks, ofRedis]],
   [64, [ofDisks, ofRedis, ['ours over HTTP', 'ours', 0.9]]],
@@ -46,7 +47,7 @@ class Contest {
     this.#places = places;
   }
 
-  /** What runs once for a batch is compiled only after thousands of them. Few clients make those soonest. */
+  /** Code that runs once per batch is only optimized after thousands of batches. A few clients produce that many fastest. */
   async warmUp(): Promise<void> {
     const load = { clients: 4, window: 1, batch: 1 };
     const sides = [...this.#places.keys()].map((name) => this.#side(name, singleWayOf(name), load));
@@ -63,7 +64,7 @@ class Contest {
     await this.#compare(`${clients} client${clients === 1 ? '' : 's'}`, sides, aims);
   }
 
-  /** Each with the load that suits it best. */
+  /** Compares peak throughput, with each system under the load that suits it best. */
   async peak(): Promise<void> {
     const sides = new Map<string, Side>();
     for (const name of ['ours', 'redis'].filter((one) => this.#places.has(one))) {
@@ -115,7 +116,7 @@ class Contest {
       const others = found.get(beside);
       if (!others) continue;
       const ratioOf = (name: string): number => median(found.get(name)!.map((rate, turn) => rate / others[turn]!));
-      const limits = bare.filter((name) => side === 'ours' && name !== beside && found.has(name)); // A1.
+      const limits = bare.filter((name) => side === 'ours' && name !== beside && found.has(name));
       const all = [side, ...limits].map((name) => `${name} ${ratioOf(name).toFixed(2)}`).join(', ');
       this.judge.look(ratioOf(side) >= least, `${what}, of ${beside}: ${all}; aim ${least.toFixed(2)}`);
     }
@@ -151,7 +152,7 @@ async function run(stage: Stage): Promise<void> {
     await contest.warmUp();
     for (const [clients, aims] of closedLoops) await contest.closedLoop(clients, aims);
     await contest.delivery();
-    // These come last: they leave much for the disk to do.
+    // These run last, because they leave the disk with a lot of work to do.
     await contest.keys();
     await contest.peak();
   } finally {

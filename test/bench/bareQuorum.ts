@@ -1,9 +1,10 @@
 /**
- * What a majority of disks costs on this machine, without a log: a leader and two followers, a process each.
- * What clients send is gathered while the leader's disk is busy, written and synced by all three, and answered as soon as
- * two have it. No formats, no elections, no order to keep. A follower passes on to readers what its own disk has, without asking anybody.
+ * Measures the cost of writing to a majority of disks on this machine, without a real log. It runs a leader and two followers,
+ * each in its own process. Client writes are batched while the leader's disk is busy (group commit), written and synced by all
+ * three, and acknowledged as soon as two have them. There are no formats, elections or ordering rules. A follower sends readers
+ * whatever is on its own disk, without waiting for a commit.
  *
- *   node bareQuorum.js WAY FOLDER          the leader; tells its port by IPC, and those for readers (ways: bareWays.ts)
+ *   node bareQuorum.js WAY FOLDER          the leader; reports its port and the reader ports over IPC (WAY: see bareWays.ts)
  *   node bareQuorum.js WAY FILE ID PORT    a follower
  */
 import { fork } from 'node:child_process';
@@ -19,7 +20,7 @@ const fileBytes = 64 * 1024 * 1024;
 const [, , wayName = '', path = '', id, leaderPort] = process.argv;
 const way = bareWays[wayName as keyof typeof bareWays];
 
-/** Writes and syncs one thing at a time into what was zeros. */
+/** Makes one synchronous write at a time into a file that was filled with zeros in advance. */
 class BareDisk {
   readonly #fd: number;
   #at = 0;
@@ -42,7 +43,7 @@ class BareDisk {
   }
 }
 
-/** Whatever comes while the disk is busy goes with the next write. */
+/** Group commit: everything that arrives while the disk is busy goes into the next write. */
 class Group<Item> {
   #waiting: Item[] = [];
   #isBusy = false;
@@ -70,7 +71,7 @@ class Group<Item> {
 async function lead(): Promise<void> {
   const disk = new BareDisk(join(path, 'leader'));
   const followers: Send[] = [];
-  /** Of each batch that is not answered yet: how many disks have it, and whom to answer. */
+  /** For each unacknowledged batch, how many disks have it and which clients to answer. */
   const open: { disks: number; readonly items: readonly (readonly [Send, Buffer])[] }[] = [];
   let first = 0;
 
@@ -97,7 +98,7 @@ async function lead(): Promise<void> {
   const port = await way.serveFollowers((send) => {
     followers.push(send);
     let next = 0;
-    // A byte for each batch that is on its disk.
+    // The follower sends one byte for each batch that has reached its disk.
     return ({ length }) => {
       for (let i = 0; i < length; i++) synced(next++);
     };

@@ -1,4 +1,4 @@
-/** A server that does nothing but answer, in a process of its own: what a runtime and its frameworks cost. */
+/** A server in its own process that only sends a reply. It measures the overhead of the runtime and its frameworks. */
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
 import Koa from 'koa';

@@ -1,4 +1,4 @@
-/** How the processes of bareQuorum.ts speak: by bytes over TCP, or as nodes must, by WebSockets and among themselves by TLS. */
+/** Transports for bareQuorum.ts: either raw TCP, or WebSockets with TLS between peers, as real nodes use. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { WebSocketServer } from 'ws';
@@ -10,9 +10,9 @@ import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 export type Send = (bytes: Buffer) => void;
 
 export interface BareWay {
-  /** Both give their port. */
+  /** This method and the next one resolve with the port that they listen on. */
   serveClients(take: (bytes: Buffer, answer: Send) => void): Promise<number>;
-  /** `joined` gives who hears that follower. */
+  /** `joined` is called for each new follower, and returns the handler for that follower's messages. */
   serveFollowers(joined: (sendBatch: Send) => Send): Promise<number>;
   dial(self: number, port: number, takeBatch: Send): Promise<Send>;
 }
@@ -61,7 +61,7 @@ const tcp: BareWay = {
   },
 };
 
-/** Node 1 leads. */
+/** Node 1 is the leader. */
 function linksOf(self: number, port: number): WebSocketLinks {
   const peers = new Map([1, 2, 3].map((id) => [id, { host, port }]));
   return new WebSocketLinks({ self, peers, host, port: 0, secret: 'of-this-bench', tls: 'required' });

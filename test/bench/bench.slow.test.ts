@@ -1,4 +1,6 @@
-/** The command itself, with a real cluster: that it measures, writes what it found, and leaves nothing behind. No figure is judged. */
+/**
+ * Runs the command on a real cluster, and checks that it measures, saves results and cleans up. It does not judge the numbers.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,7 +33,7 @@ function bench(...args: string[]): { readonly child: ChildProcess; readonly ende
   return { child, ended, said: () => stdout };
 }
 
-/** Processes whose environment names the folder: nodes that were started in it. */
+/** The processes whose environment mentions the folder, which are the nodes that were started in it. */
 const nodesIn = (folder: string): string[] =>
   readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -39,7 +41,7 @@ const nodesIn = (folder: string): string[] =>
       try {
         return readFileSync(`/proc/${pid}/environ`, 'utf8').includes(`DATA_DIR=${folder}`);
       } catch {
-        return false; // Another's, or just ended.
+        return false; // The process belongs to another user, or has just exited.
       }
     });
 
@@ -52,7 +54,7 @@ async function inFolder(use: (folder: string) => Promise<void>): Promise<void> {
   }
 }
 
-Bench('measures a real cluster, and leaves a table, a JSON file and a picture', async () => {
+Bench('measures a real cluster and produces a table, a JSON file and a chart', async () => {
   await inFolder(async (out) => {
     const only = 'single,delivery,failover,million';
     const args = [
@@ -79,7 +81,7 @@ Bench('measures a real cluster, and leaves a table, a JSON file and a picture', 
     );
     const result = JSON.parse(readFileSync(join(out, files[0]!), 'utf8')) as BenchResult;
     assert.equal(result.failures, []);
-    // A machine that is busy may cost a leader its lead, and that is told.
+    // A busy machine may cause a leader change, which fails a verdict and changes the exit code.
     assert.is(code, result.verdicts.every(({ held }) => held) ? 0 : 1, stdout + stderr);
     const found = new Set(result.figures.map(({ row, system }) => `${system} ${row}`));
     for (const each of [
@@ -102,7 +104,7 @@ Bench('measures a real cluster, and leaves a table, a JSON file and a picture', 
   });
 });
 
-Bench('an interrupt ends the nodes and removes what they kept', async () => {
+Bench('stops the nodes and removes their data when interrupted', async () => {
   await inFolder(async (out) => {
     const run = bench('--quick', '--only', 'single', '--systems', 'ours', '--out', out);
     try {
@@ -117,7 +119,7 @@ Bench('an interrupt ends the nodes and removes what they kept', async () => {
   });
 });
 
-Bench('wrong arguments are told all at once, and nothing is started', async () => {
+Bench('reports all invalid arguments at once and starts nothing', async () => {
   await inFolder(async (out) => {
     const { code, stderr } = await bench('--only', 'nope', '--runs', '0', '--out', join(out, 'not-made')).ended;
     assert.is(code, 2);

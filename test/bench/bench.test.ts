@@ -1,4 +1,4 @@
-/** The pure parts of `npm run bench`: arguments, figures, table, picture. */
+/** Tests the pure parts of `npm run bench`: arguments, statistics, table and chart. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Book, median, type Row } from './book.ts';
@@ -28,7 +28,7 @@ const wantedOf = (...args: string[]) => {
 
 const Arguments = suite('bench: arguments');
 
-Arguments('by default measure everything that is not long, three times', () => {
+Arguments('default to three runs of every scenario that is not long', () => {
   const wanted = wantedOf();
   assert.equal(wanted.scenarios, ['single', 'peaks']);
   assert.equal(wanted.systems, ['ours', 'etcd', 'redis']);
@@ -38,21 +38,21 @@ Arguments('by default measure everything that is not long, three times', () => {
   assert.is(wanted.out, 'results');
   assert.is(wanted.dir, 'results');
 });
-Arguments('choose by name, in the order in which things are measured', () => {
+Arguments('select scenarios and systems by name, in measurement order', () => {
   const wanted = wantedOf('--only', 'soak, single', '--systems', 'redis,ours', '--out', 'here', '--dir', 'there');
   assert.equal(wanted.scenarios, ['single', 'soak']);
   assert.equal(wanted.systems, ['ours', 'redis']);
   assert.is(wanted.out, 'here');
   assert.is(wanted.dir, 'there');
 });
-Arguments('take a quick look at this log alone, unless others are named', () => {
+Arguments('limit --quick to this log unless other systems are named', () => {
   assert.equal(wantedOf('--quick').systems, ['ours']);
   assert.equal(wantedOf('--quick', '--systems', 'etcd').systems, ['etcd']);
   assert.is(wantedOf('--quick').runs, 1);
   assert.is(wantedOf('--quick', '--runs', '5').runs, 5);
   assert.ok(wantedOf('--quick').seconds < wantedOf().seconds);
 });
-Arguments('that are wrong are told all at once', () => {
+Arguments('that are invalid are all reported at once', () => {
   const found = understood(
     '--only',
     'single,nope',
@@ -82,7 +82,7 @@ Arguments('that are wrong are told all at once', () => {
     ],
   });
 });
-Arguments('that nobody knows are refused, and help and list asked for', () => {
+Arguments('that are unknown are rejected, and --help and --list are recognized', () => {
   assert.is(understood('--nope').kind, 'faulty');
   assert.is(understood('word').kind, 'faulty');
   assert.is(understood('--help').kind, 'help');
@@ -91,7 +91,7 @@ Arguments('that nobody knows are refused, and help and list asked for', () => {
   assert.match(usage(choice), 'ours, etcd, redis');
 });
 
-const Figures = suite('bench: figures');
+const Figures = suite('bench: results');
 
 const row = (id: string, unit = 'messages/s', best: Row['best'] = 'high'): Row => ({
   id,
@@ -101,13 +101,13 @@ const row = (id: string, unit = 'messages/s', best: Row['best'] = 'high'): Row =
   best,
 });
 
-Figures('the median is the middle one, or between the middle two', () => {
+Figures('the median is the middle sample, or the mean of the middle two', () => {
   assert.is(median([5, 1, 100]), 5);
   assert.is(median([4, 1, 100, 2]), 3);
   assert.is(median([7]), 7);
   assert.throws(() => median([]));
 });
-Figures('a book keeps every sample, with its extremes', () => {
+Figures('every sample is kept, along with the minimum and maximum', () => {
   const book = new Book();
   for (const sample of [3, 1, 2]) book.add(row('a'), 'ours', sample, 'so');
   book.add(row('a'), 'etcd', 9);
@@ -118,7 +118,7 @@ Figures('a book keeps every sample, with its extremes', () => {
   assert.is(book.measured().rows.length, 1);
   assert.throws(() => book.add(row('a'), 'ours', Number.NaN));
 });
-Figures('a histogram knows percentiles to within its steps', () => {
+Figures('histogram percentiles are accurate to within a bucket', () => {
   const histogram = new Histogram();
   assert.is(histogram.percentiles().p99, 0);
   for (let ms = 1; ms <= 1000; ms++) histogram.add(ms);
@@ -136,7 +136,7 @@ Figures('a histogram knows percentiles to within its steps', () => {
   assert.is(histogram.percentiles().count, 1);
   assert.is(histogram.percentiles().max, 0);
 });
-Figures('are written with as many digits as mean something', () => {
+Figures('numbers are formatted with only their meaningful digits', () => {
   assert.is(figureWords(123_456.7, 'messages/s'), '123,457');
   assert.is(figureWords(0.834, 'ms'), '0.83');
   assert.is(figureWords(34.56, 'ms'), '34.6');
@@ -174,7 +174,7 @@ const result: BenchResult = {
   ...book.measured(),
 };
 
-Figures('stand in a table, the systems side by side', () => {
+Figures('the table shows the systems side by side', () => {
   assert.equal(tableOf(result).split('\n'), [
     '                  unit          ours   etcd     koa',
     '---------------------------------------------------',
@@ -185,26 +185,26 @@ Figures('stand in a table, the systems side by side', () => {
 
 const Keyed = suite('bench: keyed streams');
 
-Keyed('are measured with and without keys, in turn, each as often as was asked', () => {
+Keyed('are measured alternately with and without keys, for the requested number of runs', () => {
   assert.equal(
     loads.map(({ window, isKeyed }) => `${window} ${isKeyed}`),
     ['512 true', '512 false', '4096 true', '4096 false'],
   );
   assert.is('runsOf' in keyed && keyed.runsOf(wantedOf('--runs', '3')).length, 12);
 });
-Keyed('have a row of their own for each load and each figure', () => {
+Keyed('have a separate row for each load and metric', () => {
   const rows = loads.flatMap((load) => Object.values(rowsOf(load)));
   assert.is(rows.length, 20);
   assert.is(new Set(rows.map(({ id }) => id)).size, rows.length);
   assert.is(new Set(rows.map(({ words }) => words)).size, rows.length);
 });
-Keyed('are asked of this log alone', () => {
+Keyed('are measured only for this log', () => {
   assert.equal(
     comparedSystems.filter((system) => keyed.unfit(system) === null),
     [ours],
   );
 });
-Keyed('tell of a lead that was lost in one run of many, though the median tells nothing', () => {
+Keyed('report a leader change in one of several runs, even though the median hides it', () => {
   const found = new Book();
   const [calm, lost] = loads.map(rowsOf);
   for (const elections of [0, 0, 0]) found.add(calm!.elections, 'ours', elections);
@@ -219,9 +219,9 @@ Keyed('tell of a lead that was lost in one run of many, though the median tells 
   ]);
 });
 
-const Picture = suite('bench: picture');
+const Picture = suite('bench: chart');
 
-Picture('a scale is linear, and logarithmic where values differ by a lot', () => {
+Picture('the scale is linear, or logarithmic if the values differ widely', () => {
   const linear = scaleOf([10, 40], 100);
   assert.not(linear.isLogarithmic);
   assert.is(linear.at(40), 100);
@@ -237,7 +237,7 @@ Picture('a scale is linear, and logarithmic where values differ by a lot', () =>
   assert.ok(scaleOf([10, 5_000], 100).at(10) > 0, 'the smallest has a bar too');
   assert.not(Number.isNaN(scaleOf([0], 100).at(0)));
 });
-Picture('has a bar for each figure, long as its value, and all words as text', () => {
+Picture('has a proportional bar for each result, and renders all labels as text', () => {
   const svg = pictureOf(result);
   const bars = [
     ...svg.matchAll(/<rect x="[\d.]+" y="[\d.]+" width="([\d.]+)" height="12" class="s(\d)" rx="1.5"><title>/g),
@@ -254,7 +254,7 @@ Picture('has a bar for each figure, long as its value, and all words as text', (
   assert.match(svg, 'prefers-color-scheme:dark');
   assert.not.match(svg, 'NaN');
 });
-Picture('a limit is grey, a system is not', () => {
+Picture('machine limits are grey and systems are coloured', () => {
   const fills = [...pictureOf(result).matchAll(/\.s(\d)\{fill:#(..)(..)(..)\}/g)].slice(0, 3);
   const isGrey = fills.map(([, , ...parts]) => {
     const values = parts.map((part) => Number.parseInt(part, 16));

@@ -1,10 +1,10 @@
 /**
- * `npm run bench`: how fast this log is, beside its peers and beside what the machine allows, all with one load generator.
+ * `npm run bench`: compares this log's speed with other systems and with the machine's limits, all with the same load generator.
  *
  *   npm run bench -- --help
  *
- * Leaves a JSON file with every sample and a picture in `results/`. A scenario that fails is told and the others go on.
- * Ctrl-C ends all processes that were started here.
+ * It writes a chart, and a JSON file with every sample, to `results/`. If a scenario fails, that is reported and the others still
+ * run. Ctrl-C stops all the processes that were started here.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -38,7 +38,7 @@ import { voters } from './voters.ts';
 import { wan } from './wan.ts';
 import { way } from './way.ts';
 
-/** These name the systems that they run with. */
+/** Scenarios that choose their own systems. */
 const ownScenarios = [aims, wan, inRegions, profile, way, viewers, page, follower, tls, strangers, changeover];
 
 const say = (line: string): void => {
@@ -71,7 +71,7 @@ const choice: Choice = {
   systems: comparedSystems.map(({ name }) => name),
 };
 
-/** Whatever happens, nothing stays. */
+/** Runs `use` in a temporary folder that is always removed, even if the process exits. */
 async function inFolder<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(parent, 'bench-'));
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
@@ -90,10 +90,10 @@ interface Bench {
   readonly records: Map<string, BenchResult['systems'][number]>;
 }
 
-/** What one system has left in the page cache would be written to the disk while the next one waits for it. */
+/** Flushes the page cache, so that writeback of one system's data does not slow down the next system. */
 const settleDisk = (): void => void spawnSync('sync');
 
-/** Starts a system for one scenario and ends it, whatever comes of it. */
+/** Starts a system, runs one scenario on it, and always stops it afterwards. */
 async function staged({ wanted, book, records }: Bench, system: System, scenario: string, run: Run) {
   say(`${scenario}: ${system.name}`);
   settleDisk();

@@ -1,8 +1,8 @@
-/** What was measured: rows, and for each row and system its samples. Goes as it is into the JSON file. */
+/** The benchmark results: the rows, and the samples for each row and system. They are written to the JSON file as they are. */
 
 export interface Row {
   readonly id: string;
-  /** As in --only. */
+  /** The scenario's name, as used in --only. */
   readonly scenario: string;
   readonly words: string;
   readonly unit: string;
@@ -15,15 +15,15 @@ export interface Figure {
   readonly min: number;
   readonly max: number;
   readonly samples: readonly number[];
-  /** How it was reached, where there was a choice. */
+  /** The load that produced this result, if several were tried. */
   readonly note?: string;
 }
-/** Of a scenario that ends in yes or no. */
+/** The result of a scenario that either passes or fails. */
 export interface Verdict {
   readonly scenario: string;
   readonly system: string;
   readonly held: boolean;
-  /** One line for each thing that was looked at, with what was found. */
+  /** One line for each check, with the measured value. */
   readonly lines: readonly string[];
   readonly series?: Readonly<Record<string, readonly number[]>>;
 }
@@ -34,7 +34,7 @@ export interface Measured {
   readonly failures: readonly { readonly scenario: string; readonly system: string; readonly words: string }[];
 }
 
-/** Of an even number, the mean of the middle two. */
+/** For an even number of samples, returns the mean of the middle two. */
 export function median(samples: readonly number[]): number {
   if (samples.length === 0) throw new Error('the median of nothing');
   const sorted = [...samples].sort((a, b) => a - b);

@@ -1,6 +1,6 @@
 /**
- * How much memory nodes need for a log of so many messages, and how quickly a node with an empty disk copies it while nobody
- * writes: beside a plain copy of the same bytes over a socket of this machine.
+ * Measures how much memory nodes need for a log of a given size, and how fast a node with an empty disk catches up while there
+ * are no writes. The baseline is a plain copy of the same bytes over a local socket.
  */
 import { createReadStream, createWriteStream } from 'node:fs';
 import { open, readdir } from 'node:fs/promises';
@@ -20,7 +20,7 @@ const filling: Load = { clients: 4, window: 4, batch: 512 };
 const mostMs = 600_000;
 const mebibyte = 2 ** 20;
 
-/** Over a socket into one file, until that is on disk. Returns MiB a second. */
+/** Copies the segments over a socket into one file and syncs it. Returns the rate in MiB/s. */
 async function plainCopy(from: string, to: string): Promise<number> {
   const names = segmentsAmong(await readdir(from)).map(segmentName);
   let bytes = 0;

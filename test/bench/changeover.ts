@@ -1,6 +1,6 @@
 /**
- * What clients notice while a cluster of the first release goes over to TLS and to another secret, one node after the other: the
- * longest gap in acknowledged writes of each step, beside that of a rolling restart which changes nothing.
+ * Measures what clients notice while a cluster of the first release moves to TLS and to a new secret through rolling restarts. It
+ * reports each step's longest gap in acknowledged writes, next to that of a rolling restart that changes nothing.
  */
 import { encrypted, oldSecret, roll, type Step, steps } from '../support/changeover.ts';
 import { keptReleases } from '../support/releases.ts';
@@ -12,7 +12,7 @@ import { pause, type Stage, textBytes, words } from './stage.ts';
 
 const calm: Step = { words: 'to what it is already', change: () => {} };
 const mostMs = 200;
-/** Who has come back leads again two seconds after it has caught up. */
+/** How long to keep measuring after a restart. The preferred leader regains leadership two seconds after it has caught up. */
 const afterMs = 4_000;
 
 export const changeover = {

@@ -1,10 +1,12 @@
 /**
- * What the client library costs: callers that each await one append after the other, and a `for await` over the whole log,
- * beside bare `fetch` that does the same by hand. Both run in this process, in turns of the order library, bare, bare, library.
+ * Measures the overhead of the client library against bare `fetch` calls that do the same work. It covers callers that each await
+ * one append after another, and a `for await` over the whole log. Both run in this process, in the order library, bare, bare,
+ * library.
  *
- * A1. Bare callers send a request each, as many at once as there are callers. The library sends one at a time, with what all
- *     callers want: so only with one caller do both send the same requests, and differ by what the library itself costs.
- * A2. Bare requests have a key and a deadline, too, and say what was seen: without that they promise less.
+ * - Each bare caller sends its own request, so there are as many in flight as there are callers. The library sends one request at
+ *   a time, which batches the appends of all callers. Only with one caller do both send the same requests, so that the difference
+ *   is the library's own overhead.
+ * - Bare requests also carry an idempotency key, a deadline and a Lamport token. Without those they would guarantee less.
  */
 import { connect } from '../../client/node.ts';
 import type { Row } from './book.ts';
@@ -25,7 +27,7 @@ const rowOf = (way: Way, what: string, unit = 'messages/s'): Row => ({
   best: 'high',
 });
 
-/** Makes one append; a caller makes the next when it has ended. */
+/** For the library and for bare `fetch`, a function that makes one append. A caller waits for it before making the next. */
 function appendersAt(url: string): Readonly<Record<Way, () => Promise<unknown>>> {
   const log = connect(url);
   const body = JSON.stringify([text]);
@@ -50,7 +52,7 @@ function appendersAt(url: string): Readonly<Record<Way, () => Promise<unknown>>>
   return { library: () => log.append(text), bare };
 }
 
-/** How many so many callers make in a second. */
+/** The appends per second that `count` callers achieve together. */
 async function rateOf(append: () => Promise<unknown>, count: number, ms: number): Promise<number> {
   let done = 0;
   let isOver = false;
@@ -89,7 +91,7 @@ const readers: Readonly<Record<Way, (url: string) => Promise<number>>> = {
   },
 };
 
-/** The whole log again and again, for at least so long. */
+/** Reads the whole log repeatedly for at least `ms`, and returns the messages per second. */
 async function readRateOf(read: (url: string) => Promise<number>, url: string, ms: number): Promise<number> {
   const since = performance.now();
   let count = 0;

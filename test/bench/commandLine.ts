@@ -1,25 +1,25 @@
-/** What `npm run bench` was asked for: pure, all faults of the arguments are told together. */
+/** Parses the arguments of `npm run bench`. The parser is pure, and reports all invalid arguments together. */
 import { parseArgs } from 'node:util';
 
 export interface Wanted {
   readonly scenarios: readonly string[];
   readonly systems: readonly string[];
-  /** How many have one message outstanding each, in turn. */
+  /** The numbers of clients to measure with. Each client has one message in flight. */
   readonly clients: readonly number[];
-  /** Of each figure. */
+  /** How many times each result is measured. */
   readonly runs: number;
-  /** Of each measurement. */
+  /** The duration of each measurement. */
   readonly seconds: number;
-  /** Of trying a load that may be the peak. */
+  /** How long each candidate load is tried when searching for the peak. */
   readonly tryMs: number;
   readonly warmMs: number;
-  /** Of killing the leader, at least. */
+  /** The minimum number of times to kill the leader. */
   readonly rounds: number;
-  /** How long nobody may be elected, in the scenario `wan`. */
+  /** How long the `wan` scenario must run without an election. */
   readonly calmMs: number;
-  /** Of the scenarios `million` and `keyed`, unless `messages` says otherwise. */
+  /** The default number of messages for scenarios such as `million` and `keyed`. */
   readonly million: number;
-  /** Of `million`, `keyed`, `learner`, `catch-up`, `soak` and `keep`. */
+  /** Overrides the number of messages in `million`, `keyed`, `learner`, `catch-up`, `soak` and `keep`. */
   readonly messages?: number;
   readonly dir: string;
   readonly out: string;
@@ -30,7 +30,7 @@ export type Understood =
   | { readonly kind: 'list' }
   | { readonly kind: 'faulty'; readonly faults: readonly string[] };
 
-/** What there is to choose from. */
+/** The available scenarios and systems. */
 export interface Choice {
   readonly scenarios: readonly { readonly name: string; readonly words: string; readonly isLong?: boolean }[];
   readonly systems: readonly string[];

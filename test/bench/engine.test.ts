@@ -1,4 +1,4 @@
-/** The load generator: what its clients read from the wire, and how many requests they have under way. */
+/** Tests the load generator: how its clients parse responses, and how many requests they keep in flight. */
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ import { httpSpeaker, socketSpeaker, textFrame } from './wires.ts';
 
 const Wires = suite('bench: wires');
 
-/** What a speaker heard of bytes that came in pieces of a size. */
+/** Feeds the bytes to a speaker in chunks of the given size, and sums up what it reports. */
 function heard(make: () => Speaker, bytes: Buffer, size: number) {
   const speaker = make();
   const sum = { done: 0, refused: 0, ready: 0, answers: '', why: '' };
@@ -34,7 +34,7 @@ const nothing = (): Buffer => Buffer.alloc(0);
 const httpAnswer = (status: string, body: string, more = ''): string =>
   `HTTP/1.1 ${status}\r\nContent-Type: application/json\r\n${more}Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
 
-Wires('HTTP answers are counted in whatever pieces they come', () => {
+Wires('counts HTTP responses however they are split into chunks', () => {
   const bytes = Buffer.from(
     httpAnswer('200 OK', '{"id":1}') +
       httpAnswer('200 OK', '{"text":"HTTP/1.1 500\\r\\n\\r\\nä"}') +
@@ -48,12 +48,12 @@ Wires('HTTP answers are counted in whatever pieces they come', () => {
       `pieces of ${size}`,
     );
 });
-Wires('an HTTP refusal without Retry-After is told apart', () => {
+Wires('distinguishes an HTTP refusal that has no Retry-After', () => {
   assert.is(heard(() => httpSpeaker(nothing), Buffer.from(httpAnswer('500 Oh', '{}')), 99).why, '500');
   assert.throws(() => httpSpeaker(nothing).parse(Buffer.from('HTTP/1.1 200 OK\r\n\r\n')), /Content-Length/);
 });
 
-/** As a server sends it: not masked. */
+/** An unmasked frame, as a server sends it. */
 function serverFrame(text: string, opcode = 1): Buffer {
   const masked = textFrame(text, opcode);
   const head = masked.length - Buffer.byteLength(text) - 4;
@@ -63,7 +63,7 @@ function serverFrame(text: string, opcode = 1): Buffer {
 }
 const upgraded = Buffer.from('HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n\r\n');
 
-Wires('lines over a WebSocket answer all frames up to their n, in whatever pieces they come', () => {
+Wires('a WebSocket line acknowledges all frames up to its n, however the bytes are split', () => {
   const many = Array.from({ length: 30 }, (_, i) => `{"n":${i + 8},"first_id":1,"count":1,"lamport_timestamp":5}\n`);
   const bytes = Buffer.concat([
     upgraded,
@@ -83,7 +83,7 @@ Wires('lines over a WebSocket answer all frames up to their n, in whatever piece
       `pieces of ${size}`,
     );
 });
-Wires('a line in a frame of any length is an answer', () => {
+Wires('reads a response line from a frame of any length', () => {
   for (const length of [10, 126, 65_535, 65_536, 300_000]) {
     const bytes = Buffer.concat([
       upgraded,
@@ -93,7 +93,7 @@ Wires('a line in a frame of any length is an answer', () => {
     assert.is(heard(() => socketSpeaker('/append', nothing), bytes, 4_096).done, 3);
   }
 });
-Wires('a WebSocket that is refused or closed ends the client', () => {
+Wires('a refused or closed WebSocket ends the client', () => {
   const refused = Buffer.from(`HTTP/1.1 503 No\r\nContent-Length: 20\r\n\r\n{"code":"NO_STREAMS"}`);
   assert.throws(() => socketSpeaker('/append', nothing).parse(refused), /503 NO_STREAMS/);
   const closed = Buffer.concat([upgraded, serverFrame('{"n":3}\n'), serverFrame('\x03\xf5try again', 8)]);
@@ -101,7 +101,7 @@ Wires('a WebSocket that is refused or closed ends the client', () => {
   assert.is(done, 3, 'what was answered before counts');
   assert.match(over ?? '', /try again/);
 });
-Wires('frames of a client are masked and carry texts of all lengths', () => {
+Wires('client frames are masked and can carry text of any length', () => {
   for (const length of [0, 1, 125, 126, 65_535, 65_536]) {
     const frame = textFrame('x'.repeat(length));
     assert.is(frame[1]! & 0x80, 0x80);
@@ -111,7 +111,7 @@ Wires('frames of a client are masked and carry texts of all lengths', () => {
     assert.is(unmasked.toString(), 'x'.repeat(length));
   }
 });
-Wires('texts carry their numbers, which are found in whatever pieces they come', () => {
+Wires('finds the number in each message text however the bytes are split', () => {
   assert.is(textOf(17, 100).length, 100);
   const bytes = Buffer.from(
     `id: 1\ndata: {"content":"${textOf(17, 100)}"}\n\ndata: ${textOf(0, 20)}m12: ${textOf(123_456, 14)}`,
@@ -124,7 +124,7 @@ Wires('texts carry their numbers, which are found in whatever pieces they come',
   }
 });
 
-Wires('each keyed stream has a session of its own', async () => {
+Wires('each keyed stream has its own session', async () => {
   const way = ours.ways.find(({ name }) => name === 'session')!;
   const sessions = new Set<string>();
   const server = createServer((socket) => {
@@ -169,7 +169,7 @@ interface FakeClient {
   readonly sent: number[];
   isClosed: boolean;
 }
-/** Connections that answer when the test says so. */
+/** Fake connections that respond when the test tells them to. */
 function aWay(refuses: (port: number) => boolean = () => false): { way: Way; clients: FakeClient[] } {
   const clients: FakeClient[] = [];
   const way: Way = {
@@ -194,7 +194,7 @@ function aWay(refuses: (port: number) => boolean = () => false): { way: Way; cli
 const at = (...ports: number[]) => ports.map((port) => ({ host: 'x', port }));
 const later = (ms = 30): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-Load('a client keeps its window full and never sends more', async () => {
+Load('a client keeps its window full and never exceeds it', async () => {
   const { way, clients } = aWay();
   const engine = new Engine(way, { at: at(1), clients: 2, window: 3, batch: 10, bytes: 100 });
   await engine.start();
@@ -213,7 +213,7 @@ Load('a client keeps its window full and never sends more', async () => {
   engine.stop();
   assert.ok(clients.every(({ isClosed }) => isClosed));
 });
-Load('ends after as many messages as were wanted, with those repeated that were refused or lost', async () => {
+Load('finishes after the requested number of messages, resending refused and lost ones', async () => {
   const { way, clients } = aWay();
   const engine = new Engine(way, { at: at(1, 2), clients: 1, window: 2, batch: 5, bytes: 100, messages: 20 });
   await engine.start();
@@ -241,7 +241,7 @@ Load('ends after as many messages as were wanted, with those repeated that were 
   assert.is(seen.lost, 2);
   engine.stop();
 });
-Load('a mark forgets what came before it', async () => {
+Load('a mark resets the statistics', async () => {
   const { way, clients } = aWay();
   const engine = new Engine(way, { at: at(1), clients: 1, window: 1, batch: 1, bytes: 100 });
   await engine.start();
@@ -258,7 +258,7 @@ Load('a mark forgets what came before it', async () => {
   assert.is(seen.latencyMs.count, 1);
   engine.stop();
 });
-Load('in an open loop what finds no place is held back, not made up for', async () => {
+Load('an open loop holds back what does not fit in the window, and does not send it later', async () => {
   const { way, clients } = aWay();
   const engine = new Engine(way, { at: at(1), clients: 2, window: 2, batch: 1, bytes: 100, rate: 1_000 });
   await engine.start();
@@ -276,7 +276,7 @@ Load('in an open loop what finds no place is held back, not made up for', async 
   );
   engine.stop();
 });
-Load('a client that finds nobody tries the next endpoint', async () => {
+Load('a client that cannot connect tries the next endpoint', async () => {
   const { way, clients } = aWay((port) => port === 1);
   const engine = new Engine(way, { at: at(1, 2), clients: 1, window: 1, batch: 1, bytes: 100 });
   await engine.start();
@@ -286,7 +286,7 @@ Load('a client that finds nobody tries the next endpoint', async () => {
   );
   engine.stop();
 });
-Load('a client that hears nothing in time goes elsewhere', async () => {
+Load('a client that gets no response in time switches to another endpoint', async () => {
   const { way, clients } = aWay();
   const engine = new Engine(way, { at: at(1, 2), clients: 1, window: 4, batch: 1, bytes: 100, patienceMs: 50 });
   await engine.start();
@@ -298,7 +298,7 @@ Load('a client that hears nothing in time goes elsewhere', async () => {
 
 const Usage = suite('bench: usage');
 
-Usage('bytes of files are counted without the zeros that were put there beforehand', async () => {
+Usage('file sizes exclude preallocated zeros', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'bench-usage-'));
   try {
     const zeros = Buffer.alloc(3 * 1024 * 1024);
@@ -315,16 +315,16 @@ Usage('bytes of files are counted without the zeros that were put there beforeha
     rmSync(folder, { recursive: true });
   }
 });
-Usage('resident memory is that of a living process', () => {
+Usage('reads the resident memory of a running process', () => {
   const mib = residentMiB(process.pid);
   assert.ok(mib > 10 && mib < 2_000, `${mib} MiB`);
 });
-Usage('the most memory that a process ever had is not less than what it has', () => {
+Usage('peak memory is at least the current memory', () => {
   const mib = residentMiB(process.pid);
   const peak = peakResidentMiB(process.pid);
   assert.ok(peak >= mib && peak < 2_000, `${peak} MiB after ${mib}`);
 });
-Usage('processor time is that of user and system, whatever a program is called', () => {
+Usage('CPU time is user plus system time, whatever the program is named', () => {
   const stat = '4321 (a) b (c) R 1 4321 4321 0 -1 4194560 9000 0 0 0 123 45 6 7 20 0 11 0 5000 1 2 3';
   assert.is(cpuMsIn(stat), 1_680);
   const before = cpuMs(process.pid);

@@ -1,42 +1,42 @@
 /**
- * The load engine, in the load generator's process: clients that keep their window full (closed loop), or that send so
- * many messages a second whether answers come or not (open loop, `rate`).
+ * The load engine, which runs in the load generator's process. Its clients either keep their window full (closed loop), or send
+ * at a fixed rate regardless of responses (open loop, `rate`).
  *
- * E1. A client never has more than `window` unanswered requests; what an open loop could not send for that is counted
- *     as held back, never made up for.
- * E2. A client whose connection ends, or that hears nothing for `patienceMs`, goes on at the next endpoint.
- * E3. Nothing is counted between `mark`s but what happened between them.
+ * - A client never has more than `window` requests in flight. What an open loop cannot send for that reason is counted as held
+ *   back, and is never sent later.
+ * - A client moves to the next endpoint if its connection closes or it gets no response for `patienceMs`.
+ * - The statistics cover only what has happened since the last `mark`.
  */
 import { Histogram, type Percentiles } from './histogram.ts';
 import type { Client, Endpoint, Load, Shape, Way } from './systems.ts';
 
 export interface EngineJob extends Load {
-  /** Each client begins at one of these, in turn. */
+  /** Clients are assigned their first endpoint from this list, round-robin. */
   readonly at: readonly Endpoint[];
   readonly bytes: number;
-  /** Messages a second, of all clients together; as fast as answers come, when it is not given. */
+  /** Messages per second across all clients. If omitted, clients send as fast as responses arrive. */
   readonly rate?: number;
-  /** Ends by itself after so many messages. */
+  /** Stops after this many messages. */
   readonly messages?: number;
   readonly numbered?: boolean;
-  /** How long a client waits for an answer before it tries elsewhere; 2 s by default. */
+  /** How long a client waits for a response before it tries another endpoint. Default: 2 s. */
   readonly patienceMs?: number;
 }
 
-/** Since the last mark. */
+/** The statistics since the last mark. */
 export interface Seen {
   readonly ms: number;
-  /** Messages. */
+  /** The number of acknowledged messages. */
   readonly acknowledged: number;
-  /** Requests, by what they were told. */
+  /** The number of refused requests for each reason. */
   readonly refused: Readonly<Record<string, number>>;
-  /** Requests whose answer never came. */
+  /** Requests that never got a response. */
   readonly lost: number;
   /** Messages that an open loop did not send. */
   readonly heldBack: number;
-  /** Longest time without an acknowledgement. */
+  /** The longest time without an acknowledgement. */
   readonly longestGapMs: number;
-  /** From sending a request to its answer. */
+  /** The time from sending a request to receiving its response. */
   readonly latencyMs: Percentiles;
 }
 
@@ -66,7 +66,7 @@ export class Engine {
   #total = 0;
   #stopped = false;
   #finish: () => void = () => undefined;
-  /** When `messages` have been acknowledged; never without them. */
+  /** Resolves when `messages` have been acknowledged. It never resolves if `messages` is not set. */
   readonly finished: Promise<void>;
 
   constructor(way: Way, job: EngineJob) {
@@ -82,7 +82,7 @@ export class Engine {
   readonly #tooLate = new Promise<never>((_, reject) => {
     this.#late = reject;
   });
-  /** Resolves when all clients are connected; they send from then on. */
+  /** Resolves when all clients are connected and have started to send. */
   async start(): Promise<void> {
     const shape: Shape = { bytes: this.#job.bytes, batch: this.#job.batch, numbered: this.#job.numbered === true };
     const late = setTimeout(() => {
@@ -132,7 +132,7 @@ export class Engine {
     for (const slot of this.#slots) slot.close();
   }
 
-  /** The number of the next request; undefined when no more are wanted. */
+  /** Returns the number of the next request, or undefined if no more should be sent. */
   take(): number | undefined {
     if (this.#stopped) return undefined;
     const { messages, batch } = this.#job;
@@ -154,7 +154,7 @@ export class Engine {
   lost(requests: number): void {
     this.#lost += requests;
   }
-  /** Of those that will never be acknowledged, as many are sent again in their place. */
+  /** Allows new requests to be sent in place of ones that will never be acknowledged. */
   giveBack(requests: number): void {
     if (this.#job.messages !== undefined) this.#next -= requests;
   }
@@ -165,7 +165,7 @@ export class Engine {
     this.#openSent += due;
     let sent = 0;
     for (let tried = 0; sent < due && tried < this.#slots.length; ) {
-      // In turn, and on with the next one when its window is full (E1).
+      // Send round-robin, and skip clients whose window is full.
       const slot = this.#slots[this.#turn++ % this.#slots.length]!;
       if (slot.sendOne()) {
         sent++;
@@ -177,7 +177,7 @@ export class Engine {
   #turn = 0;
 }
 
-/** One client's place: its connection, and when its unanswered requests were sent, oldest first. */
+/** One client's state: its connection, and the send times of its requests in flight, oldest first. */
 class Slot {
   readonly #engine: Engine;
   readonly #job: EngineJob;
@@ -208,7 +208,7 @@ class Slot {
   }
 
   #isGoing = false;
-  /** Closed loop: fills the window. */
+  /** Starts sending. In a closed loop, this fills the window. */
   go(): void {
     this.#isGoing = true;
     this.#fill();
@@ -219,7 +219,7 @@ class Slot {
     while (this.sendOne());
   }
 
-  /** False when it cannot now. */
+  /** Sends one request, or returns false if that is not possible now. */
   sendOne(): boolean {
     if (!this.#isReady || this.#unanswered >= this.#job.window) return false;
     const n = this.#engine.take();
@@ -230,7 +230,7 @@ class Slot {
     return true;
   }
 
-  /** E2. */
+  /** Moves to the next endpoint if the connection attempt or the oldest request has taken longer than `patience`. */
   look(patience: number): void {
     const since = this.#isReady ? this.#sentAt[this.#oldest]! : this.#triedAt;
     if (this.#isClosed || (this.#isReady && this.#unanswered === 0) || now() - since < patience) return;
@@ -257,7 +257,7 @@ class Slot {
       refused: (requests, why, isLast) => {
         this.#answered(isLast ? this.#unanswered : requests, why);
         if (!isLast) return;
-        this.#client?.close(); // Or more would be sent that nobody looks at.
+        this.#client?.close(); // Otherwise we would send requests that the server ignores.
         this.#leave(whenReady);
       },
       closed: (why) => {
@@ -279,7 +279,7 @@ class Slot {
     else {
       this.#engine.refused(requests, refusal);
       this.#engine.giveBack(requests);
-      // Nobody asks again in the same millisecond: a refusal costs the node as much as a write.
+      // Back off before retrying, because a refusal costs the node as much as a write.
       setTimeout(() => this.#fill(), againMs);
       return;
     }

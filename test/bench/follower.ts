@@ -1,4 +1,4 @@
-/** What a follower's clients get on one machine, beside the release in which their writes took two round trips. */
+/** Compares write throughput at a follower on one machine with the release in which such writes took two round trips. */
 import { ours } from './ours.ts';
 import { compare } from './pairs.ts';
 import type { Stage } from './stage.ts';

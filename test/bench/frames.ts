@@ -1,4 +1,4 @@
-/** What one frame between two nodes costs the processor, plain and by TLS: both ends of each connection are in this process. */
+/** Measures the CPU cost of one peer frame, with and without TLS. Both ends of each connection are in this process. */
 import type { Connection } from '../../actors/ports.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { median } from './book.ts';
@@ -8,7 +8,7 @@ const host = '127.0.0.1';
 const rounds = 7;
 const frames = 8_000;
 
-/** Sends a frame there and back so many times; microseconds of processor time for each way. */
+/** Sends a frame back and forth `count` times. Resolves with the microseconds of CPU time per one-way trip. */
 type Exchange = (bytes: number, count: number) => Promise<number>;
 
 async function connected(tls: 'off' | 'preferred'): Promise<{ readonly exchange: Exchange; stop(): Promise<unknown> }> {
@@ -36,13 +36,13 @@ async function connected(tls: 'off' | 'preferred'): Promise<{ readonly exchange:
   return { exchange, stop: () => Promise.all(links.map((each) => each.stop())) };
 }
 
-/** By turns, so that a busy machine is so for both. */
+/** Alternates between the two connections, so that other load on the machine affects both equally. */
 export async function frameCosts(bytes: number): Promise<{ readonly plain: number; readonly encrypted: number }> {
   const [plain, encrypted] = [await connected('off'), await connected('preferred')];
   const found = { plain: [] as number[], encrypted: [] as number[] };
   for (const round of times(rounds + 1)) {
     const costs = [await plain.exchange(bytes, frames), await encrypted.exchange(bytes, frames)] as const;
-    if (round === 0) continue; // It warmed up.
+    if (round === 0) continue; // The first round is the warm-up.
     found.plain.push(costs[0]);
     found.encrypted.push(costs[1]);
   }

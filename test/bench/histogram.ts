@@ -1,7 +1,7 @@
-/** Latencies in steps of about two percent: millions of samples in one small array. Milliseconds. */
+/** A latency histogram in milliseconds, with buckets about two percent wide. It fits millions of samples in one small array. */
 const stepsPerDoubling = 32;
 const leastMs = 0.001;
-/** Up to some minutes. */
+/** Enough buckets for latencies of a few minutes. */
 const steps = stepsPerDoubling * 28;
 
 export interface Percentiles {
@@ -34,7 +34,7 @@ export class Histogram {
     return { count: this.#count, p50: this.#at(0.5), p95: this.#at(0.95), p99: this.#at(0.99), max: this.#max };
   }
 
-  /** The middle of the step in which that part of all samples is reached; never more than the highest sample. */
+  /** The midpoint of the bucket that contains this quantile, capped at the largest sample. */
   #at(part: number): number {
     let left = part * this.#count;
     for (let step = 0; step < steps; step++) {

@@ -1,9 +1,10 @@
 /**
- * A log that runs for years, in minutes: with `keep` it is written to at full speed until many times more has gone through than
- * is kept. Disk, memory and speed must stay as they were, and a reader from the beginning be told where the log begins.
+ * Tests retention by compressing years of use into minutes. The log is written at full speed until many times the retention limit
+ * has passed through it. Disk usage, memory and throughput must stay flat, and a reader from the beginning must learn where the
+ * log starts.
  *
- * A1. What a folder takes is what the disk gave it, room for what is still to come included.
- * A2. A gap that `trim` makes shows beside light load; at full speed a queue has gaps of its own.
+ * - Disk usage means allocated blocks, including preallocated space.
+ * - The write gap that `trim` causes is measured under light load, because at full speed queueing causes gaps of its own.
  */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,7 +21,7 @@ const keptBytes = 1 * gigabyte;
 const mostBytes = 1.3 * gigabyte;
 const storedTextBytes = 1024;
 const fullSpeed: Load = { clients: 4, window: 4, batch: 256 };
-/** The last tenth beside the second: in the first nothing is dropped yet. */
+/** The minimum throughput of the last tenth relative to the second. In the first tenth, nothing has been trimmed yet. */
 const leastPart = 0.8;
 const mostGrowthMiB = 64;
 const mostGapMs = 20;
@@ -49,7 +50,7 @@ interface Tenth {
   readonly memoryMiB: number;
 }
 
-/** The most that any node took meanwhile. */
+/** Writes `count` messages, and returns the rate and the highest disk and memory usage of any node during that time. */
 async function tenthOf(load: LoadProcess, cluster: RealCluster, count: number): Promise<Tenth> {
   let [diskBytes, memoryMiB, isOver] = [0, 0, false];
   const look = async (): Promise<void> => {
@@ -70,13 +71,13 @@ async function tenthOf(load: LoadProcess, cluster: RealCluster, count: number): 
   return { rate: perSecond(seen), diskBytes, memoryMiB };
 }
 
-/** As a reader from the beginning is told. */
+/** The log's first id, as reported to a reader that starts from the beginning. */
 async function firstIdAt(node: RealNode): Promise<number> {
   const { status, json } = await node.call('/messages?after=0&limit=1');
   return status === 410 ? Number(json.first_id) : 1;
 }
 
-/** Longest gaps of light load, in which a piece of the log goes, or nothing happens. */
+/** The longest write gaps under light load, in windows with a trim and in windows without one. */
 async function gapsOf(stage: Stage, leading: RealNode): Promise<{ readonly calm: number[]; readonly trim: number[] }> {
   const { leader } = await stage.running.endpoints();
   const job = { at: [leader], clients: 4, window: 8, batch: 1, bytes: textBytes, rate: 1_000 };

@@ -1,11 +1,11 @@
 /**
- * What keys cost: eight streams at /append, each with a session, so that each message has an Idempotency-Key of
- * its own; beside it the same load without sessions. A key is remembered for long, so memory says more than speed does.
+ * Measures the cost of deduplication. Eight streams write to /append with a session each, so every message has its own
+ * Idempotency-Key. The baseline is the same load without sessions. Keys are remembered for a long time, so memory matters more
+ * than speed here.
  *
- * A1. Each measurement has a cluster of its own, which was just started: what an earlier one left in a node's memory would
- *     be counted again.
- * A2. A measurement lasts until so many messages have been acknowledged, with keys as without (a million),
- *     and at least for `--seconds`.
+ * - Each measurement gets a fresh cluster. Otherwise the memory left over from an earlier one would be counted again.
+ * - With or without keys, a measurement lasts until the same number of messages (a million) has been acknowledged, and for at
+ *   least `--seconds`.
  */
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import type { Measured, Row, Verdict } from './book.ts';
@@ -17,14 +17,14 @@ import { cpuMs, peakResidentMiB } from './usage.ts';
 
 const streams = 8;
 const windows = [512, 4_096] as const;
-/** 32,768 messages under way may be longer on their way than a client usually waits. */
+/** With 32,768 messages in flight, a response can take longer than a client usually waits. */
 const patienceMs = 60_000;
 
 interface KeyedLoad {
   readonly window: number;
   readonly isKeyed: boolean;
 }
-/** In turn, so that a machine that gets slower does so for all. */
+/** The loads alternate, so that a machine that slows down affects all of them equally. */
 export const loads: readonly KeyedLoad[] = windows.flatMap((window) => [
   { window, isKeyed: true },
   { window, isKeyed: false },
@@ -50,7 +50,7 @@ export function rowsOf(load: KeyedLoad) {
   };
 }
 
-/** From what is in the book: a median of elections would hide the one that there was. */
+/** Checks every recorded sample for elections, because the median would hide a single one. */
 export function keptTheLead({ figures }: Pick<Measured, 'figures'>, system: string): Verdict {
   const judge = new Judge();
   for (const load of loads) {
@@ -61,7 +61,7 @@ export function keptTheLead({ figures }: Pick<Measured, 'figures'>, system: stri
   return judge.verdict('keyed', system);
 }
 
-/** What each node saw of them, since one alone may not see all. */
+/** The number of elections that each node has seen. A single node may miss some. */
 const electionsSeen = ({ nodes }: RealCluster): Promise<number[]> =>
   Promise.all(nodes.map(async (node) => Number((await node.metrics()).leader_elections)));
 const pidOf = ({ process }: RealNode): number => process?.pid ?? 0;

@@ -1,10 +1,10 @@
 /**
- * A fourth node joins on an empty disk and copies a big log while clients write: what they lose by it, and how fast it copies.
- * Then it is killed, and must go on where it stopped.
+ * A fourth node joins as a learner with an empty disk, and copies a large log while clients write. This measures how much
+ * throughput the clients lose and how fast the learner copies. Then the learner is killed, and must resume where it stopped.
  *
- * A1. Under one load that never stops the newcomer is held (SIGSTOP) and let go, in the order held, copying, copying, held: so
- *     what else the machine does falls on both. The loss is the median of all such fours.
- * A2. It copies what was written before the load: messages of 1 KiB each.
+ * - Under continuous load, the learner is paused (SIGSTOP) and resumed in the order paused, copying, copying, paused, so that
+ *   other work on the machine affects both states equally. The loss is the median over all such groups of four.
+ * - The learner copies 1 KiB messages that were written before the load started.
  */
 import { rmSync } from 'node:fs';
 import { type RealNode, until } from '../support/realCluster.ts';
@@ -22,27 +22,27 @@ const loads: readonly { readonly id: string; readonly name: string; readonly loa
 ];
 const fours = 12;
 const windowMs = 1_000;
-/** After it was held or let go: longer than it may rest. */
+/** How long to wait after pausing or resuming the learner. This is longer than any pause that pacing puts into its copying. */
 const settleMs = 700;
 const mostLoss = 0.2;
-/** What a disk says to be committed is a little older than what its node said last. */
+/** The commit index on disk lags a little behind the one that the node last reported, so allow for this many messages. */
 const untoldMessages = 5_000;
 
 const copiedBy = async (node: RealNode): Promise<number> => {
   const { body } = await node.call('/metrics', { headers: { Accept: 'text/plain' } });
   return Number(/^dlog_last_message_id (\d+)$/m.exec(body.toString())?.[1] ?? 0);
 };
-/** Once it has something, also when it has just been started. */
+/** Waits until the node has at least one message, even if it has only just started, and returns its last id. */
 const copies = (node: RealNode): Promise<number> =>
   until('the newcomer to copy', async () => (await copiedBy(node).catch(() => 0)) || undefined, 60_000);
 
 interface Copy {
-  /** Of what clients write while it is held, in each four. */
+  /** For each group of four, the clients' throughput during copying as a fraction of that while the learner is paused. */
   readonly parts: readonly number[];
   readonly mibPerSecond: readonly number[];
 }
 
-/** As long as it has something of the first `count` messages to copy, and `fours` times at most. */
+/** Measures until the learner has copied the first `count` messages, for at most `fours` groups of four. */
 async function copyBeside(load: LoadProcess, newcomer: RealNode, count: number): Promise<Copy> {
   const rateAfter = async (ms: number): Promise<number> => {
     await pause(ms);
@@ -72,7 +72,7 @@ async function copyBeside(load: LoadProcess, newcomer: RealNode, count: number):
   return { parts, mibPerSecond };
 }
 
-/** Killed by kill -9, it has what it had. */
+/** Kills the learner with kill -9 and restarts it. Returns how much it had copied before and after. */
 async function killedAndBack(newcomer: RealNode): Promise<{ readonly before: number; readonly after: number }> {
   const before = await copiedBy(newcomer);
   await newcomer.kill('SIGKILL');

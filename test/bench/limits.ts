@@ -1,6 +1,5 @@
 /**
- * What this machine allows at most: bare servers that answer and do nothing, and a file that is written and synced and
- * nothing more.
+ * The upper limits of this machine: bare servers that only reply, and a file that is only written and synced.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -51,7 +50,7 @@ async function start(name: string, script: string, args: readonly string[]): Pro
   };
 }
 
-/** What comes back is counted in bytes. */
+/** Counts responses by the number of bytes echoed. */
 function echoSpeaker({ bytes, numbered }: Shape): Speaker {
   const text = Buffer.from(textOf(0, bytes));
   let have = 0;
@@ -92,7 +91,7 @@ const bare = (name: string, way: Way): System => ({
   missing: () => null,
   start: () => start(name, './bareServer.js', [name]),
 });
-/** Answers by the rule of this log, and does nothing else: what is left of its time is the log's own. */
+/** A bare quorum acknowledges by the same rule as this log but does nothing else, so the difference is the log's own overhead. */
 const quorum = (name: string, way: Way, speaks: 'tcp' | 'webSockets'): System => ({
   ...bare(name, way),
   ackMeans: 'synced to disk by a majority; nothing can be read again',
@@ -113,7 +112,7 @@ export const bareServers: readonly System[] = [
 
 const fileBytes = 64 * 1024 * 1024;
 
-/** Entries a second that one file takes, synced after each `batch` of them: pwrite and fdatasync into what was zeros. */
+/** Entries per second for one pre-zeroed file, with one pwrite and fdatasync for every `batch` entries (group commit). */
 export async function groupCommits(folder: string, batch: number, bytes: number, ms: number): Promise<number> {
   const path = join(folder, `group-commit-${batch}`);
   const file = await open(path, 'w+');

@@ -1,9 +1,10 @@
 /**
- * The bench's end of a load generator's process.
+ * The benchmark's handle on a load generator process.
  *
- *   const load = await Load.start('ours', 'http', job);  await load.mark();  …  const seen = await load.look();  await load.end();
+ *   const load = await LoadProcess.start('ours', 'http', job);
+ *   await load.mark();  …  const seen = await load.look();  await load.end();
  *
- * A1. Every process that was started here is ended, at the latest when this one ends.
+ * Every process started here is killed, at the latest when this process exits.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -57,7 +58,7 @@ export class LoadProcess {
   look(): Promise<Seen> {
     return this.#seen({ type: 'look' });
   }
-  /** When all `messages` of the job have been acknowledged. */
+  /** Resolves when all `messages` of the job have been acknowledged. */
   finished(): Promise<Seen> {
     return this.#seen({ type: 'finish' });
   }
@@ -84,7 +85,7 @@ export class LoadProcess {
     if (told.type !== 'seen') throw new Error(`unexpected: ${told.type}`);
     return told.seen;
   }
-  /** Answers come in the order of the orders, except that of `finish`: nothing else may be asked while it is awaited. */
+  /** Replies arrive in request order, except the reply to `finish`. Do not send anything else while waiting for that one. */
   #ask(order: Order): Promise<Told> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ resolve, reject });

@@ -1,6 +1,6 @@
 /**
- * The load generator: a process of its own, so that the bench's clocks and files do not stand in its way. It is told what
- * to do by messages from load.ts, and ends when its parent does.
+ * The load generator. It runs in its own process, so that the benchmark's timers and file I/O do not delay it. It takes commands
+ * from load.ts, and exits with its parent.
  */
 import { Engine, type EngineJob, type Seen } from './engine.ts';
 import { Histogram, type Percentiles } from './histogram.ts';
@@ -21,7 +21,7 @@ export type Told =
   | { readonly type: 'read'; readonly messages: number; readonly ms: number }
   | { readonly type: 'failed'; readonly words: string };
 
-/** Of a message; milliseconds since 1970, with fractions: all processes of a machine agree on them. */
+/** A message's send and arrival times, in fractional milliseconds since 1970, which all processes on a machine agree on. */
 export interface Passage {
   readonly sentAt: number;
   readonly arrivedAt: number;
@@ -36,11 +36,11 @@ export interface DeliveryJob {
   readonly readAt: Endpoint;
   readonly bytes: number;
   readonly ms: number;
-  /** From the arrival of a message to the sending of the next. */
+  /** The pause between one message's arrival and sending the next. */
   readonly pauseMs: number;
 }
 
-/** The first ones warm up: connections, and what a compiler has not seen yet. Fewer than `least` say nothing. */
+/** The first `warm` messages warm up the connections and the JIT compiler. A meaningful result needs `least` more. */
 const warm = 200;
 const least = 100;
 
@@ -53,7 +53,7 @@ const wayOf = (system: string, name: string) => {
 };
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** One message after the other: from its sending at one node to its arrival at a reader at another. */
+/** Sends messages one at a time, and measures the time from sending each at one node to its arrival at a reader on another. */
 async function deliver(system: string, way: string, job: DeliveryJob): Promise<Delivered> {
   const latency = new Histogram();
   let messages: Passage[] = [];

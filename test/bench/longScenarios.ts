@@ -1,8 +1,8 @@
 /**
- * Two long scenarios that end in a verdict, for this log alone: they stop one of its nodes and read its metrics.
+ * Two long pass-or-fail scenarios. They apply only to this log, because they stop one of its nodes and read its metrics.
  *
- *   soak       ten million messages while a follower is away; then it catches up while writes go on
- *   overload   twice what it can do, for a while; and how soon it is itself again
+ *   soak       writes ten million messages while a follower is down; the follower then catches up while writes continue
+ *   overload   offers twice the node's capacity for a while, then measures how soon it recovers
  */
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import type { Row } from './book.ts';
@@ -27,12 +27,12 @@ const elections = async (cluster: RealCluster): Promise<number> => {
 
 // -------------------------------------------------------------------------------------------------------------- soak
 
-/** Half of what it can do: room to fall behind in, and for a peer that catches up. */
+/** The soak runs at half of capacity, which leaves headroom for backlogs and for a follower that catches up. */
 const soakPart = 0.5;
 const soakLoad: Load = { clients: 4, window: 8, batch: 128 };
-/** Throughput of each tenth against the first, and of what goes in while a follower catches up against before. */
+/** The minimum throughput ratio: of each tenth to the first, and during catch-up to before it. */
 const leastPart = 2 / 3;
-/** From the first fifth to the end: what a heap and its buffers may still settle to. A list of all would take far more. */
+/** The allowed growth after the first fifth, while the heap and buffers settle. Keeping every message would take far more. */
 const mostGrowthMiB = 64;
 const mostMiB = 400;
 
@@ -42,7 +42,7 @@ interface Tenth {
   readonly resident: readonly number[];
 }
 
-/** What goes in until `goal` messages have been acknowledged, in tenths. */
+/** Writes `count` messages, and returns the measurements for each tenth of them. */
 async function soakIn(load: LoadProcess, cluster: RealCluster, count: number, say: Stage['say']): Promise<Tenth[]> {
   const tenths: Tenth[] = [];
   for (let i = 0; i < 10; i++) {
@@ -58,7 +58,7 @@ async function soakIn(load: LoadProcess, cluster: RealCluster, count: number, sa
   return tenths;
 }
 
-/** Until a message that was just acknowledged is there within a blink. */
+/** Waits until a message that was just acknowledged reaches the follower within 100 ms. */
 async function caughtUp(leader: RealNode, follower: RealNode, each: () => Promise<void>): Promise<void> {
   for (;;) {
     await each();
@@ -151,14 +151,14 @@ const soak: Scenario = {
 
 // ---------------------------------------------------------------------------------------------------------- overload
 
-/** So many messages may be under way that the node itself must say no. */
+/** Allows so many messages in flight that the node itself has to refuse some (admission control). */
 const flood: Load = { clients: 256, window: 512, batch: 1 };
 const floodFactor = 2;
-/** What is called twice the capacity must be that: a node that is not warm yet takes half of it. */
+/** Capacity must be measured on a warm node. A cold one handles only half as much, so twice that would be no overload. */
 const leastCapacityMs = 3_000;
-/** Enough under way that no more goes in with more. */
+/** Enough messages in flight to saturate the node. */
 const full: Load = { clients: 256, window: 4, batch: 1 };
-/** Enough to fill what a node lets wait, at its own rate. */
+/** Long enough to fill the node's write queue. */
 const floodMs = 10_000;
 
 const overload: Scenario = {

@@ -1,4 +1,4 @@
-/** On what it was measured: figures of two machines cannot be compared. */
+/** Describes the machine that was measured, because results from different machines are not comparable. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem, type } from 'node:os';
@@ -11,7 +11,7 @@ export interface Machine {
   readonly node: string;
   readonly fileSystem: string;
   readonly disk: string;
-  /** Before it began: what else was running. */
+  /** The load average before the benchmark started, which shows what else was running. */
   readonly loadAverage: number;
 }
 

@@ -1,4 +1,4 @@
-/** This log, as it runs in production: three nodes, fsync on, log level info to a file. */
+/** This log, configured as in production: three nodes, fsync on, and logging to a file at level info. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
@@ -12,14 +12,14 @@ const endpointOf = ({ port }: RealNode): Endpoint => ({ host, port });
 const linesOf = (n: number, { batch, bytes }: Shape): string =>
   Array.from({ length: batch }, (_, i) => `"${textOf(n * batch + i, bytes)}"\n`).join('');
 
-/** Built once, unless each request differs. */
+/** Builds the request once and reuses it, unless each request has to be different. */
 const prepared = (shape: Shape, make: (n: number) => Buffer): ((n: number) => Buffer) => {
   if (shape.numbered) return make;
   const bytes = make(0);
   return () => bytes;
 };
 
-/** Of bigger texts fewer: too many megabytes under way only wait for each other. */
+/** Uses fewer messages if they are large, because having too many megabytes in flight only causes queueing. */
 const inBatch = (count: number, bytes: number): number => (bytes > 500 ? count / 4 : count);
 
 const http: Way = {
@@ -60,7 +60,7 @@ const socket: Way = {
   },
 };
 
-/** Another session for each connection: nobody resumes here, and a key that came before would be no new message. */
+/** Each connection gets a new session. Nothing is resumed here, and a repeated key would not create a new message. */
 const session: Way = {
   name: 'session',
   words: 'WebSocket /append?session=…: a text frame a message, each with an Idempotency-Key of its own',
@@ -73,7 +73,7 @@ const session: Way = {
   },
 };
 
-/** A request by hand, whose answer is looked at as it comes. */
+/** Sends a raw GET request, and passes the response to `take` as it arrives. */
 function stream(at: Endpoint, path: string, accept: string, take: (chunk: Buffer) => void) {
   const connection = connect({ host: at.host, port: at.port });
   connection.on('data', take);
@@ -97,7 +97,7 @@ async function tail(at: Endpoint, got: (n: number) => void): Promise<{ close(): 
 const brace = '}'.charCodeAt(0);
 const newline = '\n'.charCodeAt(0);
 
-/** Counts lines of NDJSON; those of the chunked encoding do not end in a brace. */
+/** Counts the lines of NDJSON. The extra lines added by chunked encoding are skipped, because they do not end in a brace. */
 function readAll(at: Endpoint): Promise<number> {
   return new Promise((resolve, reject) => {
     let count = 0;
@@ -121,12 +121,12 @@ const version = (): string => {
   }
 };
 
-/** The cluster, for scenarios that do to it what others cannot. */
+/** Exposes the cluster for scenarios that only apply to this log. */
 export interface OwnRunning extends Running {
   readonly cluster: RealCluster;
 }
 
-/** `best`: who leads when all are there; else the highest id. */
+/** `best` is the node that leads when all nodes are up. It defaults to the highest id. */
 export async function startOurs(
   folder: string,
   options: ClusterOptions = {},

@@ -1,4 +1,4 @@
-/** What scenarios of this log alone share: its cluster, loads until so much is acknowledged, and a judge of what was found. */
+/** Helpers for scenarios that only apply to this log: access to its cluster, waiting for acknowledgements, and verdicts. */
 import type { RealCluster } from '../support/realCluster.ts';
 import type { Verdict } from './book.ts';
 import type { Seen } from './engine.ts';
@@ -17,7 +17,7 @@ export const wayCalled = ({ ways }: System, name: string): Way => {
 
 const mostSilenceMs = 30_000;
 
-/** Until so many messages have been acknowledged since the mark. */
+/** Waits until `count` messages have been acknowledged since the last mark. */
 export async function untilAcknowledged(load: LoadProcess, count: number): Promise<Seen> {
   for (;;) {
     const seen = await load.look();
@@ -27,7 +27,7 @@ export async function untilAcknowledged(load: LoadProcess, count: number): Promi
   }
 }
 
-/** Each line says what was found; the verdict holds when all do. */
+/** Collects checks, one line each. The verdict passes only if all the checks do. */
 export class Judge {
   readonly lines: string[] = [];
   held = true;

@@ -1,4 +1,7 @@
-/** The dashboard in a real browser, at a node with a long log: how soon it shows the newest message, and what it costs while open. */
+/**
+ * Opens the dashboard in a real browser on a node with a long log. Measures how soon it shows the newest message, and how much
+ * CPU time it costs the node while it is open.
+ */
 import type { Browser } from 'playwright-core';
 import { median } from './book.ts';
 import { LoadProcess } from './load.ts';
@@ -19,7 +22,7 @@ async function fill({ system, running, wanted }: Stage): Promise<number> {
   return (await untilAcknowledged(load, wanted.messages ?? wanted.million).finally(() => load.end())).acknowledged;
 }
 
-/** Of one core. */
+/** A process's CPU usage, as a percentage of one core. */
 async function percentOf(pid: number): Promise<number> {
   await pause(2000);
   const before = cpuMs(pid);
@@ -27,7 +30,7 @@ async function percentOf(pid: number): Promise<number> {
   return ((cpuMs(pid) - before) * 100) / windowMs;
 }
 
-/** With nothing in its cache. */
+/** Visits the dashboard with an empty browser cache. */
 async function visit(browser: Browser, port: number, pid: number): Promise<{ ms: number; percent: number }> {
   const alone = await percentOf(pid);
   const tab = await browser.newPage();
@@ -55,7 +58,7 @@ export const page = {
     if (!hasBrowser()) throw new Error('chromium is not installed (apt-get install chromium)');
     const count = await fill(stage);
     const node = await clusterOf(stage).leader();
-    await pause(10_000); // Summaries of its files are made.
+    await pause(10_000); // Wait until the node has written its segment summaries.
     await node.post(newest);
     const visits: { ms: number; percent: number }[] = [];
     await inBrowser(async (browser) => {

@@ -1,6 +1,6 @@
 /**
- * Two clusters side by side, loaded by turns of a fraction of a second: A B, B A, … A shared machine changes its speed from one
- * second to the next, so what counts is the median of the ratios within each pair of turns.
+ * Runs two clusters side by side and loads them in alternating turns of a fraction of a second: A B, B A, … A shared machine
+ * changes speed from one second to the next, so the result is the median of the ratios within each pair of turns.
  */
 import type { RealNode } from '../support/realCluster.ts';
 import { median } from './book.ts';
@@ -18,12 +18,12 @@ type NamedLoad = Load & { readonly name: string; readonly way: string };
 
 export interface Comparison {
   readonly scenario: string;
-  /** Of the stage's cluster, and of the other one. */
+  /** The names of the stage's cluster and of the other one. */
   readonly names: readonly [string, string];
   makeOther(node: RealNode): void;
   readonly at: 'leader' | 'follower';
   readonly loads: readonly NamedLoad[];
-  /** What the stage's cluster must take, as a part of what the other one does. */
+  /** The minimum throughput of the stage's cluster, as a fraction of the other one's. */
   readonly least: number;
 }
 
@@ -46,7 +46,7 @@ export interface Side {
 
 export const pairsIn = ({ runs, seconds }: Wanted): number => Math.ceil((runs * seconds * 1000) / turnMs);
 
-/** What each of them found, in each turn. */
+/** Runs the sides in alternating order, and returns each side's result for each turn. */
 export async function inTurns<One>(
   all: readonly One[],
   pairs: number,
@@ -58,7 +58,7 @@ export async function inTurns<One>(
   return sides.map(({ found }) => found);
 }
 
-/** The same of messages a second. */
+/** Like `inTurns`, measuring messages per second. */
 export async function byTurns(sides: readonly Side[], pairs: number, warmMs: number): Promise<number[][]> {
   const writers: LoadProcess[] = [];
   try {

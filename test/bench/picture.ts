@@ -1,9 +1,9 @@
 /**
- * The picture of a bench, as SVG: for each row a bar of every system, side by side; rows that have a unit in common and go
- * together share a panel and its scale. A bar begins at the panel's edge, so its scale is linear, unless values differ by
- * a lot: then it is logarithmic and says so. A thin line shows the lowest and the highest sample.
+ * Draws the benchmark results as an SVG chart. Each row has one bar per system. Rows with the same scenario and unit share a
+ * panel and its scale. The scale is linear unless the values differ widely, in which case it is logarithmic and labelled as such.
+ * A thin line spans the lowest and the highest sample.
  *
- * Colours come from a style sheet that knows dark paper too; text is text.
+ * Colours come from a style sheet that also supports dark mode. Labels are real text.
  */
 import type { Figure, Measured, Row } from './book.ts';
 import type { BenchResult } from './result.ts';
@@ -16,12 +16,12 @@ const plotWidth = width - left - right;
 const barHeight = 12;
 const barGap = 2;
 const rowGap = 12;
-/** Values that differ by more are drawn on a logarithmic scale. */
+/** Values that differ by more than this factor are drawn on a logarithmic scale. */
 const logFactor = 30;
-/** Of 12 px sans-serif, on average; a little more than most are. */
+/** The average character width of 12 px sans-serif, rounded up a little. */
 const letterWidth = 6.6;
 
-/** On light paper, on dark paper: each a tone that stands out from it. Limits are grey: nobody competes with them. */
+/** Pairs of colours for light and dark backgrounds. The machine's limits are grey, because they are not competitors. */
 type Tones = readonly (readonly [string, string])[];
 const colours: Tones = [
   ['#1f6feb', '#58a6ff'],
@@ -52,7 +52,7 @@ const styleSheet = (frame: Frame): string => {
   );
 };
 
-/** Of the scenarios; the name of one that is not here will do. */
+/** The panel title for each scenario. A scenario that is not listed uses its name. */
 const titles: Readonly<Record<string, string>> = {
   single: 'One message at a time',
   batches: 'Batches',
@@ -84,10 +84,10 @@ const element = (name: string, attributes: Attributes, inside = ''): string => {
 const label = (x: number, y: number, text: string, more: Attributes = {}): string =>
   element('text', { x, y, class: 'ink', ...more }, escaped(text));
 
-/** From the panel's left edge, in pixels. */
+/** Maps values to pixels from the panel's left edge. */
 export interface Scale {
   readonly isLogarithmic: boolean;
-  /** What the left edge stands for. */
+  /** The value at the left edge. */
   readonly from: number;
   readonly ticks: readonly number[];
   at(value: number): number;
@@ -99,7 +99,7 @@ const powersBetween = (low: number, high: number): number[] => {
   return found;
 };
 
-/** Linear from 0, or from the power of ten below the smallest one. */
+/** A linear scale starts at 0. A logarithmic one starts at the power of ten below the smallest value. */
 export function scaleOf(values: readonly number[], pixels: number): Scale {
   const positive = values.filter((value) => value > 0);
   const high = Math.max(...positive, 1e-9);
@@ -111,7 +111,7 @@ export function scaleOf(values: readonly number[], pixels: number): Scale {
     const ticks = Array.from({ length: Math.floor(high / step) + 1 }, (_, i) => i * step);
     return { isLogarithmic: false, from: 0, ticks, at: (value) => (Math.max(0, value) / high) * pixels };
   }
-  // A power lower where the smallest bar would be no bar.
+  // Start one power lower if the smallest bar would otherwise be too short to see.
   const below = 10 ** Math.floor(Math.log10(low));
   const from = low / below < 1.5 ? below / 10 : below;
   const at = (value: number): number =>
@@ -126,7 +126,7 @@ interface Panel {
   readonly rows: readonly Row[];
 }
 
-/** Rows of one scenario and unit in the order in which they came; the limits stand with what they are the limits of. */
+/** Groups the rows by scenario and unit, in their original order. A limit shares its panel with the results that it bounds. */
 function panelsOf({ rows }: Pick<Measured, 'rows'>): Panel[] {
   const panels = new Map<string, { title: string; unit: string; best: Row['best']; rows: Row[] }>();
   for (const row of rows) {
@@ -138,7 +138,7 @@ function panelsOf({ rows }: Pick<Measured, 'rows'>): Panel[] {
   return [...panels.values()];
 }
 
-/** Words on as many lines as they need. */
+/** Wraps text into lines that fit the given width. */
 function wrapped(text: string, pixels: number): string[] {
   const lines: string[] = [];
   for (const word of text.split(' ')) {

@@ -17,7 +17,7 @@ const nodes: CpuProfile['nodes'] = [
 ];
 const ms = 1000;
 
-Profile('says what time was spent on: what has no file on what called it, and nothing on waiting', () => {
+Profile('attributes time by purpose, charges built-ins to their caller and ignores idle time', () => {
   const samples = [2, 3, 4, 5, 6, 7, 8, 2];
   const timeDeltas = [100, 10, 20, 5, 7, 3, 4, 600].map((each) => each * ms);
   assert.equal(
@@ -34,7 +34,7 @@ Profile('says what time was spent on: what has no file on what called it, and no
   );
 });
 
-Profile('looks at the load alone: not at what came before, nor at how the node ended', () => {
+Profile('counts only the load period, and not the time before it or the shutdown', () => {
   const samples = [4, 7, 3, 4];
   const timeDeltas = [5000, 100, 100, 500].map((each) => each * ms);
   assert.equal([...spentOn({ nodes, samples, timeDeltas }, 200).keys()], ['XState', 'garbage collection']);

@@ -1,8 +1,8 @@
 /**
- * Where the processor time of a leader and of a follower goes, by what it is spent on: V8's sampling profiler runs in every
- * node while 64 clients have one message outstanding each. It slows them by some percent, so throughput is not told.
+ * Breaks down the CPU time of a leader and a follower by purpose. V8's sampling profiler runs in every node while 64 clients each
+ * keep one message in flight. The profiler slows the nodes by a few percent, so throughput is not reported.
  *
- * The profiles stay in `--out`: Chrome's developer tools and speedscope draw flame graphs of them.
+ * The profiles are saved in `--out`. Chrome's developer tools and speedscope can show them as flame graphs.
  */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import type { System } from './systems.ts';
 
 const profiler = new URL('profiler.js', import.meta.url).href;
 const clients = 64;
-/** Of the end of a profile: the load is over, and the node stops. */
+/** The end of each profile is ignored, because the load is over by then and the node is shutting down. */
 const tailMs = 500;
 
 // ---------------------------------------------------------------------------------------------------------- reading
@@ -28,13 +28,13 @@ export interface CpuProfile {
   readonly timeDeltas: readonly number[];
 }
 
-/** By name: what the engine and the kernel do. */
+/** Categories by function name, for work done by the engine and the kernel. */
 const natives: readonly (readonly [RegExp, string])[] = [
   [/^\(garbage collector\)$/, 'garbage collection'],
   [/^\(program\)$/, 'the engine and libuv'],
   [/^(writev|writeBuffer|writeUtf8String|writeLatin1String|writeAsciiString)$/, 'sending: system calls'],
 ];
-/** By file; the first that fits. */
+/** Categories by file. The first match wins. */
 const places: readonly (readonly [RegExp, string])[] = [
   [/node_modules\/xstate\//, 'XState'],
   [/node_modules\/ws\//, 'WebSocket (ws)'],
@@ -53,12 +53,12 @@ const places: readonly (readonly [RegExp, string])[] = [
 const fitting = (rules: readonly (readonly [RegExp, string])[], text: string): string | undefined =>
   rules.find(([pattern]) => pattern.test(text))?.[1];
 
-/** Microseconds by what they were spent on, within the last `lastMs` before `tailMs`; idle ones are left out. */
+/** Microseconds per category, within the `lastMs` that precede `tailMs`. Idle time is excluded. */
 export function spentOn({ nodes, samples, timeDeltas }: CpuProfile, lastMs: number): ReadonlyMap<string, number> {
   const purpose = new Map<number, string | undefined>();
   const parents = new Map(nodes.flatMap(({ id, children = [] }) => children.map((child) => [child, id] as const)));
   const byId = new Map(nodes.map((node) => [node.id, node]));
-  // What has no file, a method of a Map say, is spent on what its caller does.
+  // A function without a file, such as a method of Map, is charged to its caller's category.
   const purposeOf = (id: number): string | undefined => {
     if (purpose.has(id)) return purpose.get(id);
     const { functionName = '', url = '' } = byId.get(id)?.callFrame ?? {};

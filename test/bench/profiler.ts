@@ -1,4 +1,4 @@
-/** Loaded into a node before its own code (`node --import`): profiles it from the first moment to its end. */
+/** Preloaded into a node (`node --import`) to profile it from start to exit. */
 import { writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector';
 
@@ -8,7 +8,7 @@ session.connect();
 session.post('Profiler.enable');
 session.post('Profiler.setSamplingInterval', { interval: 250 });
 session.post('Profiler.start');
-// The answer comes at once: the session is to this very thread.
+// The callback runs synchronously, because the inspector session is connected to this same thread.
 process.on('exit', () => {
   session.post('Profiler.stop', (error, result) => {
     if (!error) writeFileSync(path, JSON.stringify(result.profile));

@@ -1,9 +1,10 @@
 /**
- * One round trip from anywhere: what writes, linearizable reads and delivery take at each of three nodes that are oceans apart
- * (simulated, as `npm run wan` has them), beside the round trip to their leader that the nodes themselves measured meanwhile.
+ * Checks that operations take one round trip from anywhere. It measures writes, linearizable reads and delivery at three nodes on
+ * different continents (simulated as in `npm run wan`), next to the round-trip time to the leader that the nodes measured
+ * themselves.
  *
- * A1. One call at a time, from a client beside the node: nothing waits for another, so what is over one round trip is the log's.
- * A2. Delivery is from the call of a writer beside the leader to the reader beside the node.
+ * - A client next to the node makes one call at a time. Nothing queues, so any time beyond one round trip is the log's overhead.
+ * - Delivery runs from the call of a writer next to the leader to the arrival at a reader next to the node.
  */
 import { connect, type Log } from '../../client/node.ts';
 import { type Region, regions } from '../../scripts/wan/regions.ts';
@@ -35,7 +36,7 @@ const logAt = (place: Place, region: Region): Log<string> => {
   return connect(`http://${host}:${port}`);
 };
 
-/** From pings, as /metrics has it. */
+/** The round-trip time to the leader, as measured by pings and reported in /metrics. */
 async function roundTripMs({ cluster, leader }: Place, client: Region): Promise<number> {
   const [near, far] = [regions.indexOf(client) + 1, regions.indexOf(leader) + 1];
   const answer = await cluster.node(near).call('/metrics', { headers: { Accept: 'text/plain' } });
@@ -47,7 +48,7 @@ async function delivered(place: Place, client: Region): Promise<number[]> {
   const [writer, reader] = [logAt(place, place.leader), logAt(place, client)];
   const tail = reader.follow({ last: 0 })[Symbol.asyncIterator]();
   const first = tail.next();
-  await pause(500); // The tail is open.
+  await pause(500); // Give the live tail time to open.
   const took: number[] = [];
   for (const i of times(calls)) {
     const arrived = i === 0 ? first : tail.next();

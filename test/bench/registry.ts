@@ -1,4 +1,4 @@
-/** All systems by name: this log first, then its peers, then the bare servers that nothing on this machine can beat. */
+/** Looks up systems by name: this log, the peer systems, and the bare servers that mark the limits of this machine. */
 import { bareServers } from './limits.ts';
 import { ours } from './ours.ts';
 import { peers } from './peers/index.ts';

@@ -1,4 +1,4 @@
-/** The JSON file of a bench. */
+/** The JSON file that a benchmark run writes. */
 import type { Measured } from './book.ts';
 import type { Wanted } from './commandLine.ts';
 import type { Machine } from './machine.ts';
@@ -15,7 +15,7 @@ export interface BenchResult extends Measured {
     readonly ackMeans: string;
     readonly ways: readonly { readonly name: string; readonly words: string }[];
   }[];
-  /** Names among the figures that are no logs: what the machine allows at most. */
+  /** The names in `figures` that stand for the machine's limits rather than for real logs. */
   readonly limits: readonly string[];
   /** Why systems were left out. */
   readonly missing: Readonly<Record<string, string>>;

@@ -1,5 +1,5 @@
 /**
- * The short scenarios: each starts a system in an empty folder, measures, and ends it. Long ones are in longScenarios.ts.
+ * The short scenarios. Each starts a system in an empty folder, measures it and stops it. The long ones are in longScenarios.ts.
  */
 import type { Row } from './book.ts';
 import type { EngineJob } from './engine.ts';
@@ -23,11 +23,11 @@ import { bytesIn, residentMiB } from './usage.ts';
 
 const bigTextBytes = 1024;
 
-/** What a way is called in a row: HTTP has a row of its own, since nothing that speaks it is as fast as a bare socket. */
+/** A write path's label in a row. HTTP gets its own row, because no HTTP server is as fast as a bare socket. */
 const overWords = ({ name }: Way): { readonly id: string; readonly words: string } =>
   name === 'http' ? { id: 'http', words: 'over HTTP' } : { id: 'socket', words: 'over a socket' };
 
-// --------------------------------------------------------------------------------------- one message outstanding each
+// ----------------------------------------------------------------------------------- one message in flight per client
 
 const singleRow = (clients: number, way: Way): Row => ({
   id: `single-${overWords(way).id}-${clients}`,
@@ -49,7 +49,7 @@ async function measureSingle(stage: Stage, row: Row, way: Way, clients: number, 
   for (const _ of times(wanted.runs)) {
     const load = { at: [at], clients, window: 1, batch: 1, bytes: textBytes };
     const seen = await measured(stage, way, load).catch((error: Error) => {
-      // Others can be measured all the same.
+      // Record the failure and go on with the other measurements.
       book.failures.push({ scenario: row.scenario, system: system.name, words: `${row.words}: ${error.message}` });
       say(`    ${row.words}: ${error.message}`);
     });
@@ -118,7 +118,7 @@ const batches: Scenario = {
 const loadWords = (way: Way, { clients, window, batch }: Load): string =>
   `${way.name}: ${clients} clients x ${window} outstanding x ${batch} a request`;
 
-/** Tries all, then measures the best one. */
+/** Tries each load briefly, then measures the best one. */
 async function measurePeak(
   stage: Stage,
   row: Row,
@@ -179,7 +179,7 @@ const delivery: Scenario = {
   unfit: ({ tail }) => (tail ? null : 'has no tail'),
   run: async (stage) => {
     const { system, book, wanted, say } = stage;
-    // Each by its own protocol, as the single messages.
+    // Each system uses its own protocol, as it does for single messages.
     const way = system.ways.findLast(({ isSingle }) => isSingle);
     if (!way) return;
     await warmed(stage, way);
@@ -206,10 +206,10 @@ const delivery: Scenario = {
 const gapRow = (id: string, text: string): Row => ({ id, scenario: 'failover', words: text, unit: 'ms', best: 'low' });
 const crashRow = gapRow('failover', 'kill -9 of the leader: longest gap in acknowledged writes');
 const returnRow = gapRow('handover', 'it comes back (and leads again): longest gap');
-/** After the leader is gone, and after it is back: long enough for what may follow. */
+/** How long to keep measuring after the leader is killed and after it returns. This covers any leader change that follows. */
 const afterMs = 3_000;
 
-/** Until writes are acknowledged; for a minute at most. What was acknowledged before the crash does not count. */
+/** Waits up to a minute for a new acknowledgement. Writes that were acknowledged before the crash do not count. */
 async function acknowledging(load: LoadProcess): Promise<void> {
   const { acknowledged } = await load.look();
   for (let seen = await load.look(); seen.acknowledged === acknowledged && seen.ms < 60_000; seen = await load.look())
@@ -329,7 +329,7 @@ const million: Scenario = {
 
 // ------------------------------------------------------------------------------------------------------------ limits
 
-/** Run once, whatever systems are measured: what the machine allows at most. */
+/** Measures the limits of the machine. This runs once, whichever systems are selected. */
 export const limits = {
   name: 'limits',
   words: 'bare node:http, bare Koa, a TCP echo, a majority of synced disks without a log, and group commits on one',

@@ -1,4 +1,4 @@
-/** What all scenarios share: how they see a system, and how a load is measured. */
+/** What all scenarios share: their view of a system, and helpers for measuring a load. */
 import type { Book } from './book.ts';
 import type { Wanted } from './commandLine.ts';
 import type { EngineJob, Seen } from './engine.ts';
@@ -12,7 +12,7 @@ export interface Stage {
   readonly running: Running;
   readonly wanted: Wanted;
   readonly book: Book;
-  /** Empty; for what is measured beside the system. */
+  /** An empty folder for anything that is measured alongside the system. */
   readonly folder: string;
   say(line: string): void;
 }
@@ -20,12 +20,12 @@ export type Run = (stage: Stage) => Promise<void>;
 interface Described {
   readonly name: string;
   readonly words: string;
-  /** Only where it is asked for by name. */
+  /** A long scenario runs only if it is selected by name. */
   readonly isLong?: boolean;
-  /** Why it cannot be measured with this system; null when it can. */
+  /** Why the scenario cannot run on this system, or null if it can. */
   unfit(system: System): string | null;
 }
-/** One run sees the system from its start to its end; each of several has it started anew, in an empty folder. */
+/** A scenario has one run or several. Each run gets a freshly started system in an empty folder. */
 export type Scenario = Described & ({ readonly run: Run } | { readonly runsOf: (wanted: Wanted) => readonly Run[] });
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -33,10 +33,10 @@ export const pause = (ms: number): Promise<void> => new Promise((resolve) => set
 export const textBytes = 100;
 
 const settleMs = 300;
-/** Between the arrival of a message and the next one, so that each finds the system at rest. */
+/** The pause between one message's arrival and sending the next, so that each message finds the system idle. */
 export const restMs = 2;
 
-/** Runs a load for a while, after it has warmed up. */
+/** Warms up a load, then measures it for `ms`. */
 export async function measured(
   { system, wanted, say }: Stage,
   way: Way,
@@ -57,12 +57,12 @@ export async function measured(
     return seen;
   } finally {
     await load.end();
-    // What was under way is still worked on, and would be taken from the next one's time.
+    // The system is still working on requests that were in flight, which would slow down the next measurement.
     await pause(settleMs);
   }
 }
 
-/** One message after the other, from a client at the leader to a reader that waits at another node. */
+/** Measures the delivery of one message at a time, from a client at the leader to a reader waiting at another node. */
 export async function delivered(
   { system, running }: Stage,
   way: Way,
@@ -75,8 +75,8 @@ export async function delivered(
 }
 
 /**
- * As nodes are that have run for a while. One that has just started and waits between two messages takes a third longer for
- * each: its engine compiles what runs often.
+ * Warms the nodes up, as if they had been running for a while. A freshly started node that idles between messages takes a third
+ * longer for each one, because V8 only optimizes code that runs often.
  */
 export async function warmed(stage: Stage, way: Way): Promise<void> {
   const { leader } = await stage.running.endpoints();

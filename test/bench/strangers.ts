@@ -1,8 +1,8 @@
 /**
- * What it costs clients that somebody reaches the ports and knows nothing: hundreds of connections a second to the client port and
- * the peer port of each node of this cluster, on this machine, that say nothing or greet half. Windows with and without them
- * alternate under one load that never stops. Who makes those connections takes processor time, too: so beside it stands the same
- * number of connections to a bare server.
+ * Measures what unauthenticated connections cost legitimate clients. It opens hundreds of connections per second to the client
+ * and peer ports of each node in this local cluster. They send nothing, or half a handshake. Windows with and without them
+ * alternate under continuous load. Opening the connections also takes CPU time, so the baseline is the same number of connections
+ * to a bare server.
  */
 import { connect, createServer, type Socket } from 'node:net';
 import { median, type Row } from './book.ts';
@@ -18,7 +18,7 @@ const rounds = 4;
 const rate = 1_000;
 const mostMs = 5;
 
-/** The beginnings of a request, of an upgrade and of TLS. */
+/** What the connections send: nothing, or the beginning of a request, of an upgrade or of a TLS handshake. */
 const sayings = [
   '',
   'POST / HTTP/1.1\r\nHost: local',
@@ -26,7 +26,7 @@ const sayings = [
   '\x16\x03\x01\x01\x00\x01',
 ];
 
-/** Opens connections at a steady pace, and leaves them to the other side. */
+/** Opens connections at a steady rate, and leaves it to the server to close them. */
 class Strangers {
   readonly #sockets = new Set<Socket>();
   readonly #timer: NodeJS.Timeout;

@@ -1,76 +1,77 @@
 /**
- * What `npm run bench` measures: one interface for this log, its peers, and the bare servers that are the limit.
+ * The common interface for everything that `npm run bench` measures: this log, the peer systems, and the bare servers that mark
+ * the limits.
  *
- * A System is started in the bench's own process; its `ways`, `tail` and `readAll` run in the load generator's process,
- * which gets nothing but the system's name and the endpoints: so they keep no state of `start`.
+ * A System is started in the benchmark's own process. Its `ways`, `tail` and `readAll` run in the load generator's process, which
+ * only gets the system's name and endpoints, so they cannot use any state from `start`.
  *
- *   tcpClient(at, speaker, told)  (wires.ts)   drives anything that is bytes over TCP from a Speaker
+ *   tcpClient(at, speaker, told)  (wires.ts)   drives any TCP protocol that is implemented as a Speaker
  *
- * B1. A way tells `ready` once, then for every request that it was given exactly one of `done` and `refused`, unless it
- *     tells `closed`: then all that is unanswered is lost, and nothing more is told.
- * B2. All systems get the same texts, the same number of connections, and clients at the leader unless a scenario says
- *     otherwise; `ackMeans` says what the others' acknowledgements are worth.
+ * - A client reports `ready` once, and then exactly one of `done` and `refused` for each request. If it reports `closed`, all
+ *   unanswered requests are lost and it reports nothing more.
+ * - All systems get the same messages and the same number of connections, and clients connect to the leader unless a scenario
+ *   says otherwise. `ackMeans` describes what each system's acknowledgement guarantees.
  */
 
-/** Where clients connect. Goes between processes as JSON. */
+/** An address that clients connect to. It is passed between processes as JSON. */
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
-  /** What else a client must know: a stream's name, a token. */
+  /** Anything else that a client needs, such as a stream name or a token. */
   readonly more?: Readonly<Record<string, string>>;
 }
 
 /** What one request carries. */
 export interface Shape {
-  /** Of each message's text. */
+  /** The length of each message's text. */
   readonly bytes: number;
-  /** Messages of a request, each to be stored as one; 1 for a single message. */
+  /** The number of messages in a request, each of which is stored separately. */
   readonly batch: number;
-  /** Each text must be `textOf(n, bytes)`; else one text may be used for all, and requests be built once. */
+  /** If true, each text must be `textOf(n, bytes)`. Otherwise all messages may share one text, so requests can be built once. */
   readonly numbered: boolean;
 }
 
-/** What a client tells the engine. Counts are of requests, in the order in which they were sent. */
+/** The callbacks through which a client reports to the engine. Counts are in requests, in the order they were sent. */
 export interface Told {
   ready(): void;
   done(requests: number): void;
-  /** The last one: whatever else was sent on this connection is refused with it. */
+  /** `isLast` means that all other requests in flight on this connection are refused too. */
   refused(requests: number, why: string, isLast?: boolean): void;
   closed(why: string): void;
 }
 
-/** One connection. Any number of requests may be given before the first is answered; the engine keeps the bound. */
+/** One connection. It accepts any number of requests before the first is answered; the engine enforces the window. */
 export interface Client {
   /** Sends request n; its messages are n * batch .. n * batch + batch - 1. */
   send(n: number): void;
-  /** Nothing is told after it. */
+  /** Closes the connection. No callback is made after this. */
   close(): void;
 }
 
 /** One connection's protocol, without the connection. */
 export interface Speaker {
-  /** Sent when connected; without it the speaker is ready at once. */
+  /** Sent on connect. Without it, the speaker is ready immediately. */
   readonly hello?: Buffer;
   encode(n: number): Buffer;
-  /** Takes what arrived, in any pieces, and tells what it means; throws when it is nonsense (the connection ends). */
+  /** Parses received bytes, in chunks of any size. Throws on invalid input, which closes the connection. */
   parse(chunk: Buffer): Heard;
 }
 export interface Heard {
-  /** The greeting is over: `encode` may be asked. */
+  /** The handshake is complete, so `encode` may be called. */
   readonly ready?: boolean;
-  /** Something to be sent now: the next step of a greeting, a pong. */
+  /** Bytes to send now, such as the next step of a handshake or a pong. */
   readonly answer?: Buffer;
   readonly done: number;
   readonly refused: number;
-  /** Why, when `refused` > 0. */
+  /** The reason, if `refused` > 0. */
   readonly why?: string;
-  /** What was sent behind a refused request is not looked at either. */
+  /** The server will also ignore everything that was sent after the refused request. */
   readonly isLast?: boolean;
-  /** The other side ends the connection, and why: after all that is counted here. */
+  /** The reason why the server is closing the connection. The close takes effect after the responses counted here. */
   readonly over?: string;
 }
 
-/** How many at once: `clients` connections with at most `window` unanswered requests of `batch` messages each. */
+/** The concurrency: `clients` connections, each with at most `window` requests in flight, of `batch` messages each. */
 export interface Load {
   readonly clients: number;
   readonly window: number;
@@ -79,64 +80,66 @@ export interface Load {
 
 /** One way to write to a system. */
 export interface Way {
-  /** Short, unique in its system. 'http' stands beside bare HTTP servers; all else counts as a socket of one's own. */
+  /**
+   * A short name, unique within its system. 'http' is compared with bare HTTP servers, and all others count as custom sockets.
+   */
   readonly name: string;
-  /** For the reader: 'POST /, keep-alive'. */
+  /** A description for the report, such as 'POST /, keep-alive'. */
   readonly words: string;
-  /** Takes part where each client has one message outstanding. */
+  /** Whether to use it in scenarios where each client has one message in flight. */
   readonly isSingle: boolean;
-  /** Takes part where a request carries 16, 64 or 512 messages. */
+  /** Whether to use it in scenarios where a request carries 16, 64 or 512 messages. */
   readonly isBatched?: boolean;
-  /** Loads with which it may reach its highest throughput, all tried, the best one counts; by size of a text. */
+  /** Candidate loads for peak throughput, given the message size. All are tried, and the best one counts. */
   readonly peaks: (bytes: number) => readonly Load[];
   connect(at: Endpoint, shape: Shape, told: Told): Client;
 }
 
 export interface System {
-  /** As in --systems. */
+  /** The system's name, as used in --systems. */
   readonly name: string;
-  /** What is certain when a write has been acknowledged; one line. */
+  /** One line that says what an acknowledgement guarantees. */
   readonly ackMeans: string;
   /** Nodes other than the leader refuse writes. */
   readonly isLeaderOnly?: boolean;
   readonly ways: readonly Way[];
-  /** Why it cannot run here and what to do about it; null when it can. */
+  /** Why the system cannot run here and how to fix that, or null if it can run. */
   missing(): string | null;
-  /** Three nodes in `folder`, which is empty and is removed by the bench; ready for writes, with everybody in step. */
+  /** Starts three nodes in `folder`, which is empty and is removed later. Resolves when they are in sync and accept writes. */
   start(folder: string): Promise<Running>;
-  /** Calls `got` with each n whose `textOf(n, …)` arrives at a reader that waits there; resolves when it listens. */
+  /** Starts a live reader that calls `got` with n for each `textOf(n, …)` that it receives. Resolves once it is listening. */
   tail?(at: Endpoint, got: (n: number) => void): Promise<{ close(): void }>;
-  /** Reads everything that is there, oldest first, as fast as it goes; resolves with the number of messages. */
+  /** Reads the whole log as fast as possible, oldest first. Resolves with the number of messages. */
   readAll?(at: Endpoint): Promise<number>;
 }
 
 export interface Running {
   readonly version: string;
-  /** For the record: what was set that differs from a plain start, or matters for the comparison. */
+  /** Settings for the report: those that differ from the defaults or that matter for the comparison. */
   readonly settings: Readonly<Record<string, string>>;
-  /** Asked anew where it may have changed; waits for a leader. A system without one names any node. */
+  /** Waits for a leader, so call it again if the leader may have changed. A system without a leader returns any node. */
   endpoints(): Promise<{ readonly leader: Endpoint; readonly others: readonly Endpoint[] }>;
-  /** What runs now: for resident memory. */
+  /** The running processes, for measuring resident memory. */
   processes(): readonly { readonly name: string; readonly pid: number }[];
-  /** Where its data is: for bytes on disk. */
+  /** The data directories, for measuring disk usage. */
   readonly folders: readonly string[];
-  /** kill -9 of the leader. */
+  /** Kills the leader with kill -9. */
   crashLeader?(): Promise<void>;
-  /** Starts again what crashed; resolves when it is in step, and leads again if the system means it to. */
+  /** Restarts the crashed node. Resolves when it has caught up, and leads again if the system is designed that way. */
   mend?(): Promise<void>;
-  /** Ends all in order and starts them again on what they have; resolves with the milliseconds until writes pass. */
+  /** Stops all nodes gracefully and restarts them on their data. Resolves with the milliseconds until a write succeeds. */
   reopen?(): Promise<number>;
-  /** Whatever state it is in; by pid. */
+  /** Kills all the system's processes by pid, whatever state they are in. */
   stop(): Promise<void>;
 }
 
-/** Digits that carry a message's number in its text. */
+/** The width of the message number in a message's text. */
 const digits = 12;
 
-/** `m000000000017:` and then dots up to `bytes`; nothing in it needs escaping anywhere. */
+/** Returns `m000000000017:`, padded with dots to `bytes`. It needs no escaping in any protocol. */
 export const textOf = (n: number, bytes: number): string => `m${String(n).padStart(digits, '0')}:`.padEnd(bytes, '.');
 
-/** Finds the numbers of such texts in a stream of bytes, in any pieces. */
+/** Finds the numbers of such texts in a byte stream that arrives in chunks of any size. */
 export function numbersIn(got: (n: number) => void): (chunk: Buffer) => void {
   let rest = '';
   const pattern = new RegExp(`m(\\d{${digits}}):`, 'g');

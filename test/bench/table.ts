@@ -1,14 +1,14 @@
-/** The figures as text: a row each, the systems side by side. */
+/** Formats the results as a text table, with one row per measurement and one column per system. */
 import type { Measured, Row } from './book.ts';
 
-/** Three digits say what there is to say; what is counted has no unit, and no halves but those of a median. */
+/** Formats a value with about three meaningful digits. Counts have no unit, and have a fraction only if they are a median. */
 export function figureWords(value: number, unit: string): string {
   if (unit === '') return value.toLocaleString('en-US');
   const digits = unit === 'ms' && value < 10 ? 2 : value < 100 && !unit.endsWith('/s') ? 1 : 0;
   return value.toLocaleString('en-US', { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }
 
-/** Systems that have a figure, in the order in which they came. */
+/** The systems that have results, in the order they were measured. */
 export const systemsIn = ({ figures }: Pick<Measured, 'figures'>): string[] => [
   ...new Set(figures.map(({ system }) => system)),
 ];

@@ -1,5 +1,5 @@
 /**
- * What it costs that nodes encrypt what they say to each other: two clusters, loaded by turns.
+ * Measures the cost of encrypting peer traffic, by loading two clusters in alternating turns.
  */
 import { frameCosts } from './frames.ts';
 import { ours } from './ours.ts';

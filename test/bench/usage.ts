@@ -1,4 +1,4 @@
-/** What a system takes: memory and processor time of its processes, bytes of its files. */
+/** Measures a system's resource usage: the memory and CPU time of its processes, and the size of its files. */
 import { readFileSync } from 'node:fs';
 import { type FileHandle, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,24 +6,24 @@ import { join } from 'node:path';
 const statusMiB = (pid: number, member: string): number =>
   Number(new RegExp(`^${member}:\\s+(\\d+) kB`, 'm').exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) /
   1024;
-/** As the system counts it. */
+/** The resident memory, as the operating system reports it. */
 export const residentMiB = (pid: number): number => statusMiB(pid, 'VmRSS');
-/** The most that it ever was. */
+/** The highest resident memory that the process has ever had. */
 export const peakResidentMiB = (pid: number): number => statusMiB(pid, 'VmHWM');
 
-/** To programs Linux counts in hundredths of a second, whatever its own ticks are. */
+/** Linux reports CPU time to programs in hundredths of a second, regardless of the kernel's own tick rate. */
 const tickMs = 10;
-/** From the text of /proc/<pid>/stat (proc(5)): utime and stime, of all threads. The name before them may have any character. */
+/** Sums utime and stime of all threads from /proc/<pid>/stat (proc(5)). The name before them may contain any character. */
 export function cpuMsIn(stat: string): number {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) * tickMs;
 }
-/** Processor time since the process began. */
+/** The CPU time used since the process started. */
 export const cpuMs = (pid: number): number => cpuMsIn(readFileSync(`/proc/${pid}/stat`, 'utf8'));
 
 const blockBytes = 1024 * 1024;
 
-/** Where what was written ends: zeros behind it were put there beforehand, for what is still to come. */
+/** Finds the end of the written data. The zeros after it are preallocated space. */
 async function endOfData(file: FileHandle, size: number): Promise<number> {
   const block = Buffer.alloc(blockBytes);
   for (let from = Math.floor((size - 1) / blockBytes) * blockBytes; from >= 0; from -= blockBytes) {
@@ -33,13 +33,13 @@ async function endOfData(file: FileHandle, size: number): Promise<number> {
   return 0;
 }
 
-/** Of all files in a folder: what they take on the disk, without the zeros at their ends. */
+/** The disk space used by all files in a folder, excluding trailing zeros. */
 export async function bytesIn(folder: string): Promise<number> {
   let sum = 0;
   for (const entry of await readdir(folder, { withFileTypes: true, recursive: true })) {
     if (!entry.isFile()) continue;
     const file = await open(join(entry.parentPath, entry.name)).catch(() => undefined);
-    if (!file) continue; // Removed meanwhile.
+    if (!file) continue; // The file was removed in the meantime.
     try {
       const { size, blocks } = await file.stat();
       if (size > 0) sum += Math.min(blocks * 512, await endOfData(file, size));

@@ -1,7 +1,7 @@
 /**
- * What people who look cost those who write: under one load that never stops, fifty dashboards look and look away, a second
- * each, in the order away, at it, at it, away. So what else the machine does, and a load that gets faster or slower, fall on both.
- * The verdict is the median of all such fours; beside it stands how far the middle half of them lies apart.
+ * Measures how much open dashboards slow down writers. Under continuous load, fifty dashboards subscribe and unsubscribe for a
+ * second at a time, in the order off, on, on, off. Other work on the machine, and any drift in the load, thus affect both states
+ * equally. The verdict uses the median over all such groups of four, and reports the interquartile range next to it.
  */
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -16,16 +16,16 @@ const count = 50;
 const clients = 64;
 const fours = 24;
 const windowMs = 1_000;
-/** After they began to look, or stopped. */
+/** How long to wait after the dashboards subscribe or unsubscribe. */
 const settleMs = 200;
 const mostLoss = 0.05;
 const script = fileURLToPath(new URL('./viewersProcess.js', import.meta.url));
 
-/** All dashboards, in a process of their own. */
+/** All the simulated dashboards, which run in a separate process. */
 class Viewers {
   readonly #child = fork(script, [], { execArgv: [] });
 
-  /** Rejects when one of them is not let in. */
+  /** Rejects if any of them is refused. */
   async open(job: ViewersJob): Promise<void> {
     await this.#ask(job, 'open');
   }
@@ -60,7 +60,7 @@ class Viewers {
   }
 }
 
-/** What is acknowledged a second in one window. */
+/** Measures the acknowledged messages per second in one window. */
 async function rateOf(load: LoadProcess): Promise<number> {
   await pause(settleMs);
   await load.mark();
@@ -68,7 +68,7 @@ async function rateOf(load: LoadProcess): Promise<number> {
   return perSecond(await load.look());
 }
 
-/** The first and third quarter of them. */
+/** The first and third quartiles. */
 function quarters(samples: readonly number[]): readonly [number, number] {
   const sorted = samples.toSorted((a, b) => a - b);
   const at = (part: number): number => sorted[Math.floor(part * (sorted.length - 1))] ?? Number.NaN;

@@ -1,6 +1,7 @@
 /**
- * People who look at the dashboard, as a node sees them: WebSockets at /live that want what the first page wants, or nothing. What
- * comes is counted and dropped, since what a browser does with it is not the log's time. Ends when its parent does.
+ * Simulates dashboard viewers as a node sees them: WebSockets on /live that subscribe either to the overview page's data or to
+ * nothing. Incoming data is counted and discarded, because a browser's work is not a cost of the log. The process exits with its
+ * parent.
  */
 import { connect, type Socket } from 'node:net';
 import type { Endpoint } from './systems.ts';
@@ -17,7 +18,7 @@ export type ViewersTold =
   | { readonly type: 'bytes'; readonly bytes: number }
   | { readonly type: 'failed'; readonly words: string };
 
-/** As the overview asks. */
+/** The update interval that the overview page requests. */
 const firstPageMs = 200;
 const wantEvery = (everyMs: number): Buffer =>
   textFrame(JSON.stringify({ type: 'want', everyMs, trace: false, actors: false, oneOf: 1 }));

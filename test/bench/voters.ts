@@ -1,6 +1,7 @@
 /**
- * What clients notice of a change of voters: the longest gap in acknowledged writes, beside those of a hand-over and of nothing at
- * all in the same run. Five nodes run, and all copy the log; 3, 4 and 5 vote in between. The clients are at 4, which always votes.
+ * Measures what clients notice of a membership change (joint consensus): the longest gap in acknowledged writes. The same run
+ * measures a leadership transfer and a quiet period for comparison. Five nodes run and all replicate the log. Between changes the
+ * voters are 3, 4 and 5. Clients connect to node 4, which is always a voter.
  */
 import type { RealCluster } from '../support/realCluster.ts';
 import { median, type Row } from './book.ts';
@@ -15,12 +16,12 @@ const changes: readonly { readonly id: string; readonly name: string; readonly v
   { id: 'leader', name: 'the leader leaves', voters: [2, 3, 4] },
   { id: 'five', name: 'three voters become five', voters: [1, 2, 3, 4, 5] },
 ];
-/** Also of what follows: who has come back leads again two seconds after it has caught up. */
+/** How long to keep measuring after a change. The preferred leader regains leadership two seconds after it has caught up. */
 const afterMs = 4_000;
 const mostMs = 200;
 const triesMax = 100;
 
-/** Newcomers must have been near for a while: until then the leader refuses. */
+/** Changes the voters, with retries. The leader refuses until the new voters have been nearly caught up for a while. */
 async function vote(cluster: RealCluster, voters: readonly number[]): Promise<void> {
   for (let tries = 1; ; tries++) {
     const call = { method: 'PATCH', body: JSON.stringify({ voters }), headers: { 'Content-Type': 'application/json' } };

@@ -1,11 +1,12 @@
 /**
- * Three regions on this machine: what the place of the leader means when the nodes are oceans apart. The links are
- * simulated (scripts/wan/cable.ts, the published round trips); beside each commit latency stands its floor, which light sets.
+ * Simulates three regions on this machine, to show how the leader's location matters when nodes are on different continents. The
+ * links use published round-trip times (scripts/wan/cable.ts). Each commit latency is shown next to its floor, which the links
+ * set.
  *
- *   latency      one message at a time, from a client beside each of the nodes
- *   throughput   pipelined over /append, at the leader and at the node that is farthest from it
- *   calm         a steady load at all nodes: nobody may be elected
- *   failover     under that load: the leader is killed, and later comes back and is handed the lead
+ *   latency      one message at a time, from a client next to each node
+ *   throughput   pipelined over /append, at the leader and at the node farthest from it
+ *   calm         steady load at all nodes, during which there must be no election
+ *   failover     under that load, the leader is killed; it later returns and leadership is transferred back to it
  */
 
 import { writeLatency } from '../../scripts/wan/commitLatency.ts';
@@ -18,14 +19,14 @@ import { type OwnRunning, ours, startOurs } from './ours.ts';
 import { measured, pause, perSecond, type Stage, textBytes, times, words } from './stage.ts';
 import type { Endpoint, Load, System, Way } from './systems.ts';
 
-/** As `npm run wan` has them by default. */
+/** The same defaults as in `npm run wan`. */
 const jitterMs = 2;
 const lossPart = 0.0001;
 
 const nodeIn = (region: Region): number => regions.indexOf(region) + 1;
 const regionOf = (node: number): Region => regions[node - 1] as Region;
 
-/** A column for each place that the leader may have. */
+/** The cluster with its leader in the given region. Each such system is one column in the results. */
 export const apart = (leader: Region): System => ({
   ...ours,
   name: `led from ${leader}`,
@@ -40,7 +41,7 @@ export const apart = (leader: Region): System => ({
   },
 });
 
-/** What the links alone make of a write. */
+/** The write latency that the links alone cause. */
 export function floorMs(leader: Region, client: Region): number {
   const rtts = new Map(
     regions.map((a) => [nodeIn(a), new Map(regions.map((b) => [nodeIn(b), rttMs(publishedLinks, a, b)]))]),
@@ -70,7 +71,7 @@ export const endpointOf = ({ cluster }: Place, region: Region): Endpoint => ({
   port: cluster.node(nodeIn(region)).port,
 });
 const wayCalled = (name: string): Way => ours.ways.find((way) => way.name === name) as Way;
-/** The load generator knows this log by its own name. */
+/** The load generator only knows this log under the name 'ours'. */
 const asOurs = (place: Place): Stage => ({ ...place, system: ours });
 
 async function latency(place: Place): Promise<void> {
@@ -183,7 +184,7 @@ async function failover(place: Place): Promise<void> {
   }
 }
 
-/** Asked for by name only; each place of the leader is a column of its own. */
+/** Runs only if it is selected by name. Each leader location gets its own column. */
 export const wan = {
   name: 'wan',
   words: 'three regions, by where the leader is: commit latency beside its floor, throughput, elections, failover',

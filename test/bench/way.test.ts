@@ -2,9 +2,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { wayOf } from './way.ts';
 
-const Way = suite('bench: way');
+const Way = suite('bench: message path');
 
-Way('gives the medians of the first passage of each place, the nearest first', () => {
+Way('gives the median time at which each point is first passed, earliest first', () => {
   const messages = [
     { sentAt: 100, arrivedAt: 110 },
     { sentAt: 200, arrivedAt: 220 },
@@ -25,7 +25,7 @@ Way('gives the medians of the first passage of each place, the nearest first', (
   ]);
 });
 
-Way('leaves out what was noted before, between and after them, and what few of them pass', () => {
+Way('ignores marks outside of any message, and points that few messages pass', () => {
   const messages = [
     { sentAt: 100, arrivedAt: 110 },
     { sentAt: 200, arrivedAt: 210 },

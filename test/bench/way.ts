@@ -1,8 +1,8 @@
 /**
- * The way of one message, from its client to a reader at another node: how long after its sending it passes which place.
+ * Traces a message's path from its client to a reader on another node, and reports how long after sending it passes each point.
  *
- * The nodes note that themselves (waymarks.ts), by a clock that all processes of a machine share. A message is sent when
- * the one before it has arrived, so whatever is noted meanwhile is about this one.
+ * The nodes record the times themselves (waymarks.ts), using a clock that all processes on a machine share. A message is only
+ * sent once the previous one has arrived, so every mark in that interval belongs to it.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,12 +14,12 @@ import { delivered, restMs, type Stage, warmed } from './stage.ts';
 import type { System } from './systems.ts';
 
 export interface Mark {
-  /** Milliseconds since 1970, with fractions. */
+  /** Fractional milliseconds since 1970. */
   readonly at: number;
   readonly place: string;
 }
 
-/** Medians in milliseconds, the nearest place first. What fewer than half of the messages pass is not on the way. */
+/** The median milliseconds to each point, earliest first. A point is omitted unless more than half of the messages pass it. */
 export function wayOf(messages: readonly Passage[], marks: readonly Mark[]): readonly (readonly [string, number])[] {
   const inOrder = [...marks].sort((a, b) => a.at - b.at);
   const passed = new Map<string, number[]>();

@@ -1,4 +1,4 @@
-/** Loaded into a node before its own code (`node --import`): notes when messages pass some places, for way.ts. */
+/** Preloaded into a node (`node --import`) to record when messages pass certain points, for way.ts. */
 import { writeFileSync } from 'node:fs';
 import { Core } from '../../actors/pipeline/core.ts';
 import { Follower } from '../../actors/pipeline/follower.ts';
@@ -10,7 +10,7 @@ const marks: Mark[] = [];
 
 type Methods = Record<string, (...args: unknown[]) => unknown>;
 
-/** Each call of a method that this is about, as it begins. */
+/** Wraps a method so that it records a mark at the start of each call for which `isAbout` is true. */
 function note<T extends { prototype: object }>(
   { prototype }: T,
   method: keyof T['prototype'] & string,

@@ -1,8 +1,8 @@
 /**
- * Lean clients: what a load generator spends is taken from the nodes that it measures, on the same machine.
+ * Lightweight clients, because any CPU time that the load generator uses is taken from the nodes on the same machine.
  *
- * tcpClient joins a Speaker to a socket; httpSpeaker and socketSpeaker are HTTP/1.1 and WebSocket by hand. What is sent in
- * one turn of the event loop goes out in one write.
+ * tcpClient connects a Speaker to a socket. httpSpeaker and socketSpeaker are minimal implementations of HTTP/1.1 and WebSocket.
+ * Everything that is sent in one event loop turn goes out in one write.
  */
 import { connect } from 'node:net';
 import type { Client, Endpoint, Heard, Speaker, Told } from './systems.ts';
@@ -59,7 +59,7 @@ export function tcpClient(at: Endpoint, speaker: Speaker, told: Told): Client {
   };
 }
 
-/** What is left of earlier chunks, and what came now. */
+/** Joins the leftover bytes of earlier chunks with the new chunk. */
 const joined = (rest: Buffer | undefined, chunk: Buffer): Buffer =>
   rest === undefined || rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
 
@@ -74,17 +74,17 @@ export function post(path: string, type: string, body: string): Buffer {
 
 const headEnd = Buffer.from('\r\n\r\n');
 const lengthHeader = /\r\ncontent-length: *(\d+)/i;
-/** Of an error in JSON. */
+/** Extracts the code from a JSON error. */
 const codeMember = /"code":"(\w+)"/;
 const retryHeader = /\r\nretry-after: *(\d+)/i;
 
-/** Behind such an answer no request is looked at (RFC 9112 §9.6). */
+/** After a response with this header, the server ignores further requests (RFC 9112 §9.6). */
 const closeHeader = /\r\nconnection: *close/i;
 
-/** Answers with Content-Length, in the order of the requests; anything but 2xx is a refusal. */
+/** Expects responses with Content-Length, in request order. Any status other than 2xx is a refusal. */
 export function httpSpeaker(encode: (n: number) => Buffer): Speaker {
   let rest: Buffer | undefined;
-  /** Of a body that is not whole yet. */
+  /** The bytes still missing from an incomplete body. */
   let missing = 0;
   const parse = (chunk: Buffer): Heard => {
     let done = 0;
@@ -123,10 +123,10 @@ export function httpSpeaker(encode: (n: number) => Buffer): Speaker {
 
 // ------------------------------------------------------------------------------------------------------- WebSocket
 
-/** Not zeros: those would spare a server work that real clients make. */
+/** The mask is not zero, because that would spare the server work that real clients cause. */
 const mask = [0x37, 0xfa, 0x21, 0x3d];
 
-/** A text frame of a client. Masked, as it must be. */
+/** Builds a client's text frame, masked as the protocol requires. */
 export function textFrame(text: string | Buffer, opcode = 1): Buffer {
   const length = Buffer.byteLength(text);
   const wide = length < 126 ? 0 : length < 65_536 ? 2 : 8;
@@ -146,7 +146,7 @@ export interface Frame {
   readonly payload: Buffer;
 }
 
-/** Whole frames of a server, from any pieces. */
+/** Parses complete server frames from chunks of any size. */
 export function frameReader(): (chunk: Buffer) => Frame[] {
   let rest: Buffer | undefined;
   return (chunk) => {
@@ -170,8 +170,9 @@ export function frameReader(): (chunk: Buffer) => Frame[] {
 }
 
 /**
- * Over a WebSocket: frames are numbered from 1; a line answers all frames after the line before, up to its `n`. One with a
- * `code` refuses frame `n`, and the connection ends: what was sent behind it has no answer.
+ * Speaks the append stream protocol over a WebSocket. Frames are numbered from 1. A response line acknowledges all frames after
+ * the previous line, up to its `n`. A line with a `code` refuses frame `n` and ends the connection, so later frames get no
+ * response.
  */
 export function socketSpeaker(path: string, encode: (n: number) => Buffer): Speaker {
   const hello = Buffer.from(

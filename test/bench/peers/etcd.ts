@@ -1,7 +1,8 @@
 /**
- * etcd: puts of distinct keys over gRPC, as it comes from Debian; a batch is one transaction of puts.
+ * etcd as packaged by Debian, with puts of distinct keys over gRPC. A batch is one transaction of puts.
  *
- * Protobuf by hand: https://github.com/etcd-io/etcd/blob/release-3.4/etcdserver/etcdserverpb/rpc.proto has the numbers.
+ * We encode protobuf ourselves. The field numbers are in
+ * https://github.com/etcd-io/etcd/blob/release-3.4/etcdserver/etcdserverpb/rpc.proto
  */
 import { join } from 'node:path';
 import { freePort } from '../../support/realCluster.ts';
@@ -27,14 +28,14 @@ export function varint(value: number): Buffer {
   return Buffer.from([...bytes, rest]);
 }
 
-/** A field of bytes, text or a message. */
+/** A length-delimited field: bytes, a string or a nested message. */
 export const field = (number: number, value: Buffer | string): Buffer => {
   const bytes = typeof value === 'string' ? Buffer.from(value) : value;
   return Buffer.concat([varint((number << 3) | 2), varint(bytes.length), bytes]);
 };
 const numberField = (number: number, value: number): Buffer => Buffer.concat([varint(number << 3), varint(value)]);
 
-/** Fields of a message: number and bytes; a number's bytes are its varint as it stands. */
+/** Yields each field of a message as its number and its bytes. A numeric field is yielded as its raw varint. */
 export function* fields(message: Buffer): Generator<readonly [number, Buffer]> {
   let at = 0;
   const varintEnd = (from: number): number => {
@@ -74,7 +75,7 @@ export const rangeRequest = (from: Buffer, limit: number): Buffer =>
   Buffer.concat([field(1, from), field(2, '\0'), numberField(3, limit), numberField(7, 1)]); // To the end; serializable.
 const watchAll = field(1, Buffer.concat([field(1, '\0'), field(2, '\0')]));
 
-/** How many keys a page has, and the last one. */
+/** The number of keys in a page, and the last key. */
 export function pageOf(rangeResponse: Buffer): { count: number; last: Buffer } {
   let count = 0;
   let last: Buffer = Buffer.alloc(0);
@@ -91,7 +92,7 @@ export function pageOf(rangeResponse: Buffer): { count: number; last: Buffer } {
 const put = '/etcdserverpb.KV/Put';
 const transact = '/etcdserverpb.KV/Txn';
 
-/** Clients share connections, as those of etcd do; a connection each would slow etcd down. */
+/** Clients share connections, as etcd's own clients do. One connection per client would slow etcd down. */
 const clientsPerConnection = 64;
 interface Shared {
   readonly connection: GrpcConnection;
@@ -127,7 +128,7 @@ function share(at: Endpoint, told: Told): Shared {
 
 function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: Told): Client {
   const { connection, clients } = share(at, told);
-  /** Keys are distinct among all clients that ever wrote, and in the order of their start. */
+  /** The prefix keeps keys distinct from those of earlier loads, and orders them by each client's start time. */
   const prefix = Date.now().toString(36);
   const same = textOf(0, bytes);
   const putOf = (n: number): Buffer =>
@@ -229,7 +230,7 @@ export const etcd: System = {
       const read = numbersIn(got);
       const listener: CallHeard = {
         data(bytes) {
-          resolve({ close: () => connection.close() }); // The first answer says that it watches.
+          resolve({ close: () => connection.close() }); // The first response confirms the watch.
           read(bytes);
         },
         ended: (why) => reject(new Error(why)),

@@ -1,8 +1,9 @@
 /**
- * gRPC over HTTP/2 without TLS, by hand: a request costs a load generator a tenth of what it costs
- * over node:http2, which would take half of the machine from the servers that are measured.
+ * A minimal gRPC client over HTTP/2 without TLS. A request costs the load generator a tenth of what it costs with node:http2,
+ * which would take half of the machine away from the servers being measured.
  *
- * It reads no headers: a call succeeded when its stream ended after DATA (RFC 9113; in gRPC an error has headers only).
+ * It does not parse headers. A call has succeeded if its stream ends after a DATA frame (RFC 9113; a gRPC error has only
+ * headers).
  *
  *   const connection = new GrpcConnection(at);  const answer = await connection.ask('/package.Service/Method', message);
  */
@@ -12,11 +13,11 @@ import type { Endpoint } from '../systems.ts';
 const type = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, windowUpdate: 8 } as const;
 const flag = { ack: 1, endStream: 1, endHeaders: 4 } as const;
 const headBytes = 9;
-/** The largest frame that anybody must take. */
+/** The largest frame that every endpoint must accept. */
 const frameBytesMax = 16_384;
 const firstWindow = 65_535;
 const windowMax = 2 ** 31 - 1;
-/** After how much DATA the connection's window is filled up again. */
+/** The connection's receive window is refilled after this much DATA. */
 const refillBytes = 2 ** 30;
 
 export function frame(kind: number, flags: number, stream: number, payload: Buffer): Buffer {
@@ -35,14 +36,14 @@ const uint32 = (...values: number[]): Buffer => {
   return bytes;
 };
 
-/** A field of HPACK that nobody keeps in a table; `name` is a name or its number in the static table. RFC 7541, 6.2.2 */
+/** An HPACK literal field without indexing (RFC 7541, 6.2.2). `name` is a header name or its index in the static table. */
 function literal(name: string | number, value: string): Buffer {
   const text = (words: string): Buffer => Buffer.from([words.length, ...Buffer.from(words)]);
   const start = typeof name === 'string' ? [0, ...text(name)] : name < 15 ? [name] : [15, name - 15];
   return Buffer.from([...start, ...text(value)]);
 }
 
-/** Header block of a call of `path`, of at most 126 letters; 0x83 and 0x86 are ":method: POST" and ":scheme: http". */
+/** The header block for a call to `path` (at most 126 characters). 0x83 and 0x86 are ":method: POST" and ":scheme: http". */
 export const callHeaders = (path: string): Buffer =>
   Buffer.concat([
     Buffer.from([0x83, 0x86]),
@@ -52,7 +53,7 @@ export const callHeaders = (path: string): Buffer =>
     literal('te', 'trailers'),
   ]);
 
-/** A message as gRPC sends it: not compressed, its length, itself. */
+/** Frames a gRPC message: an "uncompressed" flag, the length, and the bytes. */
 export function grpcMessage(message: Buffer): Buffer {
   const bytes = Buffer.allocUnsafe(5 + message.length);
   bytes[0] = 0;
@@ -63,11 +64,11 @@ export function grpcMessage(message: Buffer): Buffer {
 
 export interface GrpcHeard {
   data?(stream: number, bytes: Buffer): void;
-  /** `isGood`: there was an answer. */
+  /** `isGood` is true if the server sent a response body. */
   ended(stream: number, isGood: boolean): void;
 }
 
-/** What waits for room in the windows of the server. */
+/** Data that is waiting for room in the server's flow control windows. */
 interface Unsent {
   readonly stream: number;
   window: number;
@@ -75,7 +76,7 @@ interface Unsent {
   readonly isLast: boolean;
 }
 
-/** A connection without its socket. Streams have odd numbers that grow. Throws when the server ends the connection. */
+/** A connection's protocol state, without the socket. Stream ids are odd and increasing. Throws when the server sends GOAWAY. */
 export class GrpcWire {
   readonly hello: Buffer;
   readonly #headers = new Map<string, Buffer>();
@@ -95,7 +96,10 @@ export class GrpcWire {
     ]);
   }
 
-  /** What can be sent of it now; `take` gives the rest when there is room. Without `isLast` the stream stays open. */
+  /**
+   * Returns the part of the request that can be sent now. `take` returns the rest once the window allows it. The stream stays
+   * open unless `isLast` is true.
+   */
   request(stream: number, path: string, message: Buffer, isLast = true): Buffer {
     let headers = this.#headers.get(path);
     if (headers === undefined) {
@@ -106,7 +110,7 @@ export class GrpcWire {
     return Buffer.concat([frame(type.headers, flag.endHeaders, stream, headers), ...this.#flush()]);
   }
 
-  /** What is to be sent now, if anything. */
+  /** Processes received bytes, and returns the bytes to send now, if any. */
   take(chunk: Buffer, heard: GrpcHeard): Buffer | undefined {
     const bytes = this.#rest === undefined ? chunk : Buffer.concat([this.#rest, chunk]);
     const answers: Buffer[] = [];
@@ -165,7 +169,7 @@ export class GrpcWire {
 
   #settings(payload: Buffer): void {
     for (let at = 0; at + 6 <= payload.length; at += 6) {
-      if (payload.readUInt16BE(at) !== 4) continue; // Only the first window of a stream concerns us.
+      if (payload.readUInt16BE(at) !== 4) continue; // We only need SETTINGS_INITIAL_WINDOW_SIZE.
       const window = payload.readUInt32BE(at + 2);
       for (const unsent of this.#unsent) unsent.window += window - this.#streamWindow;
       this.#streamWindow = window;
@@ -196,10 +200,10 @@ export class GrpcWire {
   }
 }
 
-/** What a caller hears of one call. */
+/** The callbacks for one call. */
 export interface CallHeard {
   data?(bytes: Buffer): void;
-  /** Once; no `why` when it was answered. */
+  /** Called once. `why` is undefined if the call succeeded. */
   ended(why?: string): void;
 }
 
@@ -208,7 +212,7 @@ export interface ConnectionHeard {
   closed?(why: string): void;
 }
 
-/** Any number of calls at once; those made in one turn of the event loop go out in one write. */
+/** Carries any number of concurrent calls. Calls made in the same event loop turn are sent in one write. */
 export class GrpcConnection {
   readonly #socket: Socket;
   readonly #wire = new GrpcWire();
@@ -227,7 +231,7 @@ export class GrpcConnection {
       },
     };
     this.#socket = connect({ host, port, noDelay: true });
-    this.#socket.once('data', () => ready?.()); // Its settings: now it is known how much may be sent.
+    this.#socket.once('data', () => ready?.()); // The server's first bytes are its settings, which say how much we may send.
     this.#socket.on('data', (chunk: Buffer) => {
       try {
         const answer = this.#wire.take(chunk, heard);
@@ -249,7 +253,7 @@ export class GrpcConnection {
     this.#socket.write(this.#wire.hello);
   }
 
-  /** Without `isLast` the request stays open. */
+  /** Starts a call. The request stream stays open unless `isLast` is true. */
   call(path: string, message: Buffer, heard: CallHeard, isLast = true): void {
     if (!this.isOpen) return;
     this.#stream += 2;
@@ -261,7 +265,7 @@ export class GrpcConnection {
     this.#socket.write(this.#wire.request(this.#stream, path, message, isLast));
   }
 
-  /** The one message of the answer. */
+  /** Makes a unary call and resolves with the response message. */
   ask(path: string, message: Buffer): Promise<Buffer> {
     const parts: Buffer[] = [];
     return new Promise((resolve, reject) => {
@@ -272,7 +276,7 @@ export class GrpcConnection {
     });
   }
 
-  /** Nothing is heard of any call after it. */
+  /** Closes the connection. No call gets a callback after this. */
   close(): void {
     this.isOpen = false;
     this.#calls.clear();

@@ -1,4 +1,4 @@
-/** What this log is measured against. */
+/** The other systems that this log is compared with. */
 import type { System } from '../systems.ts';
 import { etcd } from './etcd.ts';
 import { nats } from './nats.ts';

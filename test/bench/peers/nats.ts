@@ -1,7 +1,7 @@
 /**
- * NATS JetStream: a stream of three replicas in files, by its text protocol over TCP.
+ * NATS JetStream: a file-backed stream with three replicas, accessed through the NATS text protocol over TCP.
  *
- * There is no request of many messages: a batch is so many publishes in one write, done when all are acknowledged.
+ * NATS has no multi-message request, so a batch is several publishes in one write. It is done when all of them are acknowledged.
  *
  * Protocol: https://docs.nats.io/reference/reference-protocols/nats-protocol
  */
@@ -38,7 +38,7 @@ const nothing = Buffer.alloc(0);
 
 const isMessage = (line: string): boolean => line.startsWith('MSG ') || line.startsWith('HMSG ');
 
-/** Tells each line of a server, in any pieces; of MSG and HMSG with what follows it. */
+/** Parses server output from chunks of any size. Calls `got` for each line, with the payload in the case of MSG and HMSG. */
 export function natsReader(got: (line: string, payload: Buffer) => void): (chunk: Buffer) => void {
   let rest: Buffer = nothing;
   return (chunk) => {
@@ -64,13 +64,13 @@ export function natsReader(got: (line: string, payload: Buffer) => void): (chunk
   };
 }
 
-/** Where answers to a message go; undefined when nobody asks for one. */
+/** A message's reply subject, or undefined if it has none. */
 export function replyOf(line: string): string | undefined {
   const [kind, , , ...more] = line.split(' ');
   return more.length > (kind === 'HMSG' ? 2 : 1) ? more[0] : undefined;
 }
 
-/** Why a publish was refused; undefined when it was stored. */
+/** Why a publish was refused, or undefined if it was stored. */
 export function refusalOf(payload: Buffer): string | undefined {
   if (payload.length > 9 && payload.toString('latin1', 0, 9) === '{"stream"') return undefined;
   const text = payload.toString('latin1');
@@ -90,7 +90,7 @@ function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: Told): Cl
   const same = Buffer.from(textsFrom(0));
   let isReady = false;
   let heard = { ready: false, isPinged: false, done: 0, refused: 0, why: '' };
-  /** Of the oldest request without an answer. */
+  /** The replies received so far for the oldest unfinished request. */
   let answers = 0;
   let refusals = 0;
   const read = natsReader((line, payload) => {
@@ -128,13 +128,13 @@ function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: Told): Cl
 }
 
 interface Session {
-  /** Rejects when there is no answer in time, or it is an error. */
+  /** Rejects if the response is an error or does not arrive in time. */
   ask(subject: string, body: unknown, withinMs?: number): Promise<Record<string, unknown>>;
   listen(subject: string, got: (line: string, payload: Buffer) => void): void;
   close(): void;
 }
 
-/** For everything but writes. One question after the other. */
+/** A connection for everything except writes. It handles one request at a time. */
 function session({ host, port }: Endpoint): Session {
   const socket = connect({ host, port, noDelay: true });
   const inbox = newInbox();
@@ -145,7 +145,7 @@ function session({ host, port }: Endpoint): Session {
     if (!isMessage(line)) return;
     if (line.includes(inbox)) answered(payload);
     else if (line.startsWith('HMSG ') && payload.toString('latin1', 0, 12) === 'NATS/1.0 100') {
-      const reply = replyOf(line); // Flow control: it sends on when it hears that this has arrived.
+      const reply = replyOf(line); // Flow control: the server sends more once we reply.
       if (reply !== undefined) socket.write(publish(reply, undefined, ''));
     } else listener(line, payload);
   });
@@ -186,8 +186,8 @@ async function ask(at: Endpoint, subject: string, body: unknown, withinMs?: numb
 }
 
 /**
- * As an ordered consumer of the client libraries: in memory, without acknowledgements, with flow control. Servers that
- * have just begun to know their leader may leave the first questions without an answer.
+ * Creates a consumer like the client libraries' ordered consumer: in memory, without acknowledgements, and with flow control. It
+ * retries, because servers that have only just learned their leader may ignore the first requests.
  */
 const consume = (at: Endpoint, policy: 'all' | 'new', got: (payload: Buffer) => void): Promise<Session> =>
   untilDone('making a consumer', () => tryConsume(at, policy, got));
@@ -225,7 +225,7 @@ const jetstream: Way = {
   isSingle: true,
   isBatched: true,
   peaks: () => [
-    { clients: 1, window: 4_000, batch: 1 }, // As many as client libraries allow.
+    { clients: 1, window: 4_000, batch: 1 }, // The most that the client libraries allow.
     { clients: 4, window: 500, batch: 1 },
     { clients: 16, window: 64, batch: 1 },
   ],
@@ -237,7 +237,7 @@ interface StreamCluster {
   readonly replicas?: readonly { readonly name: string; readonly current: boolean; readonly lag?: number }[];
 }
 
-/** Servers without a leader do not answer at all. */
+/** A short timeout, because servers without a leader do not respond at all. */
 const infoMs = 500;
 
 async function streamInfo(at: Endpoint): Promise<{ cluster: StreamCluster; messages: number }> {

@@ -1,4 +1,7 @@
-/** Each peer that is installed, as the bench uses it: writes, batches, a tail, reading all, a crash, a new start. No figure is judged. */
+/**
+ * Exercises each installed peer system as the benchmark does: writes, batches, a live tail, a full read, a crash and a restart.
+ * It does not judge the numbers.
+ */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +13,7 @@ import { Engine, type EngineJob } from '../engine.ts';
 import type { Running, System } from '../systems.ts';
 import { peers } from './index.ts';
 
-const Peers = suite('peers of the bench');
+const Peers = suite('peer systems in the benchmark');
 
 async function withPeer(system: System, use: (running: Running) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'peer-test-'));
@@ -26,7 +29,7 @@ async function withPeer(system: System, use: (running: Running) => Promise<void>
   }
 }
 
-/** Writes so many messages; how many requests were refused. */
+/** Writes the job's messages, and returns how many requests were refused. */
 async function write({ ways: [way] }: System, job: Omit<EngineJob, 'bytes'>): Promise<number> {
   const engine = new Engine(way!, { ...job, bytes: 100 });
   await engine.start();
@@ -46,10 +49,10 @@ Peers('are installed, or say what to install', () => {
 });
 
 for (const system of peers) {
-  // Nobody needs a peer to work on this log: one that is missing is no failure, where CI is set neither.
+  // Working on this log does not require the peer systems, so a missing one is not a failure, even in CI.
   const test = allowed(system.missing() ?? undefined, {}) ? Peers : Peers.skip;
 
-  test(`${system.name} keeps each message that it acknowledges, once, and tells it to a tail at another node`, async () => {
+  test(`${system.name} stores each acknowledged message once and delivers it to a live tail on another node`, async () => {
     await withPeer(system, async (running) => {
       assert.match(running.version, /^\d+\.\d+/);
       const { leader, others } = await running.endpoints();
@@ -85,7 +88,7 @@ for (const system of peers) {
     });
   });
 
-  test(`${system.name} comes back with all of it after a crash of its leader, if another can lead, and a new start`, async () => {
+  test(`${system.name} keeps all messages through a leader crash, if it supports failover, and a restart`, async () => {
     await withPeer(system, async (running) => {
       const { leader, others } = await running.endpoints();
       await write(system, { at: [leader], clients: 8, window: 1, batch: 1, messages: 200 });
@@ -101,7 +104,7 @@ for (const system of peers) {
       }
       const ms = await running.reopen!();
       assert.ok(ms > 0);
-      // What was on its way in the crash may be there too, and what told that writes pass: on a slow disk that was asked often.
+      // The log may also hold writes that were in flight during the crash, and probe writes, of which a slow disk causes many.
       const found = await system.readAll!((await running.endpoints()).leader);
       assert.ok(found > written && found < 2 * written, `${found} of ${written}`);
     });

@@ -1,4 +1,4 @@
-/** What the peers' clients write and read, byte by byte; and what is said where a peer is not installed. */
+/** Tests the wire formats of the peer systems' clients byte by byte, and the message shown when a peer is not installed. */
 import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { commandPath, missing } from './servers.ts';
 const hex = (bytes: Buffer | undefined): string => bytes?.toString('hex') ?? '';
 const bytesOf = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
-/** The same bytes whole, one by one, and in pieces of three. */
+/** Calls `read` with the same bytes as one chunk, as single bytes, and in chunks of three. */
 function inPieces(whole: Buffer, read: (chunks: readonly Buffer[]) => void): void {
   for (const size of [whole.length, 1, 3]) {
     const chunks: Buffer[] = [];
@@ -42,11 +42,11 @@ Etcd('writes a batch as a transaction of puts that has no conditions', () => {
   assert.is(hex(putsRequest(puts)), '1208 1206 0a0161 120178 1208 1206 0a0162 120179'.replaceAll(' ', ''));
 });
 
-Etcd('asks a page of all keys from one on, of what the node itself has', () => {
+Etcd('requests a page of all keys from a given one, as a local read', () => {
   assert.is(hex(rangeRequest(Buffer.from('k'), 300)), '0a016b 120100 18ac02 3801'.replaceAll(' ', ''));
 });
 
-Etcd('reads fields of numbers and of bytes', () => {
+Etcd('reads numeric and length-delimited fields', () => {
   const read = [...fields(bytesOf('08ac02 12026869 1800'))].map(([number, bytes]) => [number, hex(bytes)]);
   assert.equal(read, [
     [1, 'ac02'],
@@ -55,12 +55,12 @@ Etcd('reads fields of numbers and of bytes', () => {
   ]);
 });
 
-Etcd('does not take a wire type that etcd does not use for anything else', () => {
+Etcd('rejects a wire type that etcd does not use', () => {
   assert.throws(() => [...fields(bytesOf('0d00000000'))], /wire type 5/);
 });
 
 Etcd('counts the keys of a page and finds the last one', () => {
-  // A header, two pairs of key, revision and value, and the count of all.
+  // A header, two entries with key, revision and value, and the total count.
   const page = bytesOf('0a020801 1208 0a0161 1005 2a0178 1208 0a0162 1006 2a0179 2009');
   assert.equal(pageOf(page), { count: 2, last: Buffer.from('b') });
   assert.is(pageOf(Buffer.alloc(0)).count, 0);
@@ -70,7 +70,7 @@ Etcd.run();
 
 // ----------------------------------------------------------------------------------------------------------- gRPC
 
-const Grpc = suite('gRPC by hand');
+const Grpc = suite('minimal gRPC client');
 
 const settingsOf = (window: number): Buffer => {
   const payload = bytesOf('0004 00000000');
@@ -79,7 +79,7 @@ const settingsOf = (window: number): Buffer => {
 };
 const path = '/a.B/C';
 
-Grpc('begins with the preface, the largest window, and no limit for the connection', () => {
+Grpc('starts with the preface and the largest stream and connection windows', () => {
   const { hello } = new GrpcWire();
   assert.is(hello.toString('latin1', 0, 24), 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
   assert.is(
@@ -88,7 +88,7 @@ Grpc('begins with the preface, the largest window, and no limit for the connecti
   );
 });
 
-Grpc('names method, path, host and type in header fields that are kept in no table', () => {
+Grpc('encodes method, path, host and content type without the dynamic table', () => {
   const block = callHeaders(path);
   const expected = `83 86 04 06 ${hex(Buffer.from(path))} 01 09 ${hex(Buffer.from('127.0.0.1'))} 0f10 10 ${hex(
     Buffer.from('application/grpc'),
@@ -96,23 +96,23 @@ Grpc('names method, path, host and type in header fields that are kept in no tab
   assert.is(hex(block), expected.replaceAll(' ', ''));
 });
 
-Grpc('sends a message after five bytes: not compressed, and its length', () => {
+Grpc('prefixes a message with five bytes: the compression flag and the length', () => {
   assert.is(hex(grpcMessage(Buffer.from('hi'))), '00000000026869');
 });
 
-Grpc('sends a call as a frame of headers and a last frame of data', () => {
+Grpc('sends a call as a HEADERS frame and a final DATA frame', () => {
   const sent = new GrpcWire().request(3, path, Buffer.from('hi'));
   const headers = callHeaders(path);
   assert.is(hex(sent.subarray(0, 9)), `0000${hex(Buffer.from([headers.length]))}010400000003`);
   assert.is(hex(sent.subarray(9 + headers.length)), '000007 00 01 00000003 00000000026869'.replaceAll(' ', ''));
 });
 
-Grpc('leaves a call open that is to go on', () => {
+Grpc('leaves the stream open for a streaming call', () => {
   const sent = new GrpcWire().request(3, path, Buffer.from('hi'), false);
   assert.is(hex(sent.subarray(-16)), '000007 00 00 00000003 00000000026869'.replaceAll(' ', ''));
 });
 
-Grpc('hears an answer, and an error that has headers only, in any pieces', () => {
+Grpc('parses a response and a headers-only error however the bytes are split', () => {
   const whole = Buffer.concat([
     settingsOf(65_535),
     frame(1, 4, 1, bytesOf('88')),
@@ -141,7 +141,7 @@ Grpc('hears an answer, and an error that has headers only, in any pieces', () =>
   });
 });
 
-Grpc('takes a reset stream for a failed call', () => {
+Grpc('treats a reset stream as a failed call', () => {
   const ends: unknown[] = [];
   const whole = Buffer.concat([frame(0, 0, 1, Buffer.from('half')), frame(3, 0, 1, bytesOf('00000002'))]);
   new GrpcWire().take(whole, { ended: (stream, isGood) => ends.push([stream, isGood]) });
@@ -153,7 +153,7 @@ Grpc('throws with the reason when the server ends the connection', () => {
   assert.throws(() => new GrpcWire().take(end, { ended: () => undefined }), /enough/);
 });
 
-/** Lengths of DATA frames, and whether the last one ends its stream. */
+/** The lengths of the DATA frames, and whether the last one ends its stream. */
 function dataIn(bytes: Buffer): { lengths: number[]; isEnd: boolean } {
   const lengths: number[] = [];
   let isEnd = false;
@@ -165,7 +165,7 @@ function dataIn(bytes: Buffer): { lengths: number[]; isEnd: boolean } {
   return { lengths, isEnd };
 }
 
-Grpc('sends no more than the windows of stream and connection allow, and the rest when they open', () => {
+Grpc('respects the stream and connection windows, and sends the rest when they open', () => {
   const wire = new GrpcWire();
   const deaf = { ended: () => undefined };
   const update = (stream: number, by: number): Buffer => {
@@ -175,7 +175,7 @@ Grpc('sends no more than the windows of stream and connection allow, and the res
   };
   wire.take(settingsOf(40_000), deaf);
   assert.equal(dataIn(wire.request(1, path, Buffer.alloc(99_995))), { lengths: [16_384, 16_384, 7_232], isEnd: false });
-  // 25,535 are left for all streams.
+  // The connection window has 25,535 bytes left for all streams.
   assert.equal(dataIn(wire.request(3, path, Buffer.alloc(29_995))), { lengths: [16_384, 9_151], isEnd: false });
   assert.is(wire.take(update(1, 60_000), deaf), undefined);
   assert.equal(dataIn(wire.take(update(0, 100_000), deaf)!), {
@@ -185,7 +185,7 @@ Grpc('sends no more than the windows of stream and connection allow, and the res
   assert.is(wire.take(update(0, 100_000), deaf), undefined);
 });
 
-Grpc('sends on when new settings widen the first window of a stream', () => {
+Grpc('resumes sending when new settings enlarge the initial stream window', () => {
   const wire = new GrpcWire();
   const deaf = { ended: () => undefined };
   wire.take(settingsOf(10), deaf);
@@ -199,12 +199,12 @@ Grpc.run();
 
 const Nats = suite('NATS client');
 
-Nats('writes a publish with the subject of its answer and the count of bytes', () => {
+Nats('writes a publish with its reply subject and byte count', () => {
   assert.is(publish('log', '_INBOX.a', 'zwölf'), 'PUB log _INBOX.a 6\r\nzwölf\r\n');
   assert.is(publish('log', undefined, ''), 'PUB log 0\r\n\r\n');
 });
 
-Nats('reads lines and messages in any pieces, whatever a message holds', () => {
+Nats('reads lines and messages from chunks of any size, whatever the payload contains', () => {
   const whole = Buffer.from(
     'INFO {"a":1}\r\nPING\r\nMSG log 1 11\r\nMSG a 1 5\r\n\r\nHMSG log 2 back 12 14\r\nNATS/1.0\r\n\r\nhi\r\nMSG log 1 0\r\n\r\nPONG\r\n',
   );
@@ -223,18 +223,18 @@ Nats('reads lines and messages in any pieces, whatever a message holds', () => {
   });
 });
 
-Nats('throws at a message without a length', () => {
+Nats('throws on a message without a length', () => {
   assert.throws(() => natsReader(() => undefined)(Buffer.from('MSG log 1 x\r\n')), /not a message/);
 });
 
-Nats('knows where an answer to a message goes', () => {
+Nats('finds the reply subject of a message', () => {
   assert.is(replyOf('MSG log 1 back 5'), 'back');
   assert.is(replyOf('MSG log 1 5'), undefined);
   assert.is(replyOf('HMSG log 1 back 12 12'), 'back');
   assert.is(replyOf('HMSG log 1 12 12'), undefined);
 });
 
-Nats('takes only an acknowledgement of the stream for one', () => {
+Nats('treats only a stream acknowledgement as success', () => {
   assert.is(refusalOf(Buffer.from('{"stream":"log", "seq":7}')), undefined);
   const error =
     '{"error":{"code":503,"err_code":10077,"description":"maximum messages exceeded"},"stream":"log","seq":0}';
@@ -249,11 +249,11 @@ Nats.run();
 
 const Redis = suite('Redis client');
 
-Redis('writes a command as a list of counted words', () => {
+Redis('writes a command as an array of bulk strings', () => {
   assert.is(command('XADD', 'log', 'ö'), '*3\r\n$4\r\nXADD\r\n$3\r\nlog\r\n$2\r\nö\r\n');
 });
 
-Redis('reads replies of every kind in any pieces, lists in lists too', () => {
+Redis('reads every kind of reply from chunks of any size, including nested arrays', () => {
   const whole = Buffer.from(
     '+OK\r\n-ERR no\r\n:2\r\n$4\r\na\r\nb\r\n$-1\r\n*-1\r\n*0\r\n*2\r\n*2\r\n$1\r\n1\r\n*1\r\n$0\r\n\r\n:7\r\n$1\r\nz\r\n',
   );
@@ -265,7 +265,7 @@ Redis('reads replies of every kind in any pieces, lists in lists too', () => {
   });
 });
 
-Redis('throws at what is no reply', () => {
+Redis('throws on input that is not a reply', () => {
   assert.throws(() => respReader(() => undefined)(Buffer.from('HTTP/1.1 200\r\n')), /not a reply: HTTP/);
 });
 
@@ -273,9 +273,9 @@ Redis.run();
 
 // ------------------------------------------------------------------------------------------------------ installed
 
-const Installed = suite('servers of peers');
+const Installed = suite('servers of peer systems');
 
-Installed('are looked for in the path and in /usr/sbin, and only programs count', () => {
+Installed('are looked up in PATH and /usr/sbin, and must be executable', () => {
   const folder = mkdtempSync(join(tmpdir(), 'peers-'));
   try {
     writeFileSync(join(folder, 'a-server'), '');
@@ -288,12 +288,12 @@ Installed('are looked for in the path and in /usr/sbin, and only programs count'
   }
 });
 
-Installed('are found in /usr/sbin, which is in the path of few', () => {
+Installed('are found in /usr/sbin even if it is not in PATH', () => {
   const program = readdirSync('/usr/sbin').find((name) => commandPath(name, '/usr/sbin') !== undefined);
   assert.is(commandPath(program!, '/nowhere'), `/usr/sbin/${program}`);
 });
 
-Installed('are named with the package to install where they are missing', () => {
+Installed('are reported with the package to install if they are missing', () => {
   assert.is(missing('a-server', 'a-package', '/nowhere'), 'a-server is not installed (apt-get install a-package)');
 });
 

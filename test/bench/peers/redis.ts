@@ -1,8 +1,8 @@
 /**
- * Redis: a stream on a primary with two replicas, every write followed by WAIT 1 in the same TCP write.
+ * Redis: a stream on a primary with two replicas. Every write is followed by WAIT 1 in the same TCP write.
  *
- * There is no consensus: what the primary and a replica have may still be lost in a failover, which something else
- * (Sentinel, a person) would have to start. So no leader is crashed here.
+ * Redis has no consensus. Data on the primary and one replica can still be lost in a failover, and the failover must be started
+ * from outside, by Sentinel or an operator. So the benchmark does not crash its leader.
  *
  * Protocol: https://redis.io/docs/latest/develop/reference/protocol-spec/ (RESP2)
  */
@@ -34,10 +34,10 @@ export type Reply = string | number | null | Error | Reply[];
 const lineEnd = 13;
 const nothing = Buffer.alloc(0);
 
-/** Tells each whole reply, from any pieces; nothing is read twice, however long a list is. */
+/** Calls `got` for each complete reply, from chunks of any size. No element is parsed twice, however long an array is. */
 export function respReader(got: (reply: Reply) => void): (chunk: Buffer) => void {
   let rest: Buffer = nothing;
-  /** Lists that are not whole yet, the innermost last. */
+  /** The arrays that are still incomplete, innermost last. */
   const open: { readonly items: Reply[]; missing: number }[] = [];
 
   const add = (reply: Reply): void => {
@@ -50,7 +50,7 @@ export function respReader(got: (reply: Reply) => void): (chunk: Buffer) => void
     }
     got(whole);
   };
-  /** Where the next element begins; undefined when this one is not whole. */
+  /** Parses one element. Returns the offset of the next one, or undefined if this one is incomplete. */
   const element = (bytes: Buffer, at: number): number | undefined => {
     const end = bytes.indexOf(lineEnd, at);
     if (end < 0 || end + 2 > bytes.length) return undefined;
@@ -107,7 +107,7 @@ function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: Told): Cl
   let done = 0;
   let refused = 0;
   let why = '';
-  /** Replies to the oldest request without an answer: one for each message, then one of WAIT. */
+  /** The replies received so far for the oldest unfinished request. It gets one per message, then one for WAIT. */
   let replies = 0;
   let isBad = false;
   const read = respReader((reply) => {
@@ -132,7 +132,7 @@ function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: Told): Cl
 }
 
 interface Session {
-  /** Rejects when the reply is an error, or the connection ends. */
+  /** Rejects if the reply is an error or the connection closes. */
   ask(...words: readonly string[]): Promise<Reply>;
   close(): void;
 }
@@ -192,7 +192,7 @@ export const redis: System = {
   missing: () => missing('redis-server', 'redis-server'),
 
   async start(folder) {
-    // Texts of the bench would shrink to nothing when Redis rewrites its file.
+    // Compression is off because the benchmark's repetitive messages would shrink to almost nothing when Redis rewrites its file.
     const settings = { appendonly: 'yes', appendfsync: 'always', save: '', rdbcompression: 'no' };
     const ports = await Promise.all([1, 2, 3].map(freePort));
     const nodes = ports.map((port, index) => {
@@ -239,7 +239,7 @@ export const redis: System = {
         }
       }
     };
-    next().catch(() => undefined); // Until it is closed.
+    next().catch(() => undefined); // Runs until the connection is closed.
     return { close: reading.close };
   },
 

@@ -1,9 +1,8 @@
 /**
- * Three servers of a peer on this machine, run as the bench wants it: a peer says how a node is called and who leads.
+ * Runs three servers of a peer system on this machine. Each peer supplies its nodes' command lines and a way to find the leader.
  *
- * Installed commands are only looked for, never installed.
- *
- * A1. Every server that was started here is ended, by its pid, at the latest when this process exits.
+ * The commands are only looked up, never installed. Every server started here is killed by its pid, at the latest when this
+ * process exits.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { accessSync, constants, mkdirSync, openSync, readFileSync } from 'node:fs';
@@ -13,14 +12,14 @@ import type { Endpoint, Running, Way } from '../systems.ts';
 
 // ------------------------------------------------------------------------------------------------------- installed
 
-/** Where a command is; servers of Debian also live in /usr/sbin, which may not be in a person's PATH. */
+/** Finds a command. It also searches /usr/sbin, where Debian installs some servers and which may not be in the user's PATH. */
 export function commandPath(command: string, path = process.env.PATH ?? ''): string | undefined {
   for (const folder of [...path.split(':').filter((name) => name !== ''), '/usr/sbin']) {
     const file = join(folder, command);
     try {
       accessSync(file, constants.X_OK);
       return file;
-    } catch {} // Not here.
+    } catch {} // Not in this folder.
   }
   return undefined;
 }
@@ -40,7 +39,7 @@ export interface PeerNode {
 export interface PeerStatus {
   /** Index of the leader. */
   readonly leader: number;
-  /** All nodes that were asked about are there and have what the leader has. */
+  /** Whether all the queried nodes are up and have caught up with the leader. */
   readonly isInStep: boolean;
 }
 
@@ -48,13 +47,13 @@ export interface Peer {
   readonly command: string;
   readonly settings: Readonly<Record<string, string>>;
   readonly nodes: readonly PeerNode[];
-  /** A single write by it tells whether writes pass. */
+  /** The write path used to probe whether the cluster accepts writes. */
   readonly way: Way;
-  /** Another node leads when the leader has crashed. */
+  /** Whether another node takes over when the leader crashes. */
   readonly isFailingOver: boolean;
-  /** Asks the nodes with these indices; rejects or is undefined while nobody leads. */
+  /** Queries the nodes with these indices. Rejects or resolves with undefined while there is no leader. */
   status(alive: readonly number[]): Promise<PeerStatus | undefined>;
-  /** Once, when all nodes have been started. */
+  /** Called once, after all nodes have been started. */
   prepare?(): Promise<void>;
 }
 
@@ -100,7 +99,7 @@ class Server {
     clearTimeout(late);
   }
 
-  /** The last lines that it wrote. */
+  /** The last lines of the server's output. */
   get said(): string {
     return readFileSync(`${this.node.folder}.log`, 'utf8').trim().split('\n').slice(-5).join('\n');
   }
@@ -154,7 +153,7 @@ export async function runPeer(peer: Peer): Promise<Running> {
       askEveryMs,
     );
   };
-  /** Whoever takes one: a peer may know later who leads than it takes writes. */
+  /** Waits until any node accepts a write. A peer system may accept writes before it reports a leader. */
   const writesPass = (): Promise<void> =>
     untilDone(`a write to ${peer.command}`, () => Promise.any(peer.nodes.map(({ at }) => writeOnce(peer.way, at))));
   const stop = async (signal: NodeJS.Signals): Promise<void> => {
@@ -204,11 +203,11 @@ export async function runPeer(peer: Peer): Promise<Running> {
   return running;
 }
 
-/** The first number with dots in what `--version` says. */
+/** The first dotted number in the output of `--version`. */
 const versionOf = (command: string): string =>
   /\d+(\.\d+)+/.exec(spawnSync(command, ['--version'], { encoding: 'utf8' }).stdout)?.[0] ?? 'unknown';
 
-/** Asks again until the answer comes without a rejection. */
+/** Retries `attempt` until it resolves, for at most `withinMs`. */
 export async function untilDone<T>(what: string, attempt: () => Promise<T>, withinMs = startLimitMs): Promise<T> {
   let reason: unknown;
   for (const deadline = performance.now() + withinMs; performance.now() < deadline; await pause(askEveryMs)) {
