@@ -9,10 +9,10 @@ import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 const Adoption = suite('adoption');
 
-/** Nodes do not hand the lead over while a test looks. */
+/** Timing that prevents leadership transfers during a test. */
 const calm = { ...defaultTiming, stableMs: 60_000 };
 
-/** Writes so many messages, one batch each. */
+/** Writes `count` messages, each in its own batch. */
 function fill(scenario: Scenario, at: NodeId, count: number, bytes = 400): void {
   for (let i = 0; i < count; i++) {
     const told = scenario.writeText(at, [`entry ${scenario.told.length} ${'x'.repeat(bytes)}`]);
@@ -20,7 +20,7 @@ function fill(scenario: Scenario, at: NodeId, count: number, bytes = 400): void 
     assert.is(told.answer?.kind, 'done', scenario.because('a write'));
   }
 }
-/** Node 3, the best, was away while the others wrote so many batches. */
+/** Returns a cluster in which node 3, the preferred leader, was down while the others wrote `count` batches. */
 function behind(count: number, options: ClusterOptions = {}, bytes?: number): Scenario {
   const scenario = Scenario.up({ timing: calm, ...options });
   const { cluster } = scenario;
@@ -44,11 +44,11 @@ function assertAgrees(scenario: Scenario, what: string, nodes = scenario.cluster
   assert.equal(scenario.verdict(nodes), [], what);
 }
 
-Adoption('lets a candidate that missed everything take over the log of its promiser before it leads (R4, R5)', () => {
+Adoption('makes a candidate that missed everything adopt the log of a voter before it leads (R4, R5)', () => {
   for (const seed of seeds(3)) {
     const scenario = behind(60, { seed });
     const { cluster } = scenario;
-    // Only nodes 1 and 3 are left: with node 1's vote node 3 leads, and must not have lost one write.
+    // Only nodes 1 and 3 are left. Node 3 is elected with node 1's vote, and must not lose a single write.
     cluster.crash(2);
     cluster.start(3);
     const at = scenario.now;
@@ -61,7 +61,7 @@ Adoption('lets a candidate that missed everything take over the log of its promi
   }
 });
 
-Adoption('keeps all that was acknowledged while each node in turn is the one that was away (R4, R5, L3)', () => {
+Adoption('keeps all acknowledged writes while the nodes take turns being down (R4, R5, L3)', () => {
   for (const seed of seeds(4)) {
     const dice = new SeededDice(`turns ${seed}`);
     const scenario = Scenario.up({ seed });
@@ -83,10 +83,10 @@ Adoption('keeps all that was acknowledged while each node in turn is the one tha
   }
 });
 
-Adoption('may lose its power after every single batch that it takes over (R5, L5)', () => {
+Adoption('survives a power cut after any adopted batch (R5, L5)', () => {
   const count = 24;
   for (const passage of seeds(count)) {
-    // More than one FETCH brings: it may be cut short between two of them as well.
+    // The log needs several FETCH requests, so the power may also fail between two of them.
     const options = { seed: passage, tailBytes: 2048, segmentBytes: 2 * 1024 * 1024, latencyMs: 3 };
     const scenario = behind(count, options, 60_000);
     const { cluster } = scenario;
@@ -96,7 +96,7 @@ Adoption('may lose its power after every single batch that it takes over (R5, L5
     assert.ok(cluster.runUntil(() => cluster.leader === 3 || scenario.lines('log_adopting').length > 0, 10_000));
     const died = cluster.runUntil(() => !cluster.isUp(3), 3000);
     assert.ok(died, scenario.because(`node 3 did not take over ${passage} batches`));
-    // What it holds is honest: with node 2 it may elect one that has more, or be the one that leads.
+    // The partly adopted log is valid. With node 2, node 3 may either elect a node that has more, or lead itself.
     const partner = passage % 2 ? 1 : 2;
     if (partner === 2) {
       cluster.crash(1);
@@ -109,9 +109,9 @@ Adoption('may lose its power after every single batch that it takes over (R5, L5
   }
 });
 
-Adoption('begins again when the donor dies between two batches, or its connection does (R5)', () => {
+Adoption('starts over if the donor or its connection dies between two batches (R5)', () => {
   for (const seed of seeds(8)) {
-    // Slow: the donor's log is on its way for 300 ms.
+    // The link is slow: transferring the donor's log takes 300 ms.
     const scenario = behind(60, { seed, tailBytes: 4096, segmentBytes: 8192 });
     const { cluster } = scenario;
     cluster.crash(2);
@@ -129,8 +129,8 @@ Adoption('begins again when the donor dies between two batches, or its connectio
   }
 });
 
-Adoption('refuses a donor that came back shorter, and takes what a new vote finds (R5: NACK gone)', () => {
-  // The donor's fsync is slow: what it promised is on its disk, what came later is not.
+Adoption('rejects a donor that restarted with a shorter log, and holds a new election (R5: NACK gone)', () => {
+  // The donor is killed during the adoption. The log it reported in its promise is on disk, but later entries may not be.
   for (const seed of seeds(6)) {
     const scenario = behind(30, { seed });
     const { cluster } = scenario;
@@ -145,8 +145,8 @@ Adoption('refuses a donor that came back shorter, and takes what a new vote find
   }
 });
 
-Adoption('takes over a log that left the memory of its donor long ago, from the disk (R5)', () => {
-  const scenario = behind(400, { tailBytes: 4096, segmentBytes: 3 * 1024 * 1024, latencyMs: 3 }, 6000); // Three times what a FETCH brings.
+Adoption('adopts entries that the donor has to read from disk (R5)', () => {
+  const scenario = behind(400, { tailBytes: 4096, segmentBytes: 3 * 1024 * 1024, latencyMs: 3 }, 6000); // Takes three FETCHes.
   const { cluster } = scenario;
   cluster.crash(2);
   cluster.start(3);
@@ -157,7 +157,7 @@ Adoption('takes over a log that left the memory of its donor long ago, from the 
   assertAgrees(scenario, 'a long log', [1, 3]);
 });
 
-/** Cuts a leader off and lets it append batches that nobody gets. */
+/** Isolates a leader and lets it append batches that no other node receives. */
 function append(scenario: Scenario, leader: NodeId, batches: number, messages = 1): void {
   const { cluster } = scenario;
   cluster.network.isolate(leader);
@@ -168,22 +168,22 @@ function append(scenario: Scenario, leader: NodeId, batches: number, messages = 
 }
 
 Adoption(
-  'chooses the more complete log, not the longer one: a tail of two old entries against one newer (R4, R5)',
+  'chooses the more complete log, not the longer one: a newer entry beats a tail of old ones (R4, R5)',
   () => {
     for (const tail of [1, 2, 5]) {
       const scenario = Scenario.up({ timing: calm, seed: tail });
       const { cluster } = scenario;
       fill(scenario, 1, 5);
-      // Node 3 appends for itself; nodes 1 and 2 commit in a later epoch.
+      // Node 3 appends in isolation, while nodes 1 and 2 commit in a later epoch.
       append(scenario, 3, tail);
       const unknown = scenario.told.slice(-tail);
       cluster.crash(3);
       assert.is(cluster.settleLeader(2), 2);
-      cluster.network.heal(); // What was on the wire comes now, too late.
+      cluster.network.heal(); // The frames that were in flight arrive now, too late.
       fill(scenario, 1, 1);
       cluster.crash(2);
       cluster.start(3);
-      // Node 3 is the better one and has the longer log; node 1's is the more complete.
+      // Node 3 ranks higher and has the longer log, but node 1's log is more complete.
       assert.is(cluster.settleLeader(3), 3, scenario.because(`a tail of ${tail}`));
       const shown = cluster.messages(3).map((message) => message.text);
       for (const { texts } of unknown)
@@ -194,11 +194,11 @@ Adoption(
   },
 );
 
-Adoption('keeps the uncommitted tail of a dead leader when a majority elects the node that has it (R4, R5, R9)', () => {
+Adoption('keeps the uncommitted tail of a dead leader when the node that has it is elected (R4, R5, R9)', () => {
   const scenario = Scenario.up({ timing: calm });
   const { cluster } = scenario;
   fill(scenario, 1, 5);
-  // It reaches node 2 alone, and node 3 dies before it commits.
+  // The write reaches only node 2, and node 3 dies before committing it.
   cluster.network.cut(3, 1);
   cluster.network.cut(2, 3, { oneWay: true });
   scenario.write(3);
@@ -210,7 +210,7 @@ Adoption('keeps the uncommitted tail of a dead leader when a majority elects the
   assertAgrees(scenario, 'a tail on one follower');
 });
 
-Adoption('replaces the tail of a leader that wrote alone, and tells its clients the truth (R3, R7, R16, R10a)', () => {
+Adoption('replaces the tail of an isolated leader, and gives its clients correct outcomes (R3, R7, R16, R10a)', () => {
   for (const seed of seeds(4)) {
     const scenario = Scenario.up({ timing: calm, seed });
     const { cluster } = scenario;
@@ -226,7 +226,7 @@ Adoption('replaces the tail of a leader that wrote alone, and tells its clients 
     );
     cluster.network.heal();
     scenario.run(1500);
-    // Its own clients' writes were certainly not done: the barrier of a later epoch is committed without them (R10a b).
+    // A later barrier was committed without its clients' writes, so they are certainly lost and can be resent (R10a).
     assert.ok(
       lonely.every(({ answer }) => answer?.kind === 'done'),
       scenario.because('they were sent again, and done'),
@@ -235,7 +235,7 @@ Adoption('replaces the tail of a leader that wrote alone, and tells its clients 
   }
 });
 
-Adoption('does not commit an entry of an old epoch by counting: figure 8 of Raft (R9)', () => {
+Adoption('does not commit an entry of an old epoch by counting replicas: figure 8 of Raft (R9)', () => {
   for (const seed of seeds(3)) {
     const scenario = Scenario.up({ voters: [1, 2, 3, 4, 5], timing: calm, seed, segmentBytes: 4 * 1024 * 1024 });
     const { cluster } = scenario;
@@ -243,12 +243,12 @@ Adoption('does not commit an entry of an old epoch by counting: figure 8 of Raft
     const electionOf = (id: NodeId) => cluster.node(id).root.system.get('election').getSnapshot();
     fill(scenario, 1, 2);
     scenario.run(200);
-    // (a) 5 appends x, which reaches node 4 alone. It fills a window: whoever sends it sends nothing behind it.
+    // (a) 5 appends x, which reaches only node 4. x fills a send window, so nothing after it is sent until it is acknowledged.
     for (const id of [1, 2, 3]) network.cut(5, id);
     network.cut(4, 5, { oneWay: true });
     const x = scenario.writeText(5, [`x ${'x'.repeat(1_200_000)}`], { timeoutMs: 60_000 });
     scenario.run(30);
-    // (b) 5 dies, 4 is away; 3 is elected by 1 and 2, and its barrier is on its own disk alone.
+    // (b) 5 and 4 crash. 3 is elected by 1 and 2, and its barrier reaches only its own disk.
     cluster.crash(5);
     cluster.crash(4);
     const old = electionOf(3).context.ballot.promised;
@@ -261,13 +261,13 @@ Adoption('does not commit an entry of an old epoch by counting: figure 8 of Raft
     );
     scenario.run(10);
     cluster.crash(3);
-    // (c) 4 comes back. Whoever of 1, 2 and 4 is elected copies x to the others, and dies as soon as it commits anything.
+    // (c) 4 restarts. The new leader among 1, 2 and 4 replicates x to the others, and dies as soon as it commits anything.
     const left: readonly NodeId[] = [1, 2, 4];
     for (const id of left) cluster.doom(id, 'commit.advanced');
     cluster.start(4);
     const hasCommitted = (): boolean => left.some((id) => !cluster.isUp(id));
     assert.ok(cluster.runUntil(hasCommitted, 10_000), scenario.because('nothing was committed'));
-    // (d) 3 and 5 come back beside the one that knows least. If x was committed by counting, 3's newer entry replaces it.
+    // (d) 3 and 5 rejoin the survivor with the oldest log. If x was committed by counting, 3's newer entry overwrites it.
     cluster.undoom();
     const last = (id: NodeId): number =>
       cluster.node(id).root.system.get('pipeline').getSnapshot().context.core.log.last.epoch;
@@ -283,7 +283,7 @@ Adoption('does not commit an entry of an old epoch by counting: figure 8 of Raft
   }
 });
 
-Adoption('stops short of nothing when a candidate is preempted in the middle of it (R3, L5)', () => {
+Adoption('loses nothing when the candidate is preempted during the adoption (R3, L5)', () => {
   let preempted = 0;
   const played = seeds(6);
   for (const seed of played) {
@@ -293,17 +293,17 @@ Adoption('stops short of nothing when a candidate is preempted in the middle of 
     assert.is(cluster.settleLeader(4), 4);
     fill(scenario, 1, 50);
     for (const id of [1, 2, 3]) cluster.network.shape(id, 5, { bytesPerSecond: 50_000 });
-    cluster.network.cut(4, 5); // It must not catch up before.
+    cluster.network.cut(4, 5); // Keep node 5 from catching up before the election.
     cluster.start(5);
     assert.ok(cluster.runUntil(() => cluster.node(5).facade.status().serving, 1000));
     scenario.run(50);
     cluster.crash(4);
     const at = scenario.now;
-    // Now and then another one asks for votes a moment earlier.
+    // With some seeds, another node campaigns first.
     if (!cluster.runUntil(() => scenario.lines('log_adopting', at).length > 0, 1000)) continue;
     preempted++;
     scenario.run(10 * seed);
-    // It falls silent in the middle; another begins, and then it is there again.
+    // The candidate pauses during the adoption. Another node is elected, and then the candidate resumes.
     cluster.pause(5);
     scenario.run(800);
     assert.is(cluster.leader, 3, scenario.because(`seed ${seed}`));

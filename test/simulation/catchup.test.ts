@@ -11,16 +11,16 @@ const Catchup = suite('catch-up');
 const tailBytes = 32 * 1024;
 const small: ClusterOptions = { segmentBytes: 64 * 1024, tailBytes };
 
-/** How much of the log's end a node has in memory. */
+/** Returns how many bytes of the log's tail a node holds in memory. */
 function inMemory(scenario: Scenario, id: NodeId): number {
   const { log } = scenario.cluster.node(id).root.system.get('pipeline').getSnapshot().context.core;
   let index: number = log.last.index;
-  // The earliest place from which it can still send out of memory.
+  // Find the earliest index from which the node can still send from memory.
   while (index > 0 && log.batchesAfter(index - 1, 1) !== 'cold') index--;
   const batches = log.batchesAfter(index, Number.POSITIVE_INFINITY);
   return batches === 'cold' ? 0 : batches.reduce((sum: number, { bytes }: { bytes: Buffer }) => sum + bytes.length, 0);
 }
-/** Writes of about a kilobyte each, in groups. */
+/** Writes messages of about 1 kB, in groups of 20. */
 function fill(scenario: Scenario, at: NodeId, messages: number): void {
   for (let left = messages; left > 0; left -= 20) {
     const texts = Array.from({ length: 20 }, (_, i) => `${scenario.told.length} ${i} ${'x'.repeat(1000)}`);
@@ -42,7 +42,7 @@ function catchesUp(scenario: Scenario, id: NodeId, ms: number): number {
 }
 
 Catchup(
-  "brings back a follower that missed 4,000 messages, from the leader's disk, beside live writes (R7, R23)",
+  "sends a follower 4,000 missed messages from the leader's disk during live writes (R7, R23)",
   () => {
     for (const away of someOf([1, 2])) {
       const scenario = Scenario.up({ ...small, seed: away });
@@ -84,7 +84,7 @@ Catchup('does not depose a leader with one follower dead and the other one far b
     const follows = (): boolean => cluster.node(1).facade.status().leaderId === 3;
     assert.ok(cluster.runUntil(follows, 5000), scenario.because(`${why}: node 1 does not follow`));
     scenario.run(200);
-    // From now on nothing is committed before node 1 is level; node 3 has a majority that answers its pings all the time.
+    // From now on, nothing commits until node 1 has caught up. A majority keeps answering node 3's pings throughout.
     cluster.crash(2);
     scenario.run(20);
     const told = scenario.write(3, { timeoutMs: 60_000 });
@@ -106,7 +106,7 @@ Catchup('does not depose a leader with one follower dead and the other one far b
   }
 });
 
-Catchup('delays no heartbeat behind its data: a slow link is no dead one (PROTOCOL §3, R12, R16)', () => {
+Catchup('does not delay heartbeats behind data, so a slow link is not considered dead (PROTOCOL §3, R12, R16)', () => {
   for (const bytesPerSecond of [150_000, 2_000_000, 10_000_000]) {
     const scenario = Scenario.up({ ...small, seed: bytesPerSecond });
     const { cluster } = scenario;
@@ -124,7 +124,7 @@ Catchup('delays no heartbeat behind its data: a slow link is no dead one (PROTOC
     catchesUp(scenario, 1, 30_000);
     scenario.run(500);
     assert.equal(scenario.leaderships(at), [], scenario.because(`${bytesPerSecond} bytes a second`));
-    // Slower links than that may make node 1 wonder, until it has measured them; it disturbs nobody (R12, R13).
+    // On slower links, node 1 may suspect the leader until it has measured the link. Pre-vote keeps that harmless (R12, R13).
     if (bytesPerSecond >= 10_000_000) assert.equal(scenario.lines('leader_lost', at), []);
     assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
     assert.equal(scenario.verdict(), []);
@@ -132,14 +132,14 @@ Catchup('delays no heartbeat behind its data: a slow link is no dead one (PROTOC
 });
 
 Catchup(
-  'goes on after answers that stayed away for seconds and then came late, in the middle of a read from disk',
+  'continues when acknowledgements arrive seconds late, in the middle of a disk read',
   () => {
     for (const seed of seeds(6)) {
       const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096, seed });
       const { cluster } = scenario;
       scenario.writeAlways(10);
       scenario.run(300);
-      // The leader gives up waiting after 8·TS and begins anew at what was acknowledged, which has left its memory.
+      // After 8·TS the leader stops waiting and resends from the last acknowledged entry, which is no longer in memory.
       const faults = cluster.disk(1).faults;
       faults.slowFsyncMs = 1900 + 30 * seed;
       scenario.run(2500);
@@ -150,7 +150,7 @@ Catchup(
   },
 );
 
-Catchup('begins where it was when the connection breaks in the middle (R7, R9)', () => {
+Catchup('resumes where it left off when the connection breaks (R7, R9)', () => {
   for (const seed of seeds(3)) {
     const scenario = Scenario.up({ ...small, seed });
     const { cluster } = scenario;
@@ -171,7 +171,7 @@ Catchup('begins where it was when the connection breaks in the middle (R7, R9)',
   }
 });
 
-Catchup('a new machine copies each message about once, however often it is cut off and dies meanwhile', () => {
+Catchup('sends a learner each message about once, despite repeated disconnects and crashes', () => {
   let copied = 0;
   const watch: ClusterWatch = {
     event: (id, target, event) => {
@@ -199,12 +199,12 @@ Catchup('a new machine copies each message about once, however often it is cut o
   }
   assert.ok(endOf(scenario, 4) < 2900, 'there was something left to copy');
   catchesUp(scenario, 4, 20_000);
-  // What was under way at a break comes twice.
+  // Whatever was in flight at an interruption is sent twice.
   assert.ok(copied < 5000, `${copied} messages were sent for ${endOf(scenario, 4)}`);
   assert.equal(scenario.verdict([1, 2, 3, 4]), []);
 });
 
-Catchup("goes on from another leader's disk when the leader dies in the middle (R5, R7)", () => {
+Catchup("continues from the new leader's disk when the leader dies during catch-up (R5, R7)", () => {
   for (const seed of seeds(3)) {
     const scenario = Scenario.up({ ...small, seed });
     const { cluster } = scenario;

@@ -1,4 +1,4 @@
-/** What becomes of the writes of clients, whatever dies meanwhile (R10, PROTOCOL §8). */
+/** Tests the outcome of client writes when nodes or connections fail (R10, PROTOCOL §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, AppendRequest, Trouble } from '../../actors/facade.ts';
@@ -12,7 +12,7 @@ const Clients = suite('clients');
 
 const hash = (byte: number): Buffer => Buffer.alloc(16, byte);
 
-Clients('of 64 at the followers few are left in doubt and none is doubled when the leader dies (R10a, R24)', () => {
+Clients('get 64 writes at the followers resolved without duplicates when the leader dies (R10a, R24)', () => {
   let unknown = 0;
   let done = 0;
   for (const seed of seeds(12))
@@ -23,7 +23,7 @@ Clients('of 64 at the followers few are left in doubt and none is doubled when t
       for (let i = 0; i < 64; i++) {
         cluster.clock.setTimeout(() => scenario.write(1 + (i % 2), { timeoutMs: 8000 }), dice.between(0, 6));
       }
-      // In the middle of it: between its commit and its answers too.
+      // Kill the leader while the writes are in progress, including between its commit and its responses.
       if (seed % 2) cluster.doom(3, seed % 4 === 1 ? 'commit.advanced' : 'batch.sent', dice.int(5) + 1);
       scenario.run(dice.between(1, 6));
       if (kind === 'kill') cluster.kill(3);
@@ -36,11 +36,11 @@ Clients('of 64 at the followers few are left in doubt and none is doubled when t
       restart(scenario);
       assert.equal(scenario.verdict(), [], `seed ${seed}, ${kind}, with node 3 again`);
     }
-  // Their own log tells them: the barrier of the next leader is committed with or without what they sent.
+  // A follower learns the outcome from its own log: the next leader's barrier commits either with its writes or without them.
   assert.is(unknown, 0, `${unknown} unknown, ${done} done`);
 });
 
-Clients('learn by a greeting what became of their writes when only their connection broke (R10a c, R24)', () => {
+Clients('learn the outcome of their writes from the handshake when only the connection broke (R10a, R24)', () => {
   for (const seed of seeds(12)) {
     const dice = new SeededDice(`greeting ${seed}`);
     const scenario = Scenario.up({ seed, jitterMs: 2 });
@@ -66,7 +66,7 @@ Clients('learn by a greeting what became of their writes when only their connect
 });
 
 Clients(
-  'get one message, with the same ids, for a key that they send to several nodes while the leader dies (§8)',
+  'get one message and the same id for a key sent to several nodes while the leader dies (§8)',
   () => {
     for (const seed of seeds(20)) {
       const dice = new SeededDice(`keys ${seed}`);
@@ -99,7 +99,7 @@ Clients(
           done.length > 0 || mine.every(({ at }) => at === 3),
           scenario.because(`seed ${seed}, key ${k} was not done`),
         );
-        // And again, much later, at each node.
+        // Retry much later, at every node.
         for (const at of three) {
           const more = { key: { key: `key ${k}`, bodyHash: hash(k) } };
           const again = doneOf(scenario.writeText(at, [`keyed ${k}`], more).answer ?? waited(scenario));
@@ -117,7 +117,7 @@ function waited(scenario: Scenario): Appended | Trouble | null {
   return told.answer;
 }
 
-Clients('are told KEY_REUSED for a key with another body, in flight or long done, at every node (§8)', () => {
+Clients('get KEY_REUSED at every node for a key with a different body, in flight or committed (§8)', () => {
   const scenario = Scenario.up();
   const first = { key: { key: 'k', bodyHash: hash(1) } };
   const other = { key: { key: 'k', bodyHash: hash(2) } };
@@ -128,13 +128,13 @@ Clients('are told KEY_REUSED for a key with another body, in flight or long done
   const winner = one.answer?.kind === 'done' ? first : other;
   for (const at of three) {
     assert.is(codeOf(scenario.written(at, winner === first ? other : first)), 'KEY_REUSED');
-    // The same key and hash with another number of messages is another body as well.
+    // The same key and hash with a different number of messages also counts as a different body.
     assert.is(codeOf(scenario.written(at, winner, 2)), 'KEY_REUSED');
   }
   assert.is(scenario.cluster.messages(1).length, 1);
 });
 
-Clients('get no second message for a key, however much others write meanwhile (R10b)', () => {
+Clients('get no duplicate for a key, however much other clients write in the meantime (R10b)', () => {
   const scenario = Scenario.up({ timing: calm, segmentBytes: 1024 * 1024 });
   const more = { key: { key: 'k', bodyHash: hash(1) } };
   const first = doneOf(scenario.written(1, more));
@@ -143,10 +143,10 @@ Clients('get no second message for a key, however much others write meanwhile (R
   assert.equal([again.repeated, again.firstId], [true, first.firstId]);
 });
 
-/** 64 keys are known for two seconds at least. */
+/** A small deduplication table, which remembers 64 keys for at least two seconds. */
 const fewKeys = { volumes: 5, marks: 16, lastMs: 2000 };
 let others = 0;
-/** A write with this key, tried until there is room for it. */
+/** Writes with this key, and retries until the table has room for it. */
 function writeKey(scenario: Scenario, at: NodeId, more: Partial<AppendRequest>): Appended {
   for (;;) {
     const answer = scenario.written(at, more);
@@ -158,7 +158,7 @@ function writeKey(scenario: Scenario, at: NodeId, more: Partial<AppendRequest>):
 const writeOther = (scenario: Scenario, at: NodeId): Appended =>
   writeKey(scenario, at, { key: { key: `other ${++others} x`, bodyHash: hash(2) } });
 
-Clients('are refused keys that would push out younger ones; none is forgotten sooner, whoever leads (R10c)', () => {
+Clients('are refused new keys that would evict recent ones, even across leader changes (R10c)', () => {
   const scenario = Scenario.up({ keyMemory: fewKeys, timing: calm });
   const { cluster } = scenario;
   let written = 0;
@@ -175,7 +175,7 @@ Clients('are refused keys that would push out younger ones; none is forgotten so
   assert.ok(written > 60, `${written} others: as many as there is room for`);
 });
 
-Clients('are told KEY_EXPIRED for a key that was forgotten, if they say when they first tried (R10d)', () => {
+Clients('get KEY_EXPIRED for an evicted key if they send the time of their first attempt (R10d)', () => {
   const scenario = Scenario.up({ keyMemory: fewKeys, timing: calm });
   const { cluster } = scenario;
   const key = { key: 'k', bodyHash: hash(1) };
@@ -189,14 +189,14 @@ Clients('are told KEY_EXPIRED for a key that was forgotten, if they say when the
     const late = scenario.writeText(at, ['k'], { key, keySince }).answer ?? waited(scenario);
     assert.equal([codeOf(late), late?.kind === 'trouble' && late.outcome], ['KEY_EXPIRED', 'unknown'], `node ${at}`);
   }
-  // Who does not say it writes anew; and whoever first tried just now is believed.
+  // Without `keySince` the write is appended again. A recent `keySince` is trusted.
   const anew = writeKey(scenario, 2, { key });
   assert.not.ok(anew.repeated);
   const now = anew.firstLamport;
   assert.not.ok(writeKey(scenario, 1, { key: { ...key, key: 'k 2' }, keySince: now }).repeated);
 });
 
-Clients('do not know what became of a write whose key expired while it was on its way (§8: KEY_EXPIRED)', () => {
+Clients('get an unknown outcome for a write whose key expired in flight (§8: KEY_EXPIRED)', () => {
   const scenario = Scenario.up({ keyMemory: fewKeys, timing: calm });
   const { cluster } = scenario;
   cluster.network.cut(1, 3);
@@ -210,7 +210,7 @@ Clients('do not know what became of a write whose key expired while it was on it
   assert.equal(scenario.verdict(), []);
 });
 
-Clients('what no reader of the log would take back is no write', () => {
+Clients('cannot append a write that the log could not decode again', () => {
   const { cluster } = Scenario.up({ seed: 1 });
   const { facade } = cluster.node(2);
   const contents = [Buffer.from('a')];

@@ -1,21 +1,21 @@
-/** What `npm run simulate` was asked for: pure, all faults of the arguments are told together. */
+/** Parses the arguments of `npm run simulate`. The parser is pure, and reports all invalid arguments at once. */
 import { parseArgs } from 'node:util';
 import { type FaultName, faultNames } from './faults.ts';
 
 export interface Wanted {
-  /** Replays this one. */
+  /** The seed to replay. */
   readonly seed?: string;
-  /** The first of many. */
+  /** The first seed of a range. */
   readonly from: number;
   readonly seeds: number;
   readonly minutes: number;
-  /** Processes that share the seeds. */
+  /** The number of processes that share the seeds. */
   readonly jobs: number;
   readonly nodes?: number;
   readonly faults?: readonly FaultName[];
-  /** Without faults, and with little to do (plan.ts). */
+  /** Run without faults and with a light workload (plan.ts). */
   readonly calm?: boolean;
-  /** Lines that are told of a violation. */
+  /** How many lines of events to print after a violation. */
   readonly storyLines: number;
   readonly json?: string;
 }
@@ -41,7 +41,7 @@ Exit code: 0 all held, 1 something was violated, 2 the arguments were wrong.
 `;
 
 const sizes = [3, 5, 7];
-/** Each is a whole process: more than there are cores gains nothing, and this many is a slip of the finger. */
+/** Each job is a process. More jobs than cores gain nothing, so a higher number is probably a typo. */
 const jobsMax = 256;
 const options = {
   seeds: { type: 'string' },
@@ -56,7 +56,7 @@ const options = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-/** `randomSeed` is where a run without --from begins. */
+/** `randomSeed` supplies the first seed if --from is not given. */
 export function understand(args: readonly string[], seed: string | undefined, randomSeed: () => number): Understood {
   let values: { readonly [name in Exclude<keyof typeof options, 'help' | 'calm'>]?: string } & {
     readonly help?: boolean;
@@ -118,7 +118,7 @@ export function understand(args: readonly string[], seed: string | undefined, ra
   };
 }
 
-/** The command that runs this seed again. */
+/** Returns the command that replays this seed. */
 export function replayCommand(
   seed: string,
   { nodes, faults, calm }: Pick<Wanted, 'nodes' | 'faults' | 'calm'>,

@@ -1,15 +1,15 @@
 /**
- * A disaster: all machines but one are lost for good, somebody rescues the log that is left (R42), and the others join again on
- * empty disks.
+ * Disaster recovery: all machines but one are lost for good, an operator rescues the surviving log (R42), and the other nodes
+ * rejoin with empty disks.
  *
- * A1. One is left that votes and that no other fault may hurt for good (faults.ts, A1), and it is no majority by itself.
- * A2. It has nothing in the place of what others have committed. A leader that was cut off may, and nobody can tell when the
- *     others are gone: ids then mean what it has.
+ * - The survivor is a voter that no other fault may damage permanently (see faults.ts), and is not a majority by itself.
+ * - None of its entries conflicts with a committed one. A partitioned leader may have such entries, and that cannot be detected
+ *   once the other nodes are gone: after a rescue, the ids would refer to that leader's messages.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Place } from './faults.ts';
 
-/** Power fails in the middle of the first tries. */
+/** The first rescue attempts are interrupted by a power cut. The time allowed starts here and doubles with each attempt. */
 const firstTryMs = 1;
 
 export function loseAllButOne({ cluster, dice, fragile, wiped, rotten, replaced, held }: Place): string | null {

@@ -7,7 +7,7 @@ import { seeds } from '../support/seeds.ts';
 
 const Disks = suite('disk');
 
-Disks('takes the lead from a node whose disk stands still for seconds, and gives it back later (R23)', () => {
+Disks('deposes a leader whose disk stalls for seconds, and restores it later (R23)', () => {
   for (const seed of seeds(3)) {
     const scenario = busyDisks({ seed });
     const { cluster } = scenario;
@@ -28,7 +28,7 @@ Disks('takes the lead from a node whose disk stands still for seconds, and gives
   }
 });
 
-Disks('goes on with the quorum when one follower has a slow disk, without an election (R8, R9)', () => {
+Disks('continues with a quorum and without an election when one follower has a slow disk (R8, R9)', () => {
   for (const slow of [1, 2]) {
     const scenario = busyDisks({ seed: slow });
     const { cluster } = scenario;
@@ -41,12 +41,12 @@ Disks('goes on with the quorum when one follower has a slow disk, without an ele
   }
 });
 
-Disks('elects also where every write needs long, as on a spinning disk, and soon (R1, R15)', () => {
+Disks('elects a leader promptly even if all disks are as slow as spinning disks (R1, R15)', () => {
   for (const slowFsyncMs of [15, 30, 80, 150]) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
     for (const id of three) cluster.disk(id).faults.slowFsyncMs = slowFsyncMs;
-    scenario.run(10_000); // So long that nobody remembers a write.
+    scenario.run(10_000); // Long enough for the nodes to forget their measured write times.
     const at = scenario.now;
     cluster.kill(3);
     scenario.run(1000 + 20 * slowFsyncMs);
@@ -57,7 +57,7 @@ Disks('elects also where every write needs long, as on a spinning disk, and soon
   }
 });
 
-Disks('elects also over a voter whose disk is far slower than the own one, when there is no other (R15)', () => {
+Disks('elects a leader even if the only other voter has a much slower disk (R15)', () => {
   for (const slowFsyncMs of [40, 150, 400]) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
@@ -71,7 +71,7 @@ Disks('elects also over a voter whose disk is far slower than the own one, when 
   }
 });
 
-Disks('lets a node end at the first failing fsync, and never calls written what may not be (R-D2)', () => {
+Disks('stops a node at the first failed fsync, and never acknowledges that write (R-D2)', () => {
   for (const broken of three)
     for (const seed of seeds(2)) {
       const scenario = busyDisks({ seed });
@@ -84,18 +84,18 @@ Disks('lets a node end at the first failing fsync, and never calls written what 
       assert.match(cluster.failures[0]?.reason ?? '', /EIO/);
       scenario.settled(4000, broken === 3 ? [2] : [3]);
       cluster.failures.length = 0;
-      // The power goes as well: what the failed fsync forgot is gone, and nobody was told that it was there.
+      // Cut the power too. The data of the failed fsync is lost, but it was never acknowledged.
       cluster.disk(broken).faults.failingFsync = false;
       cluster.disk(broken).crash('power');
       assertAgrees(scenario, `node ${broken}, seed ${seed}`);
     }
 });
 
-Disks('refuses writes while all disks are full, keeps showing what it has, and comes back with room (R-D2)', () => {
+Disks('refuses writes but serves reads while all disks are full, and recovers when there is room (R-D2)', () => {
   const scenario = Scenario.up({ segmentBytes: 16 * 1024, tailBytes: 4096, totalBytes: 10_000_000 });
   const { cluster } = scenario;
   const big = 'x'.repeat(900);
-  for (const id of three) cluster.disk(id).faults.freeBytes = 20_000; // One more segment.
+  for (const id of three) cluster.disk(id).faults.freeBytes = 20_000; // Room for one more segment.
   let count = 0;
   const refused = (): boolean =>
     three.every((id) => {
@@ -107,7 +107,7 @@ Disks('refuses writes while all disks are full, keeps showing what it has, and c
   while (!refused() && rounds < 60) rounds++;
   assert.ok(rounds < 60, scenario.because('the disks never got full'));
   assert.equal(cluster.failures, [], 'a full disk is no failure');
-  scenario.run(20); // What is under way arrives.
+  scenario.run(20); // Let the frames in flight arrive.
   const shown = scenario.read(1);
   assert.ok(shown.kind === 'ready' && shown.lastId >= scenario.done().length - 1);
   assert.ok(cluster.messages(1).length > 10, 'it keeps reading, from the disk too');
@@ -122,7 +122,7 @@ for (const full of [[1], [3], [1, 2], [2, 3], [1, 2, 3]])
     const scenario = busyDisks({ segmentBytes: 16 * 1024, tailBytes: 4096 });
     const { cluster } = scenario;
     const isFull = (id: NodeId): boolean => cluster.node(id).facade.status().diskFull;
-    /** What clients of these nodes are told from in a second on, by node. */
+    /** Returns the response codes that clients get at each of these nodes, ignoring the first second. */
     const told = (...ids: readonly NodeId[]): readonly string[] => {
       const from = scenario.now + 1000;
       scenario.run(4000);
@@ -140,13 +140,13 @@ for (const full of [[1], [3], [1, 2], [2, 3], [1, 2, 3]])
       three.map((id) => (isRefused(id) ? 'DISK_FULL' : 'done')),
     );
 
-    // With one node less there is no majority with room, whatever it was before.
+    // With one node down, no majority has free space, whichever disks are full.
     const { leader } = cluster;
     assert.ok(leader, scenario.because('nobody leads'));
     cluster.kill(leader);
     const rest = three.filter((id) => id !== leader);
     assert.equal(told(...rest), ['DISK_FULL', 'DISK_FULL'], scenario.because(`${leader} was killed`));
-    // A disk that only just got full has room for a new leader's barrier.
+    // A disk that has only just filled up still has room for a new leader's barrier.
     if (full.length > 1) for (const id of rest) assert.is(codeOf(scenario.read(id, { linearizable: true })), 'ready');
 
     for (const id of full) cluster.disk(id).faults.freeBytes = 1e9;
@@ -157,7 +157,7 @@ for (const full of [[1], [3], [1, 2], [2, 3], [1, 2, 3]])
     assertAgrees(scenario, 'with room again');
   });
 
-Disks('takes writes elsewhere while only the leader has no room: it hands the lead over (R-D2, R17b)', () => {
+Disks("transfers leadership and accepts writes elsewhere when only the leader's disk is full (R-D2, R17b)", () => {
   const scenario = busyDisks({ segmentBytes: 16 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
   cluster.disk(3).faults.freeBytes = 0;
@@ -174,7 +174,7 @@ Disks('takes writes elsewhere while only the leader has no room: it hands the le
 });
 
 Disks(
-  'keeps the name of a segment in whose making a node was killed, before anything there is acknowledged (R8)',
+  'syncs the name of a segment whose creation was interrupted before acknowledging entries in it (R8)',
   () => {
     for (const seed of seeds(8)) {
       const scenario = Scenario.up({ seed, segmentBytes: 16 * 1024, tailBytes: 4096 });
@@ -192,7 +192,7 @@ Disks(
       cluster.kill(2);
       cluster.start(2);
       scenario.run(500);
-      cluster.kill(1); // From here on the disks of 2 and 3 alone hold what is acknowledged.
+      cluster.kill(1); // From here on, acknowledged entries are only on the disks of 2 and 3.
       fillUntil(() => (disk.content('segment-0000000002')[0] === 0 ? 0 : 1), 1);
       assert.is(scenario.written(3).kind, 'done');
       cluster.crash(3);

@@ -1,4 +1,4 @@
-/** A second process runs as a node that lives: a copied data folder, started elsewhere. */
+/** Tests duplicate nodes: a copy of a running node's data directory is started on another machine. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -6,13 +6,13 @@ import type { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busy, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
 
-const Doubles = suite('two processes as one node');
+const Doubles = suite('duplicate nodes');
 
 const doublesOf = (scenario: Scenario, id: NodeId): readonly unknown[] =>
   scenario.cluster.node(id).facade.status().doubles;
 
 for (const doubled of [3, 2])
-  Doubles(`node ${doubled}: the first one keeps its place, the second has no voice, and all say so`, () => {
+  Doubles(`node ${doubled}: the original keeps its place, the duplicate cannot vote, and all nodes report it`, () => {
     const spoken: string[] = [];
     const scenario: Scenario = busy({
       watch: { spoke: (id, to, what) => void (id > 1000 && spoken.push(`${what} to ${to}`)) },
@@ -39,7 +39,7 @@ for (const doubled of [3, 2])
     assertAgrees(scenario, 'the second one has ended');
   });
 
-Doubles('a node that has joined later hears of them, too', () => {
+Doubles('a node that joined later also learns of the duplicate', () => {
   const scenario = busy();
   const { cluster } = scenario;
   cluster.join(4);
@@ -78,7 +78,7 @@ Doubles('the second one also disconnects from a voter that is not among its PEER
   assert.is.not(linkTo4(), 'up');
 });
 
-Doubles('a node that starts anew elsewhere is no double, though nobody has heard that it ended', () => {
+Doubles('a node that restarts elsewhere is not a duplicate, even if its crash went unnoticed', () => {
   for (const downMs of [50, 500, 3000]) {
     const scenario = busy();
     const { cluster } = scenario;
@@ -93,14 +93,14 @@ Doubles('a node that starts anew elsewhere is no double, though nobody has heard
           .facade.status()
           .peers.some((p) => p.id === 3 && p.up),
       );
-    // A second after its last word at the latest.
+    // It must be accepted about a second after the old process fell silent, at the latest.
     assert.ok(cluster.runUntil(isIn, Math.max(300, 1500 - downMs)), scenario.because(`down for ${downMs} ms`));
     assert.equal(scenario.lines('two_processes'), []);
     assert.is(cluster.node(moved).facade.status().identityTrouble, null);
   }
 });
 
-Doubles('the second one stays out while the first is away, and takes its place only when it is started again', () => {
+Doubles('the duplicate stays out while the original is down, and replaces it only after a restart', () => {
   for (const seed of seeds(5)) {
     const scenario = busy({ seed });
     const { cluster } = scenario;
@@ -111,7 +111,7 @@ Doubles('the second one stays out while the first is away, and takes its place o
     cluster.kill(3);
     scenario.run(3000);
     assert.is(troubleIn(copy), 'TWO_PROCESSES');
-    // Nor do peers that have forgotten it take it for the first one.
+    // Peers that have restarted and forgotten the duplicate must not mistake it for the original either.
     for (const id of [1, 2]) {
       cluster.kill(id);
       cluster.start(id);
@@ -131,14 +131,14 @@ Doubles('the second one stays out while the first is away, and takes its place o
   }
 });
 
-Doubles('the second one helps nobody to forget what the first one has acknowledged, also when it starts again', () => {
+Doubles('the duplicate cannot help to lose entries that the original acknowledged, even after a restart', () => {
   for (const seed of seeds(5)) {
     const scenario = busy({ seed });
     const { cluster } = scenario;
     cluster.kill(2);
     const copy = cluster.copy(3);
     cluster.start(copy);
-    scenario.run(2000); // Nodes 1 and 3 go on.
+    scenario.run(2000); // Nodes 1 and 3 keep committing.
     cluster.kill(1);
     cluster.kill(3);
     cluster.kill(copy);

@@ -6,10 +6,10 @@ import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
 
-/** Who leads, and when: from the first election of all to nodes that come and go (PROTOCOL §5). */
+/** Tests which node leads and when, from the first election to nodes that leave and return (PROTOCOL §5). */
 const Election = suite('election');
 
-Election('lets the highest node lead first, in the only leadership there is (R14, R15, R21)', () => {
+Election('elects the highest node first, with no other leader before it (R14, R15, R21)', () => {
   for (const seed of seeds(5)) {
     const scenario = new Scenario({ voters: five, seed });
     scenario.cluster.start();
@@ -22,7 +22,7 @@ Election('lets the highest node lead first, in the only leadership there is (R14
   }
 });
 
-Election('goes on within half a second when the leader is killed, and gives the lead back (R19, R17)', () => {
+Election('recovers within half a second when the leader is killed, and transfers leadership back (R19, R17)', () => {
   for (const seed of seeds(3)) {
     const scenario = busy({ seed });
     const { cluster } = scenario;
@@ -39,7 +39,7 @@ Election('goes on within half a second when the leader is killed, and gives the 
   }
 });
 
-Election('goes on within a second when the leader falls silent (R12, R16)', () => {
+Election('recovers within a second when the leader falls silent (R12, R16)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;
@@ -53,7 +53,7 @@ Election('goes on within a second when the leader falls silent (R12, R16)', () =
   assertHeals(scenario);
 });
 
-Election('outlives pauses of the leader of 100, 600 and 3000 ms (R12, R16, R20)', () => {
+Election('survives leader pauses of 100, 600 and 3000 ms (R12, R16, R20)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     for (const ms of [100, 600, 3000]) {
@@ -80,13 +80,13 @@ Election('is not disturbed by followers that pause (R12, R13, R20)', () => {
     scenario.run(500);
   }
   assert.equal(scenario.leaderships(at), [], scenario.because('ten pauses of a second'));
-  // What waits in its sockets says that the leader lives: it reads before it suspects.
+  // The frames waiting in a paused follower's sockets show that the leader is alive. It reads them before suspecting the leader.
   assert.equal(scenario.lines('leader_lost', at), [], scenario.because('ten pauses of a second'));
   assert.equal(scenario.lines('election_started', at), []);
   assertHeals(scenario);
 });
 
-Election('bounds what a flapping highest node costs: 30 flaps, few leader changes (R17)', () => {
+Election('has few leader changes when the highest node flaps 30 times (R17)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;
@@ -94,18 +94,18 @@ Election('bounds what a flapping highest node costs: 30 flaps, few leader change
     cluster.network.isolate(3);
     scenario.run(600);
     cluster.network.heal();
-    scenario.run(3400); // Longer than TSTABLE: without the doubling each time would end in a hand-over.
+    scenario.run(3400); // Longer than `stableMs`. Without the backoff, every flap would end in a leadership transfer.
   }
   const changes = scenario.leaderships(at).length;
   assert.ok(changes <= 10, `${changes} leader changes in 30 flaps`);
   const offered = (scenario.now - at) / 50;
   const done = scenario.done(at).length;
-  // Two thirds are asked of nodes that see a majority all the time.
+  // Two thirds of the writes go to nodes that can always reach a majority.
   assert.ok(done > 0.75 * offered, `${done} of ${offered} writes were done`);
   assertHeals(scenario);
 });
 
-Election('stays calm with a highest node that is killed every few seconds (R17)', () => {
+Election('has few leader changes when the highest node is killed every few seconds (R17)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;
@@ -120,11 +120,11 @@ Election('stays calm with a highest node that is killed every few seconds (R17)'
   assertHeals(scenario);
 });
 
-Election('heals a promise made to a candidate that died (R18)', () => {
+Election('recovers from a promise made to a candidate that died (R18)', () => {
   for (const seed of seeds(6)) {
     const scenario = busy({ seed });
     const { cluster } = scenario;
-    // Node 2 campaigns beside a leader that only node 2 does not hear, and dies once node 1 may have promised.
+    // Node 2 campaigns while the leader is isolated, and dies at a point where node 1 may already have promised.
     cluster.network.isolate(3);
     cluster.doom(2, seed % 2 ? 'barrier.appended' : 'promise.persisted');
     assert.ok(
@@ -140,11 +140,11 @@ Election('heals a promise made to a candidate that died (R18)', () => {
 });
 
 Election(
-  'renews its epoch when a follower has promised a higher one to a dead candidate, without stepping down first (R18)',
+  "renews the leader's epoch, without stepping down, if a follower promised a dead candidate a higher one (R18)",
   () => {
     const scenario = busy();
     const { cluster } = scenario;
-    // What node 1 would have promised to a candidate 2 that nobody else heard of.
+    // Forge a PREPARE from candidate 2 that only node 1 receives.
     const { root } = cluster.node(1);
     const election = root.system.get('election');
     const { promised } = election.getSnapshot().context.ballot;
@@ -170,7 +170,7 @@ Election(
   },
 );
 
-Election('keeps its leader through stalls common to both followers (R16 waits 2·TS)', () => {
+Election('keeps its leader when both followers stall together (check quorum, R16, waits 2·TS)', () => {
   const scenario = busy();
   const { cluster, told } = scenario;
   const dice = new SeededDice('stalls');
@@ -188,7 +188,7 @@ Election('keeps its leader through stalls common to both followers (R16 waits 2�
   assertHeals(scenario);
 });
 
-Election('comes back from a restart of all nodes, of three first and then of the rest (R21, R15)', () => {
+Election('recovers from a restart of all nodes, three first and the rest later (R21, R15)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     const { cluster } = scenario;
@@ -205,7 +205,7 @@ Election('comes back from a restart of all nodes, of three first and then of the
   }
 });
 
-Election('follows priorities before ids, at the first election and at a return (R14, R15, R17)', () => {
+Election('ranks by priority before id, in the first election and when a node returns (R14, R15, R17)', () => {
   const scenario = new Scenario({
     priorities: new Map([
       [1, 10],
@@ -232,7 +232,7 @@ Election('follows priorities before ids, at the first election and at a return (
   assert.equal(scenario.verdict(), []);
 });
 
-Election('two that take turns let each other win, also where most disks are slow (R15)', () => {
+Election('resolves duelling candidates even if most disks are slow (R15)', () => {
   const scenario = Scenario.up({ voters: [1, 2, 3, 4, 5, 6, 7] });
   const { cluster } = scenario;
   for (const id of [1, 2, 3, 4]) cluster.disk(id).faults.slowFsyncMs = 600;

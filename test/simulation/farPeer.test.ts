@@ -2,10 +2,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Scenario } from '../support/scenario.ts';
 
-const FarPeer = suite('a peer that was far');
+const FarPeer = suite('a distant peer');
 
-FarPeer('makes nobody slow once it is dead (§5, R15, R17)', () => {
-  // One node alone is far from it: it measures seconds, and would beat, stagger and hand over by them for ever.
+FarPeer('does not slow down the other nodes after it has died (§5, R15, R17)', () => {
+  // Only node 5 is far from node 1. It measures round trips of seconds, and must not base its timers on them for ever.
   const scenario = Scenario.up({ voters: [1, 2, 3, 4, 5], clockRates: new Map([[5, 0.97]]) });
   const { cluster } = scenario;
   for (const [from, to] of [
@@ -24,7 +24,7 @@ FarPeer('makes nobody slow once it is dead (§5, R15, R17)', () => {
   assert.equal(scenario.verdict([2, 3, 4, 5]), []);
 });
 
-FarPeer('does not make its leader rare for those that are near (§5, R12)', () => {
+FarPeer('does not make the leader ping nearby followers less often (§5, R12)', () => {
   const scenario = Scenario.up({ voters: [1, 2, 3] });
   const { cluster } = scenario;
   for (const [from, to] of [
@@ -34,7 +34,7 @@ FarPeer('does not make its leader rare for those that are near (§5, R12)', () =
     cluster.network.shape(from, to, { latencyMs: 500, jitterMs: 100 });
   scenario.run(10_000);
   const at = scenario.now;
-  // A ping that comes a little late is no lost leader.
+  // A slightly late ping must not count as a lost leader.
   cluster.network.shape(3, 2, { latencyMs: 0.25, jitterMs: 60 });
   scenario.run(30_000);
   assert.equal(

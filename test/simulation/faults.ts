@@ -1,17 +1,18 @@
 /**
- * Faults: one table of all that may break in a run, and how it mends.
+ * Fault injection: a table of everything that can break in a run, and how each fault heals.
  *
- * What happens stays within what the log promises to survive, and these are the limits:
+ * The faults stay within what the log promises to survive:
  *
- * A1. Logs rot, and disks are wiped, in a minority that is drawn once a run: R-D3 and R-D4 promise no more. Both count
- *     together, since either takes acknowledged entries from a node.
- * A2. A log rots where later writes prove that something was there. In its last write rot is not to be told from a power
- *     cut, and no log of one copy can help that.
- * A3. One slot of an identity rots, while both are whole and nothing is being written: R-D1a promises that one may be lost.
- * A4. Fsync fails, but what was confirmed earlier stays; a full disk refuses new files before anything is written.
- * A5. Clocks that must be monotonic run fast or slow; only wall clocks jump.
- * A6. A link loses, holds and cuts, but never changes a frame: those are authenticated and summed.
- * A7. Whoever leads is the victim more often than others: many mistakes show only when the leader dies or is cut off.
+ * - Bit rot and disk wipes hit only the "fragile" nodes, a minority chosen once per run, because R-D3 and R-D4 promise no more.
+ *   The two faults share that minority, since either makes a node lose acknowledged entries.
+ * - A log rots only where later writes prove that data was there. Rot in the last write looks like a write torn by a power cut,
+ *   and no log that keeps a single copy can distinguish the two.
+ * - An identity slot rots only while both slots are intact and no write is in flight. R-D1a tolerates the loss of one slot.
+ * - A failed fsync keeps what was synced earlier. A full disk refuses new files before anything is written.
+ * - Monotonic clocks run fast or slow. Only wall clocks jump.
+ * - A link drops, delays and disconnects, but never alters a frame, because frames are authenticated and checksummed.
+ *
+ * The leader is the victim more often than other nodes, because many bugs show only when it dies or is partitioned.
  */
 import type { FailpointName } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -19,37 +20,37 @@ import type { SeededDice } from '../support/dice.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { loseAllButOne } from './disaster.ts';
 
-/** What a fault may act on. */
+/** The environment that a fault acts on. */
 export interface Place {
   readonly cluster: SimulatedCluster;
   readonly dice: SeededDice;
   readonly fragile: readonly NodeId[];
-  /** Whose log has rotted, and whose disk was wiped. */
+  /** The nodes whose log has rotted, and those whose disk was wiped. */
   readonly rotten: Set<NodeId>;
   readonly wiped: Set<NodeId>;
-  /** Where the disks are that were taken for lost, by their nodes. */
+  /** Maps a node whose disk was presumed lost to the machine that holds the old disk. */
   readonly replaced: Map<NodeId, NodeId>;
-  /** Whose disk has failed, or was full: such a node may end, or not start. */
+  /** The nodes whose disk has failed or was full. They may exit or fail to start. */
   readonly failing: Set<NodeId>;
-  /** Somebody works on these folders: their nodes must not start. */
+  /** The nodes that must not start, because an operator is working on their data directories. */
   readonly held: Set<NodeId>;
   /** Cuts these wires, and heals them after a while. */
   cut(wires: readonly Wire[], ms: number): void;
-  /** Changes wires for a while. */
+  /** Degrades the latency and bandwidth of these wires for a while. */
   clog(wires: readonly Wire[], ms: number): void;
   fill(id: NodeId, ms: number): void;
   later(ms: number, act: () => void): void;
-  /** Somebody changes who votes. */
+  /** Sends an admin request that changes the voters or trims the log. */
   order(isTrim?: boolean): string | null;
-  /** Starts a node that a fault ended, at once. */
+  /** Immediately restarts a node that a fault stopped. */
   start(id: NodeId): void;
 }
 export type Wire = readonly [from: NodeId, to: NodeId];
 
-/** Breaks something and says what; null when there was nothing to break. */
+/** Injects a fault and returns its description, or null if there was nothing to break. */
 type Fault = (place: Place) => string | null;
 
-/** All there are, and whether few nodes pass them, and seldom. */
+/** Lists all failpoints. A rare one is reached seldom, and by few nodes. */
 const isRare: Readonly<Record<FailpointName, boolean>> = {
   'promise.written': false,
   'promise.persisted': false,
@@ -66,7 +67,7 @@ const isRare: Readonly<Record<FailpointName, boolean>> = {
 export const failpoints = Object.keys(isRare) as readonly FailpointName[];
 
 const running = ({ cluster }: Place): readonly NodeId[] => cluster.nodes.filter((id) => cluster.isUp(id));
-/** One of these (A7). */
+/** Picks one of these nodes, with a bias towards the leader. */
 function victimAmong(nodes: readonly NodeId[], { cluster, dice }: Place): NodeId {
   const { leader } = cluster;
   return leader !== null && dice.chance(0.3) && nodes.includes(leader) ? leader : dice.pick(nodes);
@@ -81,10 +82,10 @@ const bothWays = (wires: readonly Wire[]): readonly Wire[] =>
     [a, b],
     [b, a],
   ]);
-/** For long enough to be noticed, or for an eye's blink. */
+/** A random duration, from a brief glitch to an outage that is certain to be noticed. */
 const aWhile = (dice: SeededDice): number => (dice.chance(0.7) ? dice.between(50, 2500) : dice.between(2500, 8000));
 
-/** All pairs that are not neighbours in this shape. */
+/** Cuts the links between all pairs of nodes that are not neighbours in this topology. */
 function shaped(place: Place, name: string, areNeighbours: (i: number, j: number, n: number) => boolean): string {
   const order = place.dice.shuffle(place.cluster.nodes);
   const wires = order.flatMap((a, i) =>
@@ -177,7 +178,7 @@ export const faults = {
     place.cut(wires, aWhile(dice));
     return `split into groups ${groups.join(' ')}`;
   },
-  /** As at Cloudflare in 2020: some pairs cannot talk, and everybody can talk with somebody. */
+  /** A partial partition, as at Cloudflare in 2020: some pairs cannot communicate, while other links keep working. */
   partial: (place) => {
     const { cluster, dice } = place;
     const wires = cluster.nodes.flatMap((a) =>
@@ -198,7 +199,7 @@ export const faults = {
     place.cluster.network.stall(from, to, ms);
     return `stall ${from} to ${to} for ${ms.toFixed(0)} ms`;
   },
-  /** What an old connection carries comes after newer ones were opened: late, and a second time. */
+  /** Frames on an old connection arrive after newer connections have opened, so they are late and may be duplicates. */
   strand: (place) => {
     const [a, b] = twoOf(place);
     const { network } = place.cluster;
@@ -242,7 +243,7 @@ export const faults = {
     });
     return `disk of ${id} fails`;
   },
-  /** Often all at once: they hold the same log. */
+  /** Disks often fill up together, because they hold the same log. */
   'full disk': (place) => {
     const full = place.dice.chance(0.4) ? place.cluster.nodes : [someone(place)];
     for (const id of full) {
@@ -251,7 +252,7 @@ export const faults = {
     }
     return `disk of ${full.join(', ')} is full`;
   },
-  /** A1, A2. The node finds it when it reads there, or at its next start unless the segment has a summary. */
+  /** Flips a bit in an old segment. The node notices on a read, or at its next start unless the segment has a summary. */
   rot: (place) => {
     const { cluster, dice, fragile, wiped, rotten } = place;
     const id = dice.pick(fragile);
@@ -262,7 +263,7 @@ export const faults = {
     const name = dice.pick(segments);
     const used = disk.content(name).findLastIndex((byte) => byte !== 0) + 1;
     const goesOn = dice.chance(0.4);
-    // What a start has read already is whole to the node until it reads it again, and rotten to who looks at the platter.
+    // A starting node may already have read this segment. It would consider it intact, while the checker sees the rot on disk.
     if (goesOn && cluster.isUp(id) && !cluster.node(id).facade.status().serving) return null;
     if (!goesOn) cluster.kill(id);
     disk.flip(name, dice.int(used), dice.int(8));
@@ -273,7 +274,7 @@ export const faults = {
     }
     return `a bit in ${name} of ${id} turns${goesOn ? '' : ', it starts again'}`;
   },
-  /** A3. */
+  /** Flips a bit in one identity slot, provided that both are intact and no write is in flight. */
   'rotten slot': (place) => {
     const { cluster, dice } = place;
     const id = someone(place);
@@ -286,7 +287,7 @@ export const faults = {
     place.start(id);
     return isWhole ? `a bit in a slot of the identity of ${id} turns` : null;
   },
-  /** A1. Its identity is gone: it must be refused as a voter from now on. */
+  /** The node loses its identity, so from now on it must be refused as a voter. */
   wipe: (place) => {
     const { cluster, dice, fragile, wiped } = place;
     const id = dice.pick(fragile);
@@ -297,7 +298,7 @@ export const faults = {
     place.start(id);
     return `the disk of ${id} is wiped`;
   },
-  /** A1. The disk was not lost: it runs again, while its successor may vote under the same id (R31). */
+  /** A disk that was presumed lost runs again, while its replacement may be voting under the same id (R31). */
   found: (place) => {
     const { cluster, dice, fragile, wiped, rotten, replaced } = place;
     const id = dice.pick(fragile);
@@ -320,17 +321,17 @@ export const faults = {
     place.cluster.jumpWall(id, ms);
     return `wall clock of ${id} jumps by ${(ms / 1000).toFixed(0)} s`;
   },
-  /** No fault, but it comes at the worst moment as well (people.ts). */
+  /** A membership change is not a fault, but it can also come at the worst moment (people.ts). */
   change: (place) => place.order(),
-  /** Somebody removes messages (people.ts). */
+  /** An operator trims the log (people.ts). */
   trim: (place) => place.order(true),
-  /** Once in a run (disaster.ts). */
+  /** Happens at most once per run (disaster.ts). */
   rescue: loseAllButOne,
 } satisfies Record<string, Fault>;
 
 export type FaultName = keyof typeof faults;
 export const faultNames = Object.keys(faults) as readonly FaultName[];
-/** What parts the nodes of a cluster. */
+/** The faults that partition the network. */
 export const partitions: readonly FaultName[] = [
   'cut',
   'one-way cut',

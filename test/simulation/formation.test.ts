@@ -8,12 +8,12 @@ import type { ClusterOptions, SimulatedCluster } from '../support/simulatedClust
 
 const Formation = suite('formation');
 
-/** Every cluster that any node ever was a member of, by its own word. */
+/** Returns the ids of all clusters that any node has logged joining. */
 const clustersIn = ({ lines }: SimulatedCluster): readonly unknown[] => [
   ...new Set(lines.filter(({ event }) => event === 'cluster_joined').map(({ fields }) => fields.cluster_id)),
 ];
 
-/** All run and are healthy: one cluster, led by its best node, takes writes, and all nodes show them. */
+/** Asserts that the nodes form one healthy cluster: the highest node leads, writes succeed, and all nodes return them. */
 function assertFormed(scenario: Scenario, what: string): void {
   const { cluster } = scenario;
   const best = Math.max(...cluster.voters);
@@ -34,7 +34,7 @@ const started = (options: ClusterOptions): Scenario => {
   return scenario;
 };
 
-Formation('makes one cluster of three empty disks, and of one, five and seven (R25)', () => {
+Formation('forms one cluster from one, three, five or seven empty disks (R25)', () => {
   for (const voters of [[1, 2, 3], [7], [1, 2, 3, 4, 5], [2, 3, 5, 7, 11, 13, 17]])
     for (const seed of seeds(3)) {
       const scenario = started({ voters, seed });
@@ -43,7 +43,7 @@ Formation('makes one cluster of three empty disks, and of one, five and seven (R
     }
 });
 
-Formation('draws nothing before all voters are there, however long that takes (R25)', () => {
+Formation('does not form until all voters are present, however long that takes (R25)', () => {
   for (const late of [1, 2, 3]) {
     const scenario = new Scenario({ seed: late });
     const { cluster } = scenario;
@@ -67,7 +67,7 @@ function assertFormedAfterRefusal(scenario: Scenario, late: NodeId): void {
 }
 
 Formation(
-  'survives a power cut of the drawer, or of a joiner, right before or after its roster is on disk (R25)',
+  'survives a power cut of the founder or a joiner just as its roster reaches the disk (R25)',
   () => {
     for (const victim of [1, 2, 3])
       for (const restartMs of someOf([0, 30, 700, 5000]))
@@ -85,8 +85,8 @@ Formation(
   },
 );
 
-Formation('forms one cluster in the end whenever any node loses its power while it forms (R25, R-D1a)', () => {
-  // The roster is drawn some 50 to 100 ms after the start; beyond 200 ms this is a cluster that runs.
+Formation('eventually forms one cluster if any node loses power at any time during formation (R25, R-D1a)', () => {
+  // The roster is created about 50 to 100 ms after the start. After 200 ms the cluster is running.
   for (let at = 1; at <= 300; at += at < 120 ? 4 : 30) {
     const dice = new SeededDice(`formation ${at}`);
     const scenario = started({ seed: at });
@@ -107,7 +107,7 @@ Formation('forms one cluster in the end whenever any node loses its power while 
 });
 
 Formation(
-  'takes no new node for one that lost its identity, killed and cut off in its very first writes (R-D1a)',
+  'does not report a lost identity for a new node that crashes during its first writes (R-D1a)',
   () => {
     for (const at of someOf(Array.from({ length: 27 }, (_, i) => 1 + 3 * i))) {
       const dice = new SeededDice(`first writes ${at}`);
@@ -119,10 +119,10 @@ Formation(
       cluster.disk(victim).faults.slowFsyncMs = 30;
       cluster.start(victim);
       scenario.run(at);
-      cluster.kill(victim); // What is not synced stays in the cache,
+      cluster.kill(victim); // Unsynced data survives in the page cache.
       cluster.start(victim);
       scenario.run(dice.between(1, 80));
-      cluster.crash(victim); // and goes now.
+      cluster.crash(victim); // Now it is lost.
       cluster.disk(victim).faults.slowFsyncMs = 0;
       cluster.start(victim);
       scenario.run(500);
@@ -131,7 +131,7 @@ Formation(
   },
 );
 
-Formation('forms one cluster in the end over connections that break all the time (R25)', () => {
+Formation('eventually forms one cluster although connections keep breaking (R25)', () => {
   for (const seed of seeds(10)) {
     const dice = new SeededDice(`breaks ${seed}`);
     const scenario = started({ seed, jitterMs: 5 });
@@ -145,7 +145,7 @@ Formation('forms one cluster in the end over connections that break all the time
 });
 
 Formation(
-  'takes no vote of a voter whose folder was emptied: it says so, copies the log, and the others go on (R31, R-D4)',
+  'turns a wiped voter into a learner that reports its lost identity, while the others continue (R31, R-D4)',
   () => {
     for (const wiped of [1, 2, 3]) {
       const scenario = Scenario.up({ seed: wiped });
@@ -166,7 +166,7 @@ Formation(
   },
 );
 
-Formation('stands still with one folder emptied and another node dead, and begins no second history (R25)', () => {
+Formation('stalls with one node wiped and another dead, and does not start a second history (R25)', () => {
   for (const wiped of [1, 2, 3])
     for (const dead of [1, 2, 3]) {
       if (wiped === dead) continue;
@@ -191,11 +191,11 @@ Formation('stands still with one folder emptied and another node dead, and begin
     }
 });
 
-Formation('lets two emptied nodes found nothing beside the third that remembers (R25)', () => {
+Formation('does not let two wiped nodes found a new cluster while the third has its data (R25)', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   assert.is(scenario.written(2).kind, 'done');
-  scenario.run(100); // Node 3 leads, and hears a moment later that 2 has it, too.
+  scenario.run(100); // Node 3 leads, and needs a moment to learn that node 2 has the write too.
   for (const id of [1, 2]) {
     cluster.kill(id);
     cluster.disk(id).wipe();
@@ -209,12 +209,12 @@ Formation('lets two emptied nodes found nothing beside the third that remembers 
 });
 
 Formation(
-  'is one node short when a wiped one was the drawer and only one joiner had heard of the cluster (R25)',
+  'continues without the founder if it is wiped when only one other node has joined (R25)',
   () => {
-    // Node 1 has drawn, node 2 has joined, node 3 has not heard of it yet; then node 1's disk is replaced.
+    // Node 1 has created the roster, node 2 has joined, and node 3 may not know of it yet. Then node 1's disk is replaced.
     const scenario = new Scenario();
     const { cluster } = scenario;
-    cluster.doom(3, 'roster.persisted'); // In a power cut right there, the roster is on its disk or not.
+    cluster.doom(3, 'roster.persisted'); // After a power cut at this point, the roster may or may not be on disk.
     cluster.start();
     assert.ok(cluster.runUntil(() => !cluster.isUp(3), 5000));
     cluster.kill(1);
@@ -230,7 +230,7 @@ Formation(
   },
 );
 
-Formation('forms nothing with a node of another configuration, and says so at all of them (R25)', () => {
+Formation('does not form if one node is configured differently, and reports that at all nodes (R25)', () => {
   for (const odd of [1, 2, 3]) {
     const membership = new Map<NodeId, readonly NodeId[]>([[odd, [1, 2, 3, 4, 5]]]);
     const scenario = new Scenario({ membership, seed: odd });
@@ -244,7 +244,7 @@ Formation('forms nothing with a node of another configuration, and says so at al
         'CONFIG_MISMATCH',
         `node ${id}, ${odd} is the odd one`,
       );
-    // Once it is put right they form.
+    // Once the configuration is corrected, the cluster forms.
     membership.clear();
     cluster.kill(odd);
     scenario.run(200);
@@ -253,7 +253,7 @@ Formation('forms nothing with a node of another configuration, and says so at al
   }
 });
 
-Formation('does not start a member of a cluster with other voters (R25)', () => {
+Formation('refuses to start a member that is configured with different voters (R25)', () => {
   const membership = new Map<NodeId, readonly NodeId[]>();
   const scenario = new Scenario({ membership });
   const { cluster } = scenario;
@@ -268,8 +268,8 @@ Formation('does not start a member of a cluster with other voters (R25)', () => 
   assert.is(cluster.leader, 3);
 });
 
-Formation('lets two separate clusters stay separate when their nodes meet (R25)', () => {
-  // Two clusters of the same ids: node 3 of one wakes up among the nodes of the other.
+Formation('keeps two clusters separate when their nodes meet (R25)', () => {
+  // Two clusters use the same node ids. Node 3 of one cluster starts among the nodes of the other.
   const one = Scenario.up({ seed: 1 });
   const two = Scenario.up({ seed: 2 });
   assert.is(one.written(1).kind, 'done');
@@ -288,7 +288,7 @@ Formation('lets two separate clusters stay separate when their nodes meet (R25)'
   assert.equal(one.verdict([1, 2]), []);
 });
 
-Formation('keeps the one voter of a single cluster through restarts and power cuts (R8, R9)', () => {
+Formation('keeps the data of a single-node cluster through restarts and power cuts (R8, R9)', () => {
   for (const seed of seeds(10)) {
     const dice = new SeededDice(`single ${seed}`);
     const scenario = Scenario.up({ voters: [4], seed });

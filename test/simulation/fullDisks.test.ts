@@ -1,4 +1,4 @@
-/** A node whose disk got full before the log's start moved: it has no room for the entry that says so (R35). */
+/** Tests a node whose disk filled up before a trim, so that it has no room for the entry that announces the trim (R35). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -8,29 +8,28 @@ import { seeds } from '../support/seeds.ts';
 
 const Full = suite('a full disk that missed a trim');
 
-/** Twenty messages. */
 const twenty = { contents: Array.from({ length: 20 }, () => Buffer.alloc(1000, 'x')) };
 
-/** Some files are full, as is the disk of node 1, and the others have gone on, further than what is on its way there. */
+/** Fills several segments and then node 1's disk. The other nodes continue, beyond what is in flight to node 1. */
 function aNodeBehind(): Scenario {
   const scenario = Scenario.up({ segmentBytes: 128 * 1024, tailBytes: 64 * 1024 });
   const { cluster } = scenario;
   for (let i = 0; i < 40; i++) scenario.written(2, twenty);
-  scenario.run(20); // It has them all.
+  scenario.run(20); // Let node 1 receive them all.
   cluster.disk(1).faults.freeBytes = 0;
   for (let i = 0; i < 20; i++) scenario.written(2, twenty);
-  cluster.kill(1); // When it comes back it is sent no more than a few messages, until it has written them.
+  cluster.kill(1); // After the restart, it is sent only a few messages until it has written them.
   for (let i = 0; i < 20; i++) scenario.written(2, twenty);
   cluster.start(1);
   scenario.run(1000);
   const { diskFull, lastId, lastIndex } = cluster.node(1).facade.status();
   assert.ok(diskFull && lastId >= allThere && lastIndex < allGone, `${lastId}`);
-  // What a log that lacks its beginning is written in was agreed on without this disk.
+  // The format that supports trimming is agreed on without node 1.
   for (const format of [2, 3]) assert.is(scenario.ordered(2, { format }).kind, 'done');
   return scenario;
 }
 
-/** Of the first message that is kept: node 1 has that one, or nothing of what is left. */
+/** Two trim points. Node 1 has the first retained message with `allThere`, and no retained message with `allGone`. */
 const allThere = 800;
 const allGone = 1500;
 const trim = (scenario: Scenario, firstId: number): void => {
@@ -57,12 +56,12 @@ function assertIsBack(scenario: Scenario, firstId: number): void {
 }
 
 const cases: readonly (readonly [string, number, (scenario: Scenario) => void])[] = [
-  ['when it has all that is left', allThere, () => {}],
-  ['when it has nothing of that: it begins anew', allGone, () => {}],
-  ['under another epoch, though it cannot promise that', allGone, (scenario) => restart(scenario, 3, 'kill')],
+  ['when it has the first retained message', allThere, () => {}],
+  ['when it has no retained message and must reset its log', allGone, () => {}],
+  ['in a new epoch, although it cannot persist the promise', allGone, (scenario) => restart(scenario, 3, 'kill')],
 ];
 for (const [when, firstId, happens] of cases)
-  Full(`makes room by itself ${when}`, () => {
+  Full(`frees space by itself ${when}`, () => {
     const scenario = aNodeBehind();
     happens(scenario);
     scenario.cluster.settleLeader(3);
@@ -70,7 +69,7 @@ for (const [when, firstId, happens] of cases)
     assertIsBack(scenario, firstId);
   });
 
-Full('makes room by itself wherever a power cut comes between', () => {
+Full('frees space by itself despite a power cut at any step', () => {
   for (const step of seeds(9)) {
     const scenario = aNodeBehind();
     trim(scenario, allGone);

@@ -7,9 +7,9 @@ import { Scenario } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
-const Handover = suite('handover');
+const Handover = suite('leadership transfer');
 
-/** Hand-overs come soon. */
+/** Timing that starts leadership transfers early. */
 const timing = { ...defaultTiming, stableMs: 300 };
 
 /** Node 2 leads under load, and node 3 has just come back. */
@@ -23,13 +23,13 @@ function returning(options: ClusterOptions = {}, everyMs = 10): Scenario {
   cluster.start(3);
   return scenario;
 }
-/** Runs until the lead is being handed over. */
+/** Runs until a leadership transfer starts. */
 function untilHandover(scenario: Scenario): void {
   const since = scenario.now;
   const begun = scenario.cluster.runUntil(() => scenario.lines('handover_started', since).length > 0, 10_000);
   assert.ok(begun, scenario.because('no hand-over'));
 }
-/** The same, stopped a millisecond before the lead is handed over: the same seed gives the same run. */
+/** Like `returning`, but stops 1 ms before the transfer starts. A first run with the same seed finds that moment. */
 function beforeHandover(options: ClusterOptions = {}, everyMs = 10): Scenario {
   const first = returning(options, everyMs);
   untilHandover(first);
@@ -44,7 +44,7 @@ function assertAgrees(scenario: Scenario, what: string): void {
   assert.equal(scenario.verdict(), [], what);
 }
 
-Handover('gives the lead to a returning higher node, once, with a write pause far below 200 ms (R17)', () => {
+Handover('moves leadership to a returning higher node once, with a write pause far below 200 ms (R17)', () => {
   const pauses: number[] = [];
   for (const seed of seeds(4)) {
     const scenario = returning({ seed });
@@ -56,7 +56,7 @@ Handover('gives the lead to a returning higher node, once, with a write pause fa
     scenario.settled(2500, [3], 100);
     assert.is(scenario.leaderships(since).length, 1, scenario.because(`seed ${seed}`));
     pauses.push(scenario.longestPauseMs(at));
-    // Nobody's write was refused or left in doubt because of it.
+    // The transfer must not cause any refused write or unknown outcome.
     assert.equal(
       scenario.told.filter(({ answer }) => answer?.kind === 'trouble'),
       [],
@@ -68,10 +68,10 @@ Handover('gives the lead to a returning higher node, once, with a write pause fa
   assert.ok(Math.max(...pauses) < 50, `the drain, a hop and two rounds: ${pauses.map((ms) => ms.toFixed(0))} ms`);
 });
 
-Handover('waits for a higher node that lags, and takes the lead to it only when it is near (R17)', () => {
+Handover('waits until a lagging higher node has nearly caught up (R17)', () => {
   const scenario = returning();
   const { cluster } = scenario;
-  // So slow that it never gets near while others write: 5 writes of 2 kB each 20 ms are 500 kB a second.
+  // The link is too slow for node 3 to catch up: it carries 100 kB/s, and 20 kB every 50 ms is 400 kB/s.
   for (const from of [1, 2]) cluster.network.shape(from, 3, { bytesPerSecond: 100_000 });
   const big = 'x'.repeat(20_000);
   let isOver = false;
@@ -140,7 +140,7 @@ for (const restartMs of [50, 1500]) {
   });
 }
 
-Handover('survives the death of either, or both, in any millisecond of it (R17)', () => {
+Handover('survives the death of either node, or both, at any moment of the transfer (R17)', () => {
   for (let after = 0; after < 6; after++)
     for (const victims of [[2], [3], [2, 3]]) {
       const scenario = returning({ seed: after + 1, timing }, 25);
@@ -154,12 +154,12 @@ Handover('survives the death of either, or both, in any millisecond of it (R17)'
     }
 });
 
-Handover('resumes in its own epoch when the target does not take the lead in time (R17)', () => {
+Handover('resumes in the old epoch when the target does not take over in time (R17)', () => {
   for (const seed of seeds(2)) {
     const scenario = beforeHandover({ seed });
     const { cluster } = scenario;
     const first = scenario.now;
-    // HANDOVER comes only when it is of no use any more: HO is over, and the leader resumed.
+    // HANDOVER arrives only after the transfer has timed out and the leader has resumed.
     cluster.network.strand(2, 3, 360);
     scenario.run(340);
     assert.is(scenario.lines('handover_failed', first).length, 1, scenario.because('it did not fail'));
@@ -171,7 +171,7 @@ Handover('resumes in its own epoch when the target does not take the lead in tim
   }
 });
 
-Handover('asks a target again only after twice the time when it did not take the lead (R17)', () => {
+Handover('waits twice as long before retrying a target that did not take over (R17)', () => {
   const scenario = beforeHandover();
   const { cluster } = scenario;
   const first = scenario.now;
@@ -186,12 +186,12 @@ Handover('asks a target again only after twice the time when it did not take the
   assertAgrees(scenario, 'after a failed hand-over');
 });
 
-Handover('is harmless when its token arrives late: at most one leader more (R17, R18, R12)', () => {
+Handover('tolerates a late HANDOVER, at the cost of at most one extra leader change (R17, R18, R12)', () => {
   for (const seed of seeds(5)) {
     const scenario = beforeHandover({ seed });
     const { cluster } = scenario;
     const since = scenario.now;
-    // Held as long as HO and longer: by then node 2 leads again in its own epoch, or has been replaced.
+    // Delay HANDOVER up to and beyond the transfer timeout. By then node 2 has resumed in its own epoch, or has been replaced.
     cluster.network.strand(2, 3, 100 * seed);
     scenario.run(3000);
     assert.ok(scenario.leaderships(since).length <= 3, scenario.because(`seed ${seed}`));
@@ -200,7 +200,7 @@ Handover('is harmless when its token arrives late: at most one leader more (R17,
   }
 });
 
-Handover('lets nobody take the lead with the token of an older epoch (R17)', () => {
+Handover('does not let a node take over with a transfer token of an older epoch (R17)', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways();
@@ -216,7 +216,7 @@ Handover('lets nobody take the lead with the token of an older epoch (R17)', () 
     });
   prepare(1, 2, { epoch: promised - 65_536, by: 3 });
   prepare(3, 2, { epoch: promised - 65_536, by: 3 });
-  prepare(3, 2, { epoch: promised, by: 3 }); // Its own epoch, but it hands over to nobody.
+  prepare(3, 2, { epoch: promised, by: 3 }); // The epoch is current, but the leader has not started a transfer.
   prepare(1, 2, null);
   for (const id of [1, 3]) assert.is(election(id).getSnapshot().context.ballot.promised, promised, `node ${id}`);
   election(2).send({
@@ -232,7 +232,7 @@ Handover('lets nobody take the lead with the token of an older epoch (R17)', () 
   assert.equal(scenario.verdict(), []);
 });
 
-Handover('hands the lead over when the leader is told to stop, and its clients go on elsewhere (R17b)', () => {
+Handover('happens when the leader shuts down, and its clients continue at other nodes (R17b)', () => {
   for (const seed of seeds(4)) {
     const scenario = Scenario.up({ seed });
     const { cluster } = scenario;
@@ -247,7 +247,7 @@ Handover('hands the lead over when the leader is told to stop, and its clients g
     scenario.run(1000);
     assert.is(cluster.leader, 2);
     assert.ok(scenario.longestPauseMs(at) < 100, scenario.because(`${scenario.longestPauseMs(at)} ms without a write`));
-    // Of those that came by way of the others none was refused or left in doubt.
+    // No write sent through the other nodes was refused or had an unknown outcome.
     const troubled = scenario.told.filter(({ answer, at: node }) => node !== 3 && answer?.kind === 'trouble');
     assert.equal(troubled, [], scenario.because(`seed ${seed}`));
     for (const { answer } of scenario.told.filter(({ at: node, askedAt }) => node === 3 && askedAt > at))
@@ -257,11 +257,11 @@ Handover('hands the lead over when the leader is told to stop, and its clients g
   }
 });
 
-Handover('succeeds also on disks that have been idle and are slow now, by one election (R17b)', () => {
+Handover('needs only one election on disks that were idle and are now slow (R17b)', () => {
   for (const slowFsyncMs of [20, 60, 100]) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
-    scenario.run(10_000); // So long that nobody remembers a write.
+    scenario.run(10_000); // Long enough for the nodes to forget their measured write times.
     for (const id of cluster.voters) cluster.disk(id).faults.slowFsyncMs = slowFsyncMs;
     const at = scenario.now;
     cluster.stop(3);
@@ -274,13 +274,13 @@ Handover('succeeds also on disks that have been idle and are slow now, by one el
 });
 
 Handover(
-  'is not tried again with those who promised the one that failed: the leader renews, then leaves (R17b, R18)',
+  'renews the epoch before retrying if a failed transfer left higher promises (R17b, R18)',
   () => {
     for (const seed of seeds(4)) {
       const scenario = Scenario.up({ seed });
       const { cluster } = scenario;
       scenario.run(10_000);
-      // Its promise takes longer than the leader waits.
+      // Node 2 needs longer to persist its promise than the leader waits.
       cluster.disk(2).faults.slowFsyncMs = 200;
       const at = scenario.now;
       cluster.stop(3);
@@ -295,7 +295,7 @@ Handover(
   },
 );
 
-Handover('lets a follower leave at once, without a leader change (R17b)', () => {
+Handover('is not needed when a follower shuts down, which is immediate (R17b)', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(10);
@@ -311,12 +311,12 @@ Handover('lets a follower leave at once, without a leader change (R17b)', () => 
   assertAgrees(scenario, 'after node 1 left');
 });
 
-Handover('lets a follower leave only when it knows what became of the writes that it has forwarded', () => {
+Handover("delays a follower's shutdown until it knows the outcome of its forwarded writes", () => {
   for (const seed of seeds(10)) {
     const scenario = Scenario.up({ seed });
     const { cluster } = scenario;
     const told = Array.from({ length: 20 }, () => scenario.write(1));
-    scenario.run(seed / 10); // Some are on their way, others not yet sent.
+    scenario.run(seed / 10); // Some writes are in flight, and others have not been sent yet.
     const leaving = cluster.node(1);
     void leaving.stop();
     assert.ok(cluster.runUntil(() => !leaving.facade.status().serving, 5000));
@@ -326,7 +326,7 @@ Handover('lets a follower leave only when it knows what became of the writes tha
 });
 
 Handover(
-  'lets all nodes leave at once, in any order, within four seconds, and nothing acknowledged is lost (R17b)',
+  'lets all nodes shut down together in any order, within four seconds and without data loss (R17b)',
   () => {
     for (const order of [
       [1, 2, 3],
@@ -355,7 +355,7 @@ Handover(
   },
 );
 
-Handover('restarts one node after the other, the leader too, without a write in doubt (R17b)', () => {
+Handover('allows a rolling restart, including the leader, without unknown outcomes (R17b)', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(20);

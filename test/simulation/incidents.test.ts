@@ -1,4 +1,4 @@
-/** Outages of three simulated nodes, as their diaries tell them: to the heartbeat, and never falsely while they last. */
+/** Tests the incident history of three simulated nodes. It must be accurate to a heartbeat, and never wrong during an outage. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLines } from '../../actors/ports.ts';
@@ -11,7 +11,7 @@ import type { LogLine } from '../support/simulatedCluster.ts';
 
 const Incidents = suite('incidents of a simulated cluster');
 
-/** So much later anybody can know that a leader is silent. */
+/** How long it takes until a silent leader can be detected. */
 const noticedMs = 350;
 const heartbeatMs = 50;
 
@@ -34,7 +34,7 @@ class Town {
   readonly #diaries = new Map<NodeId, Diary>();
   readonly #papers = new Map<NodeId, Paper>();
   readonly #lines = new Map<NodeId, LogLines>();
-  /** What was said while it lasted. */
+  /** The intermediate reports, made while the scenario was running. */
   readonly #said: Judgement[] = [];
   #at = 1;
   readonly begunAt: number;
@@ -61,7 +61,7 @@ class Town {
     this.#lines.set(id, diary.listening({ write: () => {} }));
   }
 
-  /** Somebody asks all the time; `heard`: whose diaries can be had. */
+  /** Runs the cluster and makes a report at every heartbeat. `heard` lists the nodes whose history is reachable. */
   run(ms: number, ...heard: readonly NodeId[]): void {
     for (let left = ms; left > 0; left -= heartbeatMs) {
       this.scenario.run(Math.min(left, heartbeatMs));
@@ -93,7 +93,7 @@ class Town {
     return judge(nodes, from, Math.max(from, this.now - noticedMs));
   }
 
-  /** Moments of which somebody said something else than all say in the end; at the edges a heartbeat is nothing. */
+  /** Lists the moments for which an intermediate report contradicts the final one, with a tolerance of one heartbeat. */
   falseSayings(): readonly string[] {
     const truth = this.judge(1, 2, 3);
     const leaderAt = ({ leaders }: Judgement, at: number): NodeId | null | undefined =>
@@ -115,7 +115,7 @@ function vacancyIn({ incidents }: Judgement): Extract<Incident, { kind: 'no_lead
   return vacancy;
 }
 
-Incidents('a leader that stands still leads no more, and says afterwards why', () => {
+Incidents('a paused leader loses leadership, and reports the cause afterwards', () => {
   const town = new Town();
   const at = town.now;
   town.freeze(3, 2000, 1, 2);
@@ -132,7 +132,7 @@ Incidents('a leader that stands still leads no more, and says afterwards why', (
   assert.equal(town.falseSayings(), []);
 });
 
-Incidents('a leader that dies says so when it is back', () => {
+Incidents('a leader that died reports that after its restart', () => {
   const town = new Town();
   const at = town.now;
   town.scenario.cluster.kill(3);
@@ -149,7 +149,7 @@ Incidents('a leader that dies says so when it is back', () => {
   assert.equal(town.falseSayings(), []);
 });
 
-Incidents('a leader that is cut off from both leads no more; from one it goes on', () => {
+Incidents('a leader survives losing one follower, but not both', () => {
   const town = new Town();
   const { cluster } = town.scenario;
   cluster.network.cut(3, 1);
@@ -181,7 +181,7 @@ Incidents('a leader that is cut off from both leads no more; from one it goes on
   assert.equal(town.falseSayings(), []);
 });
 
-Incidents('a stop hands the lead over, and is named', () => {
+Incidents('a shutdown transfers leadership, and shows as a short gap', () => {
   const town = new Town();
   const { cluster } = town.scenario;
   town.run(2000, 1, 2, 3);

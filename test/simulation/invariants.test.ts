@@ -1,4 +1,4 @@
-/** Each invariant is broken on purpose once, by a forged sequence of events, to see that it is reported. */
+/** Violates each invariant on purpose with a forged sequence of events, to check that the violation is reported. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Configuration, formedWith } from '../../actors/protocol/configuration.ts';
@@ -13,7 +13,7 @@ const second = epochOf(2, 2);
 const later = epochOf(3, 3);
 const durable = (epoch: Epoch) => (): Epoch => epoch;
 
-/** A batch of one message behind the one with the index before it. */
+/** A batch of one message that follows the entry at `index - 1`. */
 const batch = (index: number, epoch: Epoch = first, more: Partial<Written> = {}): Written => ({
   previousIndex: index - 1,
   previousEpoch: index === 1 ? 0 : epoch,
@@ -59,10 +59,10 @@ type Forgery = readonly [what: string, forge: (judge: Invariants) => void];
 
 const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> = {
   I1: [
-    ['a node campaigns in an epoch of another', (judge) => judge.spoke(1, 'prepare', later, durable(later))],
-    ['a node leads in an epoch of another', (judge) => judge.established(1, later)],
+    ["a node campaigns in another node's epoch", (judge) => judge.spoke(1, 'prepare', later, durable(later))],
+    ["a node leads in another node's epoch", (judge) => judge.established(1, later)],
     [
-      'an epoch is used again after a crash',
+      'an epoch is reused after a crash',
       (judge) => {
         judge.began(3);
         judge.spoke(3, 'prepare', first, durable(first));
@@ -70,17 +70,17 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
     ],
   ],
   I2: [
-    ['two batches of one index and epoch differ', (judge) => judge.wrote(1, batch(2, first, { crc: 1 }))],
+    ['two batches with the same index and epoch differ', (judge) => judge.wrote(1, batch(2, first, { crc: 1 }))],
     ['one batch has two predecessors', (judge) => judge.wrote(1, batch(2, first, { previousEpoch: 5 }))],
     [
-      'a batch stands behind the middle of another',
+      'a batch does not start where the previous one ends',
       (judge) => judge.wrote(1, batch(4, second, { previousEpoch: first })),
     ],
-    ['an older epoch stands behind a newer', (judge) => judge.wrote(1, batch(3, 7, { previousEpoch: first }))],
+    ['an older epoch follows a newer one', (judge) => judge.wrote(1, batch(3, 7, { previousEpoch: first }))],
   ],
   I3: [
     [
-      'a node without what is committed leads',
+      'a leader lacks a committed entry',
       (judge) => {
         judge.wrote(2, batch(2, second, { previousEpoch: first }));
         judge.established(2, second);
@@ -96,7 +96,7 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
       },
     ],
     [
-      'the first commit of all leaves a gap',
+      'the first commit after a start leaves a gap',
       (judge) => {
         judge.began(1);
         judge.committed(1, [batch(9)]);
@@ -105,14 +105,14 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
   ],
   I5: [
     [
-      'a leader commits what only its own platter holds',
+      'a leader commits an entry that is only on its own disk',
       (judge) => {
         judge.wrote(3, batch(3));
         judge.committed(3, [batch(3)]);
       },
     ],
     [
-      'another batch of that index does not count',
+      'a different batch at the same index is counted as a replica',
       (judge) => {
         judge.wrote(3, batch(3));
         for (const id of [1, 2]) judge.wrote(id, batch(3, second, { previousEpoch: first }));
@@ -120,10 +120,10 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
       },
     ],
   ],
-  I6: [['a node acknowledges before its disk', (judge) => judge.acknowledged(1, 3)]],
+  I6: [['a node acknowledges an entry before it is durable', (judge) => judge.acknowledged(1, 3)]],
   I7: [
     [
-      'an acknowledgement below a promise, after a restart',
+      'a restarted node acknowledges an epoch below its promise',
       (judge) => {
         judge.spoke(1, 'promise', second, durable(second));
         judge.began(1);
@@ -131,18 +131,18 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
       },
     ],
     [
-      'an old leader goes on',
+      'an old leader keeps appending after a higher promise',
       (judge) => {
         judge.spoke(3, 'promise', second, durable(second));
         judge.spoke(3, 'append', first, durable(second));
       },
     ],
   ],
-  I8: [['a promise is told before both slots hold it', (judge) => judge.spoke(1, 'promise', second, durable(first))]],
+  I8: [['a promise is sent before both slots hold it', (judge) => judge.spoke(1, 'promise', second, durable(first))]],
   I9: [
-    ['the commit goes back', (judge) => judge.committed(1, [batch(2)])],
+    ['the commit index moves backwards', (judge) => judge.committed(1, [batch(2)])],
     [
-      'the commit skips',
+      'the commit skips an entry',
       (judge) => {
         for (const id of three) judge.wrote(id, batch(3));
         for (const id of three) judge.wrote(id, batch(4));
@@ -151,7 +151,7 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
       },
     ],
     [
-      'a follower commits what its platter has not',
+      'a follower commits an entry that is not on its disk',
       (judge) => {
         for (const id of [2, 3]) judge.wrote(id, batch(3));
         judge.committed(3, [batch(3)]);
@@ -160,9 +160,9 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
     ],
   ],
   I10: [
-    ['a time stands still in a log', (judge) => judge.wrote(1, batch(3, first, { baseLamport: 20 }))],
+    ['the Lamport time does not increase along a log', (judge) => judge.wrote(1, batch(3, first, { baseLamport: 20 }))],
     [
-      'a time stands still among what is committed',
+      'the Lamport time does not increase along the committed entries',
       (judge) => {
         for (const id of three) judge.wrote(id, batch(3));
         judge.committed(3, [batch(3, first, { baseLamport: 20 })]);
@@ -170,9 +170,9 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
     ],
   ],
   I11: [
-    ['an id is left out', (judge) => judge.wrote(1, batch(3, first, { firstId: 4, nextId: 5 }))],
+    ['an id is skipped', (judge) => judge.wrote(1, batch(3, first, { firstId: 4, nextId: 5 }))],
     [
-      'an id is given twice',
+      'an id is assigned twice',
       (judge) => {
         for (const id of three) judge.wrote(id, batch(3));
         judge.committed(3, [batch(3, first, { firstId: 2 })]);
@@ -180,7 +180,7 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
     ],
   ],
   I12: [['a call is answered twice', (judge) => judge.answered('a write', 2)]],
-  I13: [['a write is done before it is committed', (judge) => judge.toldDone('a write', 3)]],
+  I13: [['a write is acknowledged before it is committed', (judge) => judge.toldDone('a write', 3)]],
   I14: [
     [
       'a wiped node campaigns',
@@ -191,12 +191,12 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
       },
     ],
   ],
-  I15: [['a node ends for no reason', (judge) => judge.failed(1, 'an invariant', false)]],
-  I23: [['a log begins behind what is agreed', (judge) => judge.beganBehind(1, 1)]],
-  I24: [['a file goes that is needed', (judge) => judge.removed(1, 'segment-0000000001', true)]],
+  I15: [['a node exits unexpectedly', (judge) => judge.failed(1, 'an invariant', false)]],
+  I23: [['a log starts after the agreed trim point', (judge) => judge.beganBehind(1, 1)]],
+  I24: [['a file that is still needed is deleted', (judge) => judge.removed(1, 'segment-0000000001', true)]],
   I25: [
     [
-      'young messages go, and nobody has asked for it',
+      'retention removes messages that are too recent',
       (judge) => {
         const keep = { bytes: 0, seconds: 100 };
         for (const [index, begin] of [
@@ -213,10 +213,10 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
   ],
 };
 
-/** What a run looks for by itself, at its beginning and when all is healed: bugs show that it finds them (bugs/table.ts). */
+/** The liveness invariants, which a run checks itself at its start and after healing. Seeded bugs cover them (bugs/table.ts). */
 const ofTheRun: readonly InvariantNumber[] = ['I16', 'I17', 'I18', 'I19', 'I20', 'I21', 'I22'];
 
-Forged('say nothing of a healthy run', () => {
+Forged('report nothing for a healthy run', () => {
   assert.equal(healthy().broken, []);
 });
 
@@ -231,7 +231,7 @@ for (const [invariant, cases] of Object.entries(forgeries))
       );
     });
 
-Forged('excuse what a fault took from a platter, and what a fault ended', () => {
+Forged('tolerate data loss and exits that an injected fault caused', () => {
   const judge = healthy();
   judge.logLost(1);
   judge.began(1);
@@ -240,7 +240,7 @@ Forged('excuse what a fault took from a platter, and what a fault ended', () => 
   assert.equal(judge.broken, []);
 });
 
-Forged('allow that what nobody committed is replaced', () => {
+Forged('allow uncommitted entries to be overwritten', () => {
   const judge = healthy();
   judge.wrote(3, batch(3));
   judge.spoke(2, 'prepare', second, durable(second));
@@ -250,7 +250,7 @@ Forged('allow that what nobody committed is replaced', () => {
   assert.equal(judge.broken, []);
 });
 
-Forged('are all broken here or by a bug that the simulator finds', () => {
+Forged('are each violated here or by a seeded bug', () => {
   assert.equal(Object.keys(forgeries).concat(ofTheRun).sort(), Object.keys(invariants).sort());
   for (const invariant of ofTheRun)
     assert.ok(

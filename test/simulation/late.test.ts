@@ -6,7 +6,7 @@ import { defaultTiming } from '../../actors/protocol/timing.ts';
 import { Scenario, type Told } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 
-/** What comes too late or too early: frames of the past, answers of another life, reads before the barrier. */
+/** Tests what arrives too late or too early: old frames, responses from an earlier incarnation, reads before the barrier. */
 const Late = suite('late and early');
 
 const calm = { ...defaultTiming, stableMs: 60_000 };
@@ -20,7 +20,7 @@ const roleOf = ({ cluster }: Scenario, id: NodeId): string => cluster.node(id).f
 const logEnd = ({ cluster }: Scenario, id: NodeId): number =>
   cluster.node(id).root.system.get('pipeline').getSnapshot().context.core.log.last.index;
 
-Late('a delayed older APPEND of the same epoch cuts nothing that was acknowledged (R7)', () => {
+Late('a delayed APPEND of the same epoch does not truncate acknowledged entries (R7)', () => {
   for (let replayed = 0; replayed < 3; replayed++) {
     const recorded: { readonly type: string }[] = [];
     const scenario = Scenario.up({
@@ -36,7 +36,7 @@ Late('a delayed older APPEND of the same epoch cuts nothing that was acknowledge
     });
     const { cluster } = scenario;
     cluster.network.isolate(2);
-    // Nodes 3 and 1 commit one after the other. Of the last ones node 1 does not hear that they are committed.
+    // Nodes 3 and 1 commit the writes one by one. Node 1 does not learn that the last ones are committed.
     const told = [0, 1, 2, 3].map((i) => {
       if (i === 1) cluster.network.shape(3, 1, { latencyMs: 20 });
       const one = scenario.write(3, { timeoutMs: 60_000 });
@@ -49,7 +49,7 @@ Late('a delayed older APPEND of the same epoch cuts nothing that was acknowledge
     cluster.node(1).root.system.get('pipeline').send(recorded[replayed]);
     scenario.run(20);
     assert.is(logEnd(scenario, 1), end, 'it was cut');
-    // Whoever leads next has nothing but node 1's log.
+    // The next leader can get these writes only from node 1's log.
     cluster.crash(3);
     cluster.network.heal();
     assert.is(cluster.settleLeader(2, 10_000), 2, scenario.because(`append ${replayed}`));
@@ -60,14 +60,14 @@ Late('a delayed older APPEND of the same epoch cuts nothing that was acknowledge
   }
 });
 
-Late('what a follower acknowledged in an earlier life does not count in this one (R9)', () => {
+Late("a follower's acknowledgements from before its restart do not count (R9)", () => {
   for (const seed of seeds(3)) {
     const scenario = Scenario.up({ voters: [1, 2, 3, 4, 5], timing: calm, memory: true, seed });
     const { cluster } = scenario;
     const { network } = cluster;
     for (let i = 0; i < 5; i++) assert.is(scenario.written(5).kind, 'done');
     scenario.run(100);
-    // Only node 1 gets it, and loses it with its memory.
+    // Only node 1 receives the write. Its log is in memory, so the restart loses it.
     for (const id of [2, 3, 4]) network.cut(5, id, { oneWay: true });
     const told = scenario.write(5, { timeoutMs: 60_000 });
     scenario.run(10);
@@ -78,7 +78,7 @@ Late('what a follower acknowledged in an earlier life does not count in this one
     const at = scenario.now;
     const isBack = (): boolean => scenario.lines('peer_connected', at).some(({ node }) => node === 5);
     assert.ok(cluster.runUntil(isBack, 300), scenario.because('node 1 is not back'));
-    // Node 2 gets it: that makes two of five; the third is node 1 only when it has learned all anew, and healed.
+    // Node 2 receives it, which makes two of five. Node 1 counts as the third only after it has recovered the whole log.
     network.heal(5, 2);
     assert.ok(cluster.runUntil(isDone(told), 400), scenario.because('not committed'));
     assert.is(scenario.lines('log_healed', at).length, 1, scenario.because('committed with a copy that is gone'));
@@ -94,14 +94,14 @@ Late('a new leader answers no linearizable read before its barrier is committed 
     const scenario = Scenario.up({ timing: calm, seed, latencyMs: 2 });
     const { cluster } = scenario;
     for (let i = 0; i < 3; i++) assert.is(scenario.written(3).kind, 'done');
-    // Acknowledged this very moment; that it is committed nobody but node 3 knows, and nobody hears of it. Its disk
-    // is the last one: else the others would know first (R8a).
+    // The write has just been acknowledged. Only node 3 knows that it is committed, and it is isolated before it can say so.
+    // Its disk must be the slowest, or the followers would learn of the commit first (R8a).
     cluster.disk(3).faults.slowFsyncMs = 20;
     const told = scenario.write(3);
     assert.ok(cluster.runUntil(isDone(told), 1000));
     cluster.network.isolate(3);
     const newest = doneOf(told.answer).firstId;
-    // The barrier takes long on node 2's disk, much longer than a round to node 1.
+    // Writing the barrier to node 2's disk takes much longer than a round trip to node 1.
     const isPrepared = (): boolean => {
       const { value, context } = cluster.node(2).root.system.get('election').getSnapshot();
       return value === 'candidate' && context.ballot.durable === context.ballot.promised;
@@ -114,7 +114,7 @@ Late('a new leader answers no linearizable read before its barrier is committed 
     );
     assert.ok(cluster.node(2).facade.status().lastId < newest, 'it knows already that this is committed');
     const answers: (ReadPoint | Trouble)[] = [];
-    // At the leader itself, and by way of the follower as soon as that knows whom to ask.
+    // Read at the leader, and through the follower as soon as it knows the new leader.
     for (const at of [2, 1])
       for (const laterMs of [0, 5, 30, 100])
         cluster.clock.setTimeout(
@@ -131,14 +131,14 @@ Late('a new leader answers no linearizable read before its barrier is committed 
   }
 });
 
-Late('answers that were sent before a read was asked confirm nothing (§6: rounds)', () => {
+Late('responses sent before a read arrived do not confirm its read index (§6)', () => {
   for (const untilMs of [440, 460, 480]) {
     const scenario = Scenario.up({ timing: calm, seed: untilMs });
     const { cluster } = scenario;
     const { network } = cluster;
     for (let i = 0; i < 3; i++) assert.is(scenario.read(3, { linearizable: true }).kind, 'ready');
     const t0 = scenario.now;
-    // Nobody hears node 3; what the others sent while they still followed it comes after they have another leader.
+    // Node 3's frames are blocked. What the others sent while they still followed it arrives after they have a new leader.
     for (const id of [1, 2]) {
       network.strand(id, 3, untilMs);
       network.cut(3, id, { oneWay: true });
@@ -151,7 +151,7 @@ Late('answers that were sent before a read was asked confirm nothing (§6: round
     cluster.readPoint(3, { linearizable: true, timeoutMs: 900 }, (given) => {
       answer = given;
     });
-    // A leader hears in the confirmations of its own rounds alone that it still leads.
+    // Only responses to a round that started after the read can confirm that node 3 still leads.
     cluster.runUntil(() => answer !== null, 2000);
     const got = answer as ReadPoint | Trouble | null;
     assert.is(got?.kind, 'trouble', scenario.because(`${untilMs} ms: ${JSON.stringify(got)}`));
@@ -161,14 +161,14 @@ Late('answers that were sent before a read was asked confirm nothing (§6: round
   }
 });
 
-Late('a key that the dead leader had appended is known to the next one before that is committed (§8)', () => {
+Late('a new leader deduplicates a key that the dead leader appended but did not commit (§8)', () => {
   for (const seed of seeds(4)) {
     const scenario = Scenario.up({ timing: calm, seed });
     const { cluster } = scenario;
     const { network } = cluster;
     const more = { key: { key: 'k', bodyHash: Buffer.alloc(16, 1) }, timeoutMs: 20_000 };
     for (let i = 0; i < 3; i++) assert.is(scenario.written(2).kind, 'done');
-    // It reaches node 2 alone, whose answer is lost, and node 3 dies.
+    // The write reaches only node 2, whose acknowledgement is lost. Then node 3 dies.
     network.cut(3, 1);
     network.cut(2, 3, { oneWay: true });
     const first = scenario.writeText(3, ['keyed'], more);
@@ -176,13 +176,13 @@ Late('a key that the dead leader had appended is known to the next one before th
     assert.is(first.answer, null);
     cluster.crash(3);
     network.heal();
-    // Its client asks the others, which miss the leader by now: the next one gets the tries before its barrier is committed.
+    // The client retries at the other nodes, which have no leader now. The next one gets the retries before its barrier commits.
     const at = scenario.now;
     const isMissed = (): boolean => scenario.lines('leader_lost', at).some(({ node }) => node === 2);
     assert.ok(cluster.runUntil(isMissed, 2000));
     const again = [2, 1, 2].map((id) => scenario.writeText(id, ['keyed'], more));
     assert.ok(cluster.runUntil(() => roleOf(scenario, 2) === 'establishing', 5000));
-    cluster.disk(1).faults.slowFsyncMs = 60; // The barrier is not committed for a while.
+    cluster.disk(1).faults.slowFsyncMs = 60; // Delay the commit of the barrier.
     scenario.run(40);
     assert.is(roleOf(scenario, 2), 'establishing');
     cluster.disk(1).faults.slowFsyncMs = 0;

@@ -6,10 +6,10 @@ import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, serves, three, troubleOf } from '../support/scenes.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 
-/** Logs that are kept in memory: a restart is the loss of one (--memory, R-D3). */
+/** Tests logs that are kept in memory, so that a restart loses the node's log (--memory, R-D3). */
 const Memory = suite('memory');
 
-Memory('learns its log anew when it was kept in memory: one node after the other (--memory, R-D3)', () => {
+Memory('recovers each log from the peers in a rolling restart (--memory, R-D3)', () => {
   const scenario = busyDisks({ memory: true });
   const { cluster } = scenario;
   const log = cluster.node(1).facade.logId();
@@ -28,7 +28,7 @@ Memory('learns its log anew when it was kept in memory: one node after the other
   assert.ok(cluster.messages(2).length > 100);
 });
 
-Memory('loses nothing with two of three logs in memory gone, and stands still (--memory, R-D3)', () => {
+Memory('stalls but loses nothing when two of three logs are lost (--memory, R-D3)', () => {
   const scenario = busyDisks({ memory: true });
   const { cluster } = scenario;
   scenario.stopWriting();
@@ -40,7 +40,7 @@ Memory('loses nothing with two of three logs in memory gone, and stands still (-
   assert.is(cluster.messages(3).length, scenario.done().length);
 });
 
-Memory('starts afresh, and says so, when all logs in memory are gone (--memory)', () => {
+Memory('starts a new log, and logs that, when all logs are lost (--memory)', () => {
   for (const seed of seeds(6)) {
     const dice = new SeededDice(`memory ${seed}`);
     const scenario = busyDisks({ memory: true, seed });
@@ -67,7 +67,7 @@ Memory('starts afresh, and says so, when all logs in memory are gone (--memory)'
   }
 });
 
-/** All are killed and start again at about the same time, with nothing in memory. */
+/** Kills all nodes and restarts them at about the same time, with empty logs. */
 function restartAll(scenario: Scenario): void {
   const { cluster } = scenario;
   scenario.stopWriting();
@@ -84,13 +84,13 @@ function assertBeginsAnew(scenario: Scenario, what: string): void {
   assert.is(scenario.written(1).kind, 'done', what);
 }
 
-Memory('comes back from a restart of all although connections break at any moment of it', () => {
+Memory('recovers from a restart of all nodes although connections break at any moment', () => {
   for (const at of someOf(Array.from({ length: 60 }, (_, i) => 2 * i))) {
     const scenario = Scenario.up({ memory: true, seed: at });
     const { cluster } = scenario;
     restartAll(scenario);
     scenario.run(at);
-    // Two of three links, or all, once or several times.
+    // Reset two or all three links, up to three times.
     const dice = new SeededDice(`resets ${at}`);
     for (let i = 1 + dice.int(3); i > 0; i--) {
       const pairs = dice.shuffle([
@@ -105,14 +105,14 @@ Memory('comes back from a restart of all although connections break at any momen
   }
 });
 
-Memory('comes back from a restart of all although one of them knew it long before the others', () => {
+Memory('recovers from a restart of all nodes although one detects it long before the others', () => {
   for (const early of three)
     for (const afterMs of someOf([60, 200, 1000, 5000])) {
       const [a, b] = three.filter((id) => id !== early) as [NodeId, NodeId];
       const scenario = Scenario.up({ memory: true, seed: early });
       const { cluster } = scenario;
       const since = scenario.now;
-      // The other two do not meet, so that one alone has heard of everybody's loss; then its connections break.
+      // The other two cannot connect, so only one node learns that all logs are lost. Then its connections break.
       cluster.network.cut(a, b);
       restartAll(scenario);
       scenario.run(afterMs);
@@ -125,7 +125,7 @@ Memory('comes back from a restart of all although one of them knew it long befor
     }
 });
 
-Memory('forgets nothing that was written after a restart of all when one of them restarts again (R-D3)', () => {
+Memory('keeps writes made after a restart of all nodes when one node restarts again (R-D3)', () => {
   for (const again of three) {
     const scenario = Scenario.up({ memory: true, seed: again });
     const { cluster } = scenario;
@@ -133,7 +133,7 @@ Memory('forgets nothing that was written after a restart of all when one of them
     assertBeginsAnew(scenario, 'all were restarted');
     const third = again === 1 ? 2 : 1;
     const kept = three.find((id) => id !== again && id !== third) as NodeId;
-    // Written with the one that goes; the third one has not got it.
+    // The write is committed with the node that will restart. The third node does not receive it.
     cluster.network.isolate(third);
     assert.ok(cluster.runUntil(() => cluster.leader !== null && cluster.leader !== third, 10_000));
     scenario.run(1000);
@@ -144,7 +144,7 @@ Memory('forgets nothing that was written after a restart of all when one of them
     scenario.run(20);
     cluster.network.heal();
     cluster.network.isolate(kept);
-    // Node `again` has lost it, and the third one never had it: together they must not begin anew.
+    // Node `again` has lost the write and the third node never had it. The two must not start a new log together.
     scenario.run(5000);
     assert.ok(cluster.leader === null || cluster.leader === kept, scenario.because(`node ${again}`));
     cluster.network.heal();

@@ -1,4 +1,4 @@
-/** Three simulated nodes, and people who look at one of them. */
+/** Tests what dashboard viewers see when they watch one of three simulated nodes. */
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -18,7 +18,7 @@ import type { ClusterOptions } from '../support/simulatedCluster.ts';
 const basic: Wanted = { trace: false, actors: false, oneOf: 1 };
 const everything: Wanted = { trace: true, actors: true, oneOf: 1 };
 
-/** Somebody at one node's page, who forgets nothing. */
+/** A viewer of one node's dashboard that records every update. */
 class Person {
   readonly seen: (readonly SeenView[])[] = [];
   readonly watching: ReturnType<NodeFacade['watch']>;
@@ -26,7 +26,7 @@ class Person {
   constructor(scenario: Scenario, at: NodeId, wanted: Wanted) {
     this.watching = scenario.cluster.node(at).facade.watch(wanted, (views) => this.seen.push(views));
   }
-  /** Each view once, in order. */
+  /** Returns the distinct views of a node, in order. */
   viewsOf(node: NodeId): NodeView[] {
     const views = this.seen.flat().map(({ view }) => view);
     return [...new Set(views)].filter((view) => view.node === node);
@@ -42,7 +42,7 @@ class Person {
   }
 }
 
-/** Frames about looking, by sender, kind and time. */
+/** Records the time, sender and kind of all WATCH and VIEW frames. */
 class Ear {
   readonly frames: { readonly at: number; readonly from: NodeId; readonly kind: string }[] = [];
   readonly options: ClusterOptions;
@@ -69,7 +69,7 @@ function aTown(): { scenario: Scenario; ear: Ear } {
 const observerOf = (scenario: Scenario, id: NodeId): Observer =>
   scenario.cluster.node(id).root.system.get('observer')?.getSnapshot().context;
 
-/** What happens in a drawing of docs/how-it-works.md, in its order. */
+/** Returns the sequence of events in a diagram of docs/how-it-works.md. */
 function drawnInDocs(heading: string): readonly string[] {
   const page = readFileSync(new URL('../../../docs/how-it-works.md', import.meta.url), 'utf8');
   const [, drawing = ''] = page.slice(page.indexOf(`### ${heading}`)).split('```');
@@ -126,7 +126,7 @@ Observation('one page shows all nodes, each as it sees itself', () => {
   assert.equal(scenario.verdict(), []);
 });
 
-Observation('a failover shows as a story, and in the trace with both ends of its frames', () => {
+Observation('a failover appears in the events, and in the trace with both ends of each frame', () => {
   const { scenario } = aTown();
   const person = new Person(scenario, 1, { ...everything, oneOf: 1 });
   scenario.run(1500);
@@ -173,7 +173,7 @@ Observation('a failover shows as a story, and in the trace with both ends of its
   ] as const) {
     const received = new Map(ends(to, 'receive', from).map((event) => [event.frame, event]));
     const sent = ends(from, 'send', to);
-    // The last ones may be on their way into a view.
+    // The last few may not have reached a view yet.
     for (const event of sent.slice(0, -3)) {
       const end = received.get(event.frame);
       assert.ok(end, `${event.frame} ${event.what} has no other end`);
@@ -191,7 +191,7 @@ Observation('a failover shows as a story, and in the trace with both ends of its
 });
 
 Observation(
-  'a follower commits before the leader has heard of it: drawn above it, with the reason, and no fault (R8a)',
+  'a follower that commits before the leader is drawn above it, with the reason, and not as a violation (R8a)',
   () => {
     const { scenario } = aTown();
     for (const [peer, latencyMs] of [
@@ -237,7 +237,7 @@ Observation(
   },
 );
 
-Observation('a dead peer stays as it was seen last, older and older; back again it is shown anew', () => {
+Observation('a dead peer keeps its last view, which ages, until it restarts', () => {
   const { scenario } = aTown();
   const person = new Person(scenario, 1, basic);
   scenario.run(1500);
@@ -252,7 +252,7 @@ Observation('a dead peer stays as it was seen last, older and older; back again 
   assert.ok(back && back.ageMs < 250 && back.view.boot > dead.view.boot);
 });
 
-Observation('who stops looking stops all traffic within three seconds, and leaves nothing behind', () => {
+Observation('all traffic stops within three seconds after the last viewer leaves, and no state remains', () => {
   const { scenario, ear } = aTown();
   assert.equal(ear.frames, []);
   const person = new Person(scenario, 1, everything);
@@ -271,7 +271,7 @@ Observation('who stops looking stops all traffic within three seconds, and leave
   for (const id of [1, 2, 3]) assert.not(observerOf(scenario, id).isWatched);
 });
 
-Observation('nobody who looks changes what the nodes do', () => {
+Observation('watching does not change what the nodes do', () => {
   const run = (looks: boolean): string => {
     const { scenario } = aTown();
     if (looks) new Person(scenario, 1, everything);
@@ -283,12 +283,12 @@ Observation('nobody who looks changes what the nodes do', () => {
     });
     return JSON.stringify([times, scenario.cluster.messages(1)]);
   };
-  // Their frames share the line with the others', so a simulated delay falls elsewhere: what was agreed is the same.
+  // WATCH and VIEW frames share the links and shift the simulated delays, so compare only the leader and the epoch.
   const agreed = (text: string) => JSON.parse(text)[0].map(([leader, epoch]: number[]) => [leader, epoch]);
   assert.equal(agreed(run(true)), agreed(run(false)));
 });
 
-Observation('a peer that floods, or talks nonsense, harms nothing', () => {
+Observation('a peer that floods a node with invalid views does no harm', () => {
   const { scenario } = aTown();
   const { cluster } = scenario;
   const person = new Person(scenario, 1, everything);
@@ -329,7 +329,7 @@ Observation('a peer that sends a malformed WATCH or VIEW loses its connection, a
   assert.equal(scenario.verdict(), []);
 });
 
-Observation('a node that still reads its log is shown already', () => {
+Observation('a node is already shown while it is still reading its log', () => {
   const scenario = new Scenario();
   const { cluster } = scenario;
   cluster.start();
@@ -346,7 +346,7 @@ Observation('a node that still reads its log is shown already', () => {
   );
 });
 
-Observation('nodes that nobody looks at neither ask nor answer', () => {
+Observation('nodes without viewers send no WATCH or VIEW frames', () => {
   const { scenario, ear } = aTown();
   scenario.writeAlways(50);
   scenario.run(3000);

@@ -6,8 +6,8 @@ import { Scenario } from '../support/scenario.ts';
 import { someOf } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
-/** Links that are long, thin, or both: data in front of a heartbeat must not look like death (PROTOCOL §3, §5). */
-const Oceans = suite('oceans');
+/** Tests slow and high-latency links. Data queued ahead of a heartbeat must not make a peer look dead (PROTOCOL §3, §5). */
+const Oceans = suite('slow and distant links');
 
 const pairs = [
   [1, 2, 100],
@@ -16,7 +16,7 @@ const pairs = [
 ] as const;
 const calm = { ...defaultTiming, stableMs: 60_000 };
 const KiB = 1024;
-/** The production's ratio of what stays in memory to what was missed is the same: megabytes here, hundreds there. */
+/** Scaled down from hundreds of megabytes to a few, with the same ratio of in-memory tail to missed data as in production. */
 const small: ClusterOptions = { segmentBytes: 1024 * KiB, tailBytes: 256 * KiB };
 
 function shape(scenario: Scenario, a: NodeId, b: NodeId, megabits: number, latencyMs?: number): void {
@@ -29,14 +29,14 @@ function shape(scenario: Scenario, a: NodeId, b: NodeId, megabits: number, laten
       ...(latencyMs !== undefined && { latencyMs, jitterMs: latencyMs / 20 }),
     });
 }
-/** Three regions, 100, 180 and 250 ms apart there and back. */
+/** Three regions with round trips of 100, 180 and 250 ms. */
 function regions(megabits: number, options: ClusterOptions = {}): Scenario {
   const scenario = Scenario.up({ ...small, ...options });
   for (const [a, b, rttMs] of pairs) shape(scenario, a, b, megabits, rttMs / 2);
-  scenario.run(4000); // Time to measure how far the others are.
+  scenario.run(4000); // Give the nodes time to measure the round trips.
   return scenario;
 }
-/** One client's batch: nothing splits it. */
+/** Writes one large batch, which is never split. */
 function writeBig(scenario: Scenario, at: NodeId, bytes: number) {
   const texts = Array.from({ length: Math.ceil(bytes / 32_000) }, (_, i) =>
     `${scenario.told.length} ${i} `.padEnd(32_000, 'x'),
@@ -61,7 +61,7 @@ function catchesUp(scenario: Scenario, id: NodeId, leader: NodeId, ms: number): 
   );
   return scenario.now - since;
 }
-/** Nobody missed the leader, nobody campaigned, no connection was given up. */
+/** Asserts that no node lost the leader, started an election, or dropped a connection. */
 function assertCalm(scenario: Scenario, since: number, what: string): void {
   assert.equal(scenario.leaderships(since), [], scenario.because(`${what}: another leader`));
   for (const event of ['election_started', 'leader_stepped_down', 'leader_lost', 'peer_disconnected'])
@@ -69,8 +69,8 @@ function assertCalm(scenario: Scenario, since: number, what: string): void {
 }
 
 for (const megabits of [10, 50])
-  Oceans(`bring back a follower that was long away, over ${megabits} Mbit/s, beside live writes: no election`, () => {
-    // Node 3 leads; then node 2 does, and the one that was away is a lower or a higher one.
+  Oceans(`let a follower catch up over ${megabits} Mbit/s during live writes, without an election`, () => {
+    // The absent node ranks below the leader in the first case, and above it in the second.
     for (const [away, leader] of someOf([
       [1, 3],
       [3, 2],
@@ -79,12 +79,12 @@ for (const megabits of [10, 50])
       const { cluster } = scenario;
       cluster.kill(away);
       assert.is(cluster.settleLeader(leader, 20_000), leader);
-      for (const [a, b, rttMs] of pairs) shape(scenario, a, b, 1e4, rttMs / 2); // What it misses is there soon.
+      for (const [a, b, rttMs] of pairs) shape(scenario, a, b, 1e4, rttMs / 2); // Write the backlog quickly.
       fill(scenario, leader, 12);
       for (const [a, b] of pairs) shape(scenario, a, b, megabits);
       scenario.writeAlways(40);
       cluster.start(away);
-      scenario.run(2000); // It has greeted, and measured.
+      scenario.run(2000); // Let it finish the handshake and measure the links.
       const at = scenario.now;
       const tookMs = catchesUp(scenario, away, leader, 60_000);
       const transmitMs = (12 * KiB * KiB * 8) / (megabits * 1000);
@@ -96,7 +96,7 @@ for (const megabits of [10, 50])
     }
   });
 
-Oceans('let a leader behind a thin link bring back a follower, beside live writes: no election', () => {
+Oceans('let a leader on a slow link catch up a follower during live writes, without an election', () => {
   const scenario = Scenario.up({ ...small, timing: calm });
   const { cluster } = scenario;
   cluster.kill(1);
@@ -113,7 +113,7 @@ Oceans('let a leader behind a thin link bring back a follower, beside live write
   assert.equal(scenario.verdict(), []);
 });
 
-Oceans('take a batch for no silence that needs many seconds on the wire (R12, R16, R23)', () => {
+Oceans('do not mistake a batch that takes many seconds to transmit for silence (R12, R16, R23)', () => {
   for (const [kibibytes, megabits, slow] of someOf([
     [1024, 2, [1]],
     [4000, 2, [1]],
@@ -136,7 +136,7 @@ Oceans('take a batch for no silence that needs many seconds on the wire (R12, R1
       scenario.because(what),
     );
     assert.ok(told.every(({ answer }) => answer?.kind === 'done'));
-    // It went over each wire once: a follower on a thin link is level when the bytes have had their time.
+    // Each batch crosses each link only once, so the follower catches up in about the transmission time.
     const isLevel = (): boolean => endOf(scenario, 1) === endOf(scenario, 3);
     assert.ok(cluster.runUntil(isLevel, 60_000), scenario.because(what));
     const tookMs = scenario.now - at;
@@ -147,7 +147,7 @@ Oceans('take a batch for no silence that needs many seconds on the wire (R12, R1
   }
 });
 
-Oceans('take a follower for no dead one whose own big writes fill its thin link (R12, R16)', () => {
+Oceans('do not make a follower look dead when its own large writes saturate its link (R12, R16)', () => {
   const scenario = Scenario.up({ timing: calm, segmentBytes: 8192 * KiB, tailBytes: 8192 * KiB });
   const { cluster } = scenario;
   for (const [a, b] of pairs) shape(scenario, a, b, 4, 20);
@@ -171,7 +171,7 @@ Oceans('do not hide a leader that dies, or is cut off, in the middle of a batch 
     scenario.run(5000);
     assert.is(cluster.leader, 3, scenario.because(how));
     const at = scenario.now;
-    // Who dies takes the bytes along that are still in its memory.
+    // When a node dies, the bytes still in its send buffers are lost.
     if (how !== 'is not heard') cluster.network.isolate(3);
     if (how === 'dies') cluster.crash(3);
     if (how === 'is not heard') for (const peer of [1, 2]) cluster.network.cut(3, peer, { oneWay: true });

@@ -1,11 +1,11 @@
-/** What a person orders of a simulated cluster. */
+/** Sends admin requests to a simulated cluster. */
 import * as assert from 'uvu/assert';
 import type { OrderOutcome } from '../../actors/facade.ts';
 import type { Change } from '../../actors/protocol/changes.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Scenario } from '../support/scenario.ts';
 
-/** Orders it at this node; gives what has come of it so far. */
+/** Sends the request to this node. Returns a function that gives the outcome, once there is one. */
 export function give({ cluster }: Scenario, at: NodeId, change: Change, revision: number | null = null) {
   let outcome: OrderOutcome | undefined;
   const settle = (told: OrderOutcome): void => {
@@ -14,7 +14,7 @@ export function give({ cluster }: Scenario, at: NodeId, change: Change, revision
   cluster.ask(at, 'council', { type: 'order.given', order: { revision, change }, settle });
   return (): OrderOutcome | undefined => outcome;
 }
-/** The same, and waits for it. */
+/** Sends the request and waits for its outcome. */
 export function order(scenario: Scenario, at: NodeId, change: Change, revision: number | null = null): OrderOutcome {
   const outcome = give(scenario, at, change, revision);
   for (let waited = 0; outcome() === undefined && waited < 20_000; waited += 10) scenario.run(10);

@@ -6,7 +6,7 @@ import type { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five, three } from '../support/scenes.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 
-/** Links that are cut, in one direction or both, so that not all see the same: chain, hub, ring, one-way (R12-R16). */
+/** Tests partial and asymmetric partitions, in which nodes see different peers: chain, hub, ring, one-way cuts (R12-R16). */
 const Partitions = suite('partitions');
 
 function cutEach(scenario: Scenario, nodes: readonly NodeId[]): void {
@@ -14,7 +14,7 @@ function cutEach(scenario: Scenario, nodes: readonly NodeId[]): void {
 }
 
 Partitions(
-  'keeps its leader in a chain for minutes without an election, and elects the middle when the end goes (R12, R13)',
+  'keeps its leader in a chain for minutes, and elects a new one when the leader is cut off (R12, R13)',
   () => {
     for (const middle of someOf(three.slice(0, 2))) {
       const scenario = busy({ seed: middle });
@@ -32,7 +32,7 @@ Partitions(
   },
 );
 
-Partitions('elects another when the leader hears nobody, or nobody hears the leader (R16)', () => {
+Partitions('elects a new leader when the old one can only send, or only receive (R16)', () => {
   for (const oneWay of ['hears', 'is heard']) {
     const scenario = busy();
     for (const peer of [1, 2]) {
@@ -78,13 +78,13 @@ Partitions('stays available with any two links of five nodes cut in any one dire
   }
 });
 
-Partitions('stays with its leader in the partial partition of Cloudflare, November 2020 (R12, R13)', () => {
+Partitions("keeps its leader in Cloudflare's partial partition of November 2020 (R12, R13)", () => {
   const scenario = busy();
   const at = scenario.now;
   scenario.cluster.network.cut(1, 3);
   scenario.settled(8000, [3]);
   assert.equal(scenario.leaderships(at), []);
-  // The same with a leader that is not the best: its follower does not see node 3 at all.
+  // Repeat with a leader that is not the highest node, and that cannot reach node 3 at all.
   const { cluster } = scenario;
   cluster.network.heal();
   cluster.kill(3);
@@ -98,7 +98,7 @@ Partitions('stays with its leader in the partial partition of Cloudflare, Novemb
   assertHeals(scenario);
 });
 
-Partitions('elects the hub when it is the only node that a majority reaches (R14, R15)', () => {
+Partitions('elects the hub when it is the only node that reaches a majority (R14, R15)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     cutEach(scenario, [2, 3, 4, 5]);
@@ -107,7 +107,7 @@ Partitions('elects the hub when it is the only node that a majority reaches (R14
   }
 });
 
-Partitions('elects a hub that has the oldest log, which takes over what it missed (R13, R5)', () => {
+Partitions('elects a hub that has the oldest log, which then adopts what it missed (R13, R5)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     const { cluster } = scenario;
@@ -123,7 +123,7 @@ Partitions('elects a hub that has the oldest log, which takes over what it misse
   }
 });
 
-Partitions('finds a leader in a ring where everybody sees a bare majority, and keeps it (R12)', () => {
+Partitions('keeps its leader in a ring where each node reaches a bare majority (R12)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     const at = scenario.now;

@@ -1,11 +1,11 @@
 /**
- * People who change the cluster while everything else goes on: one or two voters are exchanged, there are more or fewer of
- * them, the leader goes and comes back, a lost disk is replaced under its id, two orders come at once, and some must be
- * refused.
+ * Simulated operators who reconfigure the cluster during a run. They replace one or two voters, grow or shrink the cluster,
+ * remove the leader and bring it back, replace a lost disk under the same id, send two requests at once, and send requests that
+ * must be refused.
  *
- * A1. Each decides by what one node shows, as people do: that may be old.
- * A2. "Done" must be true: at some time since it was asked the log has said so, committed.
- * A3. Of a set of voters fewer than half may be fragile (faults.ts, A1).
+ * - Like a real operator, each one decides from a single node's view, which may be stale.
+ * - "Done" must be true: at some time since the request, the requested voters were the committed configuration.
+ * - Fewer than half of any set of voters may be fragile (see faults.ts).
  */
 import type { OrderOutcome } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
@@ -18,7 +18,7 @@ import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 interface Asked {
   readonly words: string;
   readonly at: NodeId;
-  /** The life of that node: another one answers nothing that this one was asked. */
+  /** The incarnation that received the request. A later incarnation will not answer it. */
   readonly life: Node;
   answers: number;
 }
@@ -34,7 +34,7 @@ export class People {
   readonly #fragile: readonly NodeId[];
   readonly #note: (node: NodeId, words: string) => void;
   readonly #asked = new Set<Asked>();
-  /** How often the cluster did what it was told, and refused. */
+  /** How many requests the cluster carried out, and how many it refused. */
   readonly counted = { done: 0, refused: 0 };
 
   constructor(
@@ -49,7 +49,7 @@ export class People {
     this.#note = note;
   }
 
-  /** Orders that a living node still owes an answer. */
+  /** The requests that a running node has not answered yet. */
   get unanswered(): readonly string[] {
     return [...this.#asked].filter((asked) => asked.answers === 0 && this.#lives(asked)).map(({ words }) => words);
   }
@@ -57,11 +57,11 @@ export class People {
     return this.#cluster.isUp(at) && this.#cluster.node(at) === life;
   }
 
-  /** Says what is ordered; null where nobody takes orders. */
+  /** Sends one or two admin requests and returns their description, or null if no node is serving. */
   order(isTrim = false): string | null {
     const given: string[] = [];
     for (let left = this.#dice.pick([1, 1, 1, 2]); left > 0; left--) {
-      // An order may come upon the point at which its node dies.
+      // A request may hit a failpoint and kill its node, so check again each time.
       const serving = this.#cluster.nodes.filter((id) => this.#cluster.serves(id));
       if (serving.length > 0) given.push(this.#orderAt(this.#dice.pick(serving), isTrim));
     }
@@ -100,7 +100,7 @@ export class People {
     return words;
   }
 
-  /** Anywhere in what is there, mostly near the end: then all keys must be told. Or by age, for as long as it is wanted. */
+  /** Trims to a random id, usually near the end so that all keys must be checkpointed. Sometimes sets retention by age. */
   #trim({ facade }: Node): Change {
     const dice = this.#dice;
     if (dice.chance(0.1)) return { keep: { bytes: 0, seconds: dice.pick([0, 10]) } };
@@ -131,7 +131,7 @@ export class People {
       without(now.slice(0, 1), [Math.max(...others, 1)]),
       without([], others.slice(0, 2)),
       without(now.slice(0, 2), []),
-      // Refused: an even number, and a node that nobody knows.
+      // These must be refused: an even number of voters, and an unknown node.
       without(now.slice(0, 1), []),
       without(now.slice(0, 1), [99]),
     ]);

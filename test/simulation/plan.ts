@@ -1,9 +1,9 @@
 /**
- * Plan: what one seed makes of a run: how big the cluster is, how fast its disks, links and clocks are, what its clients
- * do, and which kinds of faults happen.
+ * Derives the parameters of a run from its seed: the size of the cluster, the speed of its disks, links and clocks, the workload,
+ * and the kinds of faults.
  *
- * Each seed switches a random part of the fault kinds on (swarm testing: Groce and others, 2012): with all of them on,
- * all the time, a cluster would only ever see short quiet spells, and faults that hide each other.
+ * Each seed enables a random subset of the fault kinds (swarm testing, Groce et al. 2012). If all were always enabled, the
+ * cluster would only ever be quiet for short periods, and the faults would mask each other.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { KeyMemory } from '../../actors/protocol/keyTable.ts';
@@ -16,33 +16,33 @@ export interface ClientPlan {
   readonly writers: number;
   readonly readers: number;
   readonly tails: number;
-  /** Clients that send their writes without waiting for the answers, and count on their order. */
+  /** Clients that pipeline their writes and rely on their order. */
   readonly streams: number;
-  /** Clients whose streams have a session, and are sent again in other pieces. */
+  /** Clients whose streams have a session and are resent in different pieces. */
   readonly resumers: number;
-  /** Between two calls of a client: from, to. */
+  /** The minimum and maximum pause between two calls of a client. */
   readonly thinkMs: readonly [number, number];
   readonly textBytes: number;
-  /** How likely a write has a key, and is tried again. */
+  /** The probability that a write has an idempotency key and is retried. */
   readonly keyed: number;
-  /** Of a write with a key, when they first tried it. */
+  /** Whether a write with a key says when it was first attempted. */
   readonly saysSince: boolean;
-  /** How likely a write has several texts. */
+  /** The probability that a write has several messages. */
   readonly several: number;
-  /** How likely a client keeps a session token. */
+  /** The probability that a client keeps a session token. */
   readonly sessions: number;
 }
 
 export interface Plan {
   readonly voters: readonly NodeId[];
-  /** Machines that join on empty disks, where voters change; and whom their PEERS name beside themselves. */
+  /** The nodes that join with empty disks in runs with membership changes, and the other nodes listed in their PEERS. */
   readonly newcomers: ReadonlyMap<NodeId, readonly NodeId[]>;
-  /** Between two changes of the voters, on average. */
+  /** The mean time between membership changes. */
   readonly changeEveryMs: number;
   readonly faults: readonly FaultName[];
-  /** Between two faults, on average. */
+  /** The mean time between faults. */
   readonly faultEveryMs: number;
-  /** How long a node that ended stays down. */
+  /** How long a stopped node stays down. */
   readonly downMs: readonly [number, number];
   readonly safetyMs: number;
   readonly shape: Required<WireShape>;
@@ -55,12 +55,12 @@ export interface Plan {
   readonly clockRates: ReadonlyMap<NodeId, number>;
   readonly wallRates: ReadonlyMap<NodeId, number>;
   readonly timing: TimingConfig;
-  /** The node's own unless given. */
+  /** The size of the deduplication table. Undefined means the node's default. */
   readonly keyMemory: KeyMemory | undefined;
   readonly clients: ClientPlan;
-  /** Nodes whose log may rot, or whose disk may be wiped: never more than a minority (R-D3, R-D4). */
+  /** The nodes whose log may rot or whose disk may be wiped. They are always a minority (R-D3, R-D4). */
   readonly fragile: readonly NodeId[];
-  /** Only a majority comes back in the end. */
+  /** Whether only a bare majority is running in the liveness phase. */
   readonly bareMajority: boolean;
 }
 
@@ -69,38 +69,38 @@ export interface PlanOptions {
   readonly faults?: readonly FaultName[];
   readonly safetyMs?: number;
   readonly faultEveryMs?: number;
-  /** No faults, and clients that write about once a second: what the simulator itself costs. */
+  /** Run without faults and with about one write per second, to measure the cost of the simulator itself. */
   readonly calm?: boolean;
 }
 
 const calmPlan = { faults: [], safetyMs: 120_000, nodes: 3 } as const;
 const calmClients = { writers: 2, readers: 0, tails: 0, streams: 0, thinkMs: [1000, 3000] } as const;
 
-/** Links: in one rack, in one country, across an ocean. */
+/** Link profiles, from within a rack to across an ocean. */
 const shapes = [
   { latencyMs: 0.25, jitterMs: 0.1, bytesPerSecond: 1e9 },
   { latencyMs: 0.5, jitterMs: 2, bytesPerSecond: 1e8 },
   { latencyMs: 5, jitterMs: 10, bytesPerSecond: 2e7 },
   { latencyMs: 40, jitterMs: 20, bytesPerSecond: 5e6 },
 ] as const;
-/** Disks: fast, usual, a tired hard disk. */
+/** Disk profiles: fast, typical, and a slow hard disk. */
 const disks = [
   [0.05, 0.2],
   [0.2, 2],
   [2, 25],
 ] as const;
 
-/** Now and then so few keys that clients still try when some are forgotten: then they say when they began. */
+/** A table so small that keys are evicted while clients are still retrying. They then send the time of their first try. */
 const fewKeys: KeyMemory = { volumes: 9, marks: 2, lastMs: 500 };
 
-/** Those that people make: they have a time of their own. */
+/** The "faults" that operators cause. They run on their own schedule. */
 export const ordered: ReadonlySet<FaultName> = new Set<FaultName>(['change', 'trim', 'rescue']);
 
 export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOptions = {}): Plan {
   const options: PlanOptions = calm ? { ...calmPlan, ...wanted } : wanted;
   const count = options.nodes ?? dice.pick([3, 3, 3, 3, 5, 5, 7]);
   const drawnBytes = dice.pick([32, 64, 128, 512]) * 1024;
-  // Quartz is off by some millionths; a virtual machine may be off by much more.
+  // A quartz clock drifts by a few parts per million. A virtual machine's clock can drift much more.
   const drift = dice.pick([0, 0.0001, 0.05]);
   const pace = dice.pick([1, 1, 2, 5]);
   const share = dice.pick([0.15, 0.3, 0.6, 1]);
@@ -116,7 +116,7 @@ export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOpti
     ...(hasChanges && dice.fork('rescue').chance(0.3) ? ['rescue' as const] : []),
   ];
   const faults = options.faults ?? [...breaking, ...orders];
-  // Behind a rescue one votes, until people change that.
+  // After a rescue there is only one voter, until operators add more.
   const isChanging = faults.includes('change') || faults.includes('rescue');
   const joining = isChanging ? changes.pick([1, 2, 2]) : 0;
   const ids = Array.from({ length: count + joining }, (_, i) => i + 1);
@@ -125,7 +125,7 @@ export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOpti
   const known = dice.fork('peers of newcomers');
   const newcomers = new Map(late.map((id) => [id, known.shuffle(voters).slice(0, known.pick([1, 1, 2, count]))]));
   const each = (value: () => number): ReadonlyMap<NodeId, number> => new Map(voters.map((id) => [id, value()]));
-  // Only what lies in an old segment may rot.
+  // Only old segments may rot, so use small segments.
   const segmentBytes = faults.includes('rot') ? 32 * 1024 : drawnBytes;
   return {
     voters,
@@ -156,7 +156,7 @@ export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOpti
       streams: dice.int(3),
       resumers: calm ? 0 : dice.fork('resumers').pick([0, 0, 2]),
       thinkMs: [0, 40 * pace],
-      // A segment holds a batch of everything that may wait at once.
+      // A segment must be able to hold one batch with all writes that can be pending at once.
       textBytes: Math.min(2000, segmentBytes / 512),
       keyed: dice.pick([0, 0.3, 0.9]),
       saysSince: keyMemory !== undefined,
@@ -164,7 +164,7 @@ export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOpti
       sessions: dice.pick([0.3, 1]),
       ...(calm && calmClients),
     },
-    // Three of them may be all that vote one day.
+    // Membership changes may shrink the cluster to three voters, which tolerate only one fragile node.
     fragile: dice.shuffle(voters).slice(0, isChanging ? 1 : (count - 1) / 2),
     bareMajority: !calm && dice.chance(0.3),
   };

@@ -1,9 +1,9 @@
 /**
- * Who plays a seed: this process, or another one that `--jobs` started. The answer is the same.
+ * Runs a seed, either in this process or in a worker that `--jobs` started. The result is the same.
  *
- * The other one is the same script with one argument. It is sent one seed after another, and ends with its parent.
+ * A worker is the same script, started with one argument. It receives one seed at a time, and exits with its parent.
  *
- * A1. The seeds played are an unbroken row, however many share them: `--from` and `--seeds` repeat them.
+ * The seeds that were run form a contiguous range, however many workers share them, so `--from` and `--seeds` can repeat them.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { type Result, type RunOptions, runSimulation } from './run.ts';
 
 export interface Played {
   readonly result: Result;
-  /** What the run took of one core: others on the machine do not make the simulator slower. */
+  /** The CPU time of the run. Unlike wall time, it does not depend on other load on the machine. */
   readonly coreMs: number;
 }
 export type Player = (options: RunOptions) => Promise<Played>;
@@ -23,7 +23,7 @@ const cpuMs = (): number => {
 };
 
 export const playHere: Player = async (options) => {
-  await setImmediate(); // So that Ctrl-C is heard.
+  await setImmediate(); // Yield, so that Ctrl-C is handled.
   const before = cpuMs();
   const result = runSimulation(options);
   return { result, coreMs: cpuMs() - before };
@@ -32,9 +32,9 @@ export const playHere: Player = async (options) => {
 const jobArgument = 'job';
 export const isJob = (): boolean => process.send !== undefined && process.argv[2] === jobArgument;
 
-/** `script` is one that calls `serveParent` when it `isJob`. */
+/** Starts a worker. `script` must call `serveParent` if `isJob` returns true. */
 export function playerElsewhere(script: string): Player {
-  const job = fork(script, [jobArgument], { serialization: 'advanced' }); // That one knows maps.
+  const job = fork(script, [jobArgument], { serialization: 'advanced' }); // Advanced serialization supports Map.
   job.once('exit', (code, signal) => {
     process.stderr.write(`a process of --jobs ended by itself (${signal ?? `exit code ${code}`})\n`);
     process.exit(1);
@@ -48,14 +48,14 @@ export function playerElsewhere(script: string): Player {
 }
 
 export function serveParent(): void {
-  process.on('SIGINT', () => {}); // A terminal sends it to all; the parent decides.
+  process.on('SIGINT', () => {}); // A terminal signals the whole process group. Only the parent reacts.
   process.on('message', async (options: RunOptions) => {
     const played = await playHere(options);
-    process.send?.(played, undefined, undefined, () => {}); // A parent that is gone needs no answer.
+    process.send?.(played, undefined, undefined, () => {}); // Ignore the error if the parent has exited.
   });
 }
 
-/** Of N players, number i plays every Nth seed from the ith on. */
+/** Distributes the seeds round-robin: with N workers, worker i runs seeds i, i + N, i + 2N and so on. */
 export async function share<P>(
   players: readonly P[],
   seeds: number,
@@ -64,7 +64,7 @@ export async function share<P>(
 ): Promise<void> {
   let begun = 0;
   const playShare = async (player: P, first: number): Promise<void> => {
-    // A1. When the time is over, who is behind still plays what the others are past.
+    // When time is up, a slow worker still runs the seeds that the others have passed, so that the range has no holes.
     for (let n = first; n < seeds && (n < begun || goesOn()); n += players.length) {
       begun = Math.max(begun, n + 1);
       await play(player, n);

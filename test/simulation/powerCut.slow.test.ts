@@ -2,9 +2,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Moment, runPowerCut } from '../support/powerCut.ts';
 
-const PowerCuts = suite('power cuts of all nodes, many');
+const PowerCuts = suite('power cuts of all nodes, many seeds');
 
-/** The quick tier has the first ones. */
+/** The quick tier covers the lowest seeds. */
 const first = 1000;
 const seeds: Readonly<Record<Moment, number>> = {
   'in writes': 500,
@@ -14,7 +14,7 @@ const seeds: Readonly<Record<Moment, number>> = {
 };
 
 for (const [moment, count] of Object.entries(seeds) as [Moment, number][])
-  PowerCuts(`${moment}, ${count} times: all vote again, nothing acknowledged is lost (R-D3, R-D1a, R8)`, () => {
+  PowerCuts(`${moment}, ${count} times: all nodes vote again, no acknowledged write is lost (R-D3, R-D1a, R8)`, () => {
     let torn = 0;
     for (let seed = first; seed < first + count; seed++) {
       const result = runPowerCut(moment, seed);

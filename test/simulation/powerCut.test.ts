@@ -3,11 +3,11 @@ import * as assert from 'uvu/assert';
 import { moments, runPowerCut } from '../support/powerCut.ts';
 import { someOf } from '../support/seeds.ts';
 
-/** Many more: powerCut.slow.test.ts. One again: `runPowerCut(moment, seed)`. */
+/** powerCut.slow.test.ts runs many more seeds. To replay one, call `runPowerCut(moment, seed)`. */
 const PowerCuts = suite('power cuts of all nodes');
 
 for (const moment of moments)
-  PowerCuts(`${moment}: all vote again, nothing acknowledged is lost, nothing torn is damage (R-D3, R-D1a, R8)`, () => {
+  PowerCuts(`${moment}: all nodes vote again, no data is lost, torn writes are not damage (R-D3, R-D1a, R8)`, () => {
     let torn = 0;
     let acknowledged = 0;
     let twice = 0;

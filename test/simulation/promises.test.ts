@@ -7,7 +7,7 @@ import { Scenario } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
-/** A promise is what a commit hangs on: it must outlast crashes, slow disks and everything that comes late (R1, R3, R12). */
+/** Commits depend on promises, so a promise must hold despite crashes, slow disks and late frames (R1, R3, R12). */
 const Promises = suite('promises');
 
 const calm = { ...defaultTiming, stableMs: 60_000 };
@@ -16,10 +16,10 @@ interface Spoken {
   readonly from: NodeId;
   readonly what: string;
   readonly epoch: Epoch;
-  /** What the speaker had promised by then, in memory. */
+  /** The sender's in-memory promise at that time. */
   readonly promised: Epoch;
 }
-/** A cluster whose promises and acknowledgements are listened to. */
+/** Starts a cluster and records its promises and acknowledgements. */
 function overheard(options: ClusterOptions = {}): { scenario: Scenario; spoken: Spoken[] } {
   const spoken: Spoken[] = [];
   const promisedBy = (id: NodeId): Epoch => ballotOf(scenario, id).promised;
@@ -38,14 +38,14 @@ const ballotOf = (scenario: Scenario, id: NodeId): { readonly promised: Epoch } 
   electionOf(scenario, id).context.ballot;
 const holdsOffice = (scenario: Scenario, id: NodeId): boolean => typeof electionOf(scenario, id).value === 'object';
 
-/** Node 3 leads and hears node 1, but nobody hears it; node 2 wins the next epoch by node 1's promise. */
+/** Node 3 leads and hears node 1, but its own frames are blocked. Node 2 will win the next epoch with node 1's promise. */
 function deposedUnknowingly(scenario: Scenario): void {
   const { cluster } = scenario;
   for (let i = 0; i < 5; i++) assert.is(scenario.written(1).kind, 'done');
   cluster.network.cut(2, 3);
   cluster.network.cut(3, 1, { oneWay: true });
 }
-/** Node 2 cannot reach node 1 any more, node 3 can: what it appends must not be committed with node 1's vote. */
+/** Connects node 1 to node 3 instead of node 2. Node 3's appends must not commit with node 1's acknowledgement. */
 function tempt(scenario: Scenario): void {
   const { cluster } = scenario;
   cluster.network.cut(1, 2);
@@ -53,7 +53,7 @@ function tempt(scenario: Scenario): void {
   for (let i = 0; i < 3; i++) scenario.write(3, { timeoutMs: 60_000 });
   scenario.run(150);
 }
-/** Now node 2 goes on with its epoch, and node 3 is away. */
+/** Isolates node 3 and lets nodes 1 and 2 continue. Then heals the cluster and checks the result. */
 function goOn(scenario: Scenario, what: string): void {
   const { cluster } = scenario;
   cluster.network.isolate(3);
@@ -68,7 +68,7 @@ function goOn(scenario: Scenario, what: string): void {
   assert.equal(scenario.verdict(), [], what);
 }
 
-Promises('outlast a power cut: the old leader commits nothing with a voter that promised another one (R1)', () => {
+Promises('survive a power cut: the old leader cannot commit with a voter that promised a newer epoch (R1)', () => {
   const moments: readonly (FailpointName | 'told')[] = ['told', 'promise.persisted', 'promise.written'];
   for (const moment of moments)
     for (const seed of seeds(2)) {
@@ -86,7 +86,7 @@ Promises('outlast a power cut: the old leader commits nothing with a voter that 
     }
 });
 
-Promises('bind at once: an APPEND of a lower epoch that comes behind one is refused (R3, R7)', () => {
+Promises('take effect immediately: a later APPEND of a lower epoch is refused (R3, R7)', () => {
   for (const seed of seeds(3)) {
     const { scenario, spoken } = overheard({ seed });
     const { cluster } = scenario;
@@ -104,14 +104,14 @@ Promises('bind at once: an APPEND of a lower epoch that comes behind one is refu
   }
 });
 
-Promises('silence the fsync of an older epoch that ends behind one: it acknowledges nothing (R3, R3a)', () => {
+Promises('suppress the acknowledgement for an older epoch whose fsync finishes later (R3, R3a)', () => {
   for (const disks of [[1], [1, 3]])
     for (const seed of seeds(3)) {
       const { scenario, spoken } = overheard({ seed });
       const { cluster } = scenario;
       for (let i = 0; i < 5; i++) assert.is(scenario.written(1).kind, 'done');
-      scenario.run(300); // The marker is written: nothing else is under way.
-      // What is written now takes until after the election; it reaches node 1, and node 3 is not heard any more.
+      scenario.run(300); // Wait for the commit marker, so that no other write is in flight.
+      // The next fsync lasts until after the election. The write reaches node 1, and then node 3's frames are blocked.
       cluster.network.cut(2, 3);
       for (const id of disks) cluster.disk(id).faults.slowFsyncMs = 420;
       const old = ballotOf(scenario, 1).promised;
@@ -123,7 +123,7 @@ Promises('silence the fsync of an older epoch that ends behind one: it acknowled
         cluster.runUntil(() => ballotOf(scenario, 1).promised > old, 415),
         scenario.because('node 1 promised nobody while its disk was busy'),
       );
-      scenario.run(250); // Its fsync has ended now.
+      scenario.run(250); // The fsync has finished by now.
       assert.equal(
         spoken.filter(({ what, epoch, promised }) => what === 'ack' && epoch < promised),
         [],
@@ -133,7 +133,7 @@ Promises('silence the fsync of an older epoch that ends behind one: it acknowled
     }
 });
 
-Promises('are given to no PREPARE that comes after the election that it was meant for (R3, R12)', () => {
+Promises('are not given for a PREPARE that arrives after its election is over (R3, R12)', () => {
   for (const seed of seeds(3)) {
     const { scenario, spoken } = overheard({ seed, voters: [1, 2, 3, 4, 5] });
     const { cluster } = scenario;
@@ -141,7 +141,7 @@ Promises('are given to no PREPARE that comes after the election that it was mean
     cluster.kill(5);
     const campaigns = (): boolean => electionOf(scenario, 4).value === 'candidate';
     assert.ok(cluster.runUntil(campaigns, 2000), scenario.because('node 4 does not campaign'));
-    // Its PREPARE is on the way for more than a second; meanwhile node 3 is elected, in a lower epoch of the same round.
+    // Node 4's PREPARE is delayed for over a second. Meanwhile node 3 is elected, in a lower epoch of the same round.
     for (const peer of [1, 2, 3]) cluster.network.strand(4, peer, 1300);
     assert.is(cluster.settleLeader(3, 1200), 3, scenario.because(`seed ${seed}`));
     const late = ballotOf(scenario, 4).promised;
@@ -154,7 +154,7 @@ Promises('are given to no PREPARE that comes after the election that it was mean
       [],
       scenario.because('a promise to a campaign that is over'),
     );
-    // Node 4 has promised itself too much for this epoch: the leader renews it, without stepping down.
+    // Node 4 has promised itself a higher epoch than the leader's, so the leader renews its epoch without stepping down.
     assert.equal([...new Set(scenario.leaderships(at).map(({ id }) => id))], [3], scenario.because(`seed ${seed}`));
     assert.ok(scenario.longestPauseMs(at) < 400, `${scenario.longestPauseMs(at)} ms without a write`);
     cluster.start(5);
@@ -163,7 +163,7 @@ Promises('are given to no PREPARE that comes after the election that it was mean
   }
 });
 
-Promises('are not given again for what an older connection said: every old PREPARE once more (R1, R3)', () => {
+Promises('do not change when every old PREPARE is replayed (R1, R3)', () => {
   const recorded: { readonly id: NodeId; readonly event: { readonly type: string } }[] = [];
   const scenario = Scenario.up({
     timing: calm,

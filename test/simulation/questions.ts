@@ -1,10 +1,11 @@
 /**
- * What clients in virtual time ask nodes, and what becomes of it when a node ends.
+ * The requests that simulated clients send to nodes, and what happens to them when a node stops.
  *
- * They speak to nodes by events with callbacks, as the façade does, and know of a node's death what a socket would tell
- * them: a reset soon, silence for a while.
+ * Clients talk to nodes through events with callbacks, as the façade does. They learn of a node's death as they would from a
+ * socket: by a prompt reset, or after a period of silence.
  *
- * Q1. An answer counts when the life that was asked still runs. Whoever asked hears once: the answer, or null.
+ * A response counts only if the incarnation that received the request is still running. The caller is called back exactly once,
+ * with the response or with null.
  */
 import type {
   Appended,
@@ -22,7 +23,7 @@ import type { ShownMessage } from '../history/history.ts';
 import type { SeededDice } from '../support/dice.ts';
 import { messagesIn, type SimulatedCluster } from '../support/simulatedCluster.ts';
 
-/** One question to one life of a node. */
+/** One request to one incarnation of a node. */
 interface Ask {
   readonly what: string;
   readonly node: NodeId;
@@ -30,16 +31,16 @@ interface Ask {
   answers: number;
 }
 
-/** A client waits a little longer than it asked the node to: the answer has a way to go. */
+/** A client waits this much longer than the timeout it gave the node, because the response takes time to arrive. */
 const patienceMs = 2000;
 const pageBytes = 16 * 1024;
 
 export class Questions {
   readonly #cluster: SimulatedCluster;
   readonly #dice: SeededDice;
-  /** Asked of a life that still runs, and not answered. */
+  /** The unanswered requests to incarnations that are still running. */
   readonly #asks = new Set<Ask>();
-  /** Open tails: what the end of a node breaks, and nobody answers. */
+  /** The open live tails. They expect no response, but break when their node stops. */
   readonly #tails = new Set<Ask>();
 
   constructor(cluster: SimulatedCluster, dice: SeededDice) {
@@ -47,12 +48,12 @@ export class Questions {
     this.#dice = dice;
   }
 
-  /** What living nodes were asked and have not answered. */
+  /** Describes the requests that running nodes have not answered. */
   get unanswered(): readonly string[] {
     return [...this.#asks].map(({ what, node }) => `${what} at node ${node}`);
   }
 
-  /** A node's process is gone; silent: nobody sends a reset for it. */
+  /** Fails the requests to a node whose process is gone. `silent` means that no TCP reset is sent. */
   nodeEnded(id: NodeId, silent: boolean): void {
     for (const ask of [...this.#asks, ...this.#tails]) {
       if (ask.node !== id) continue;
@@ -62,7 +63,7 @@ export class Questions {
     }
   }
 
-  /** `lost` hears when this life of the node ends; returns what makes it forget that. */
+  /** Calls `lost` when this incarnation of the node stops. Returns a function that unsubscribes. */
   tail(node: NodeId, lost: () => void): () => void {
     const tail: Ask = { what: 'a tail', node, lost, answers: 0 };
     this.#tails.add(tail);
@@ -88,7 +89,7 @@ export class Questions {
     );
   }
 
-  /** `then` hears an outcome for each message. */
+  /** Sends a run of writes. `then` receives one outcome per message. */
   run(node: NodeId, request: RunRequest, then: (outcomes: RunOutcomes | null) => void): void {
     const texts = request.contents.map(String);
     const ofMessage = (outcomes: RunOutcomes, i: number): Appended | Trouble => {
@@ -116,7 +117,7 @@ export class Questions {
     );
   }
 
-  /** Page after page of the messages behind `afterId`; null when the node does not give them. */
+  /** Reads the messages after `afterId`, page by page. `then` receives null if the node does not return them. */
   page(
     node: NodeId,
     afterId: number,
@@ -131,7 +132,7 @@ export class Questions {
       10_000,
       (reply) => this.#cluster.ask(node, 'pipeline', { type: 'messages.read', afterId, maxBytes: pageBytes, reply }),
       (batches) => {
-        // As HTTP does it: nobody is led over messages that were trimmed meanwhile.
+        // Like the HTTP layer, never skip silently over messages that were trimmed in the meantime.
         const isGone = this.#cluster.serves(node) && this.firstBehind(node, afterId) > afterId + 1;
         if (!batches || batches.length === 0 || isGone) return then(null);
         const more = batches.flatMap(messagesIn).filter(({ id }) => id > afterId && id <= upTo);
@@ -143,12 +144,12 @@ export class Questions {
     );
   }
 
-  /** Of the messages behind this one, the first that is there or will be: clients hear of it by 410. */
+  /** Returns the first id after `id` that exists or will exist. Real clients learn it from a 410 response. */
   firstBehind(node: NodeId, id: number): number {
     return this.#cluster.node(node).facade.idsAfter(id).first;
   }
 
-  /** Asks; `then` hears the answer once, or null when none came. */
+  /** Sends a request. `then` is called once, with the response or with null if none arrived. */
   #ask<T>(
     node: NodeId,
     what: string,
@@ -173,7 +174,7 @@ export class Questions {
     const timer = clock.setTimeout(() => end(null), ms + patienceMs);
     this.#asks.add(asked);
     ask((answer) => {
-      if (!this.lives(node, life)) return; // Q1
+      if (!this.lives(node, life)) return;
       invariants.answered(what, ++asked.answers);
       this.#asks.delete(asked);
       end(answer);

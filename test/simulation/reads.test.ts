@@ -1,4 +1,4 @@
-/** What clients read: their own writes by a token, the newest at any node, causes before effects (PROTOCOL §6, §8). */
+/** Tests read guarantees: read-your-writes with a Lamport token, linearizable reads, and causal order (PROTOCOL §6, §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ReadPoint, Trouble } from '../../actors/facade.ts';
@@ -13,7 +13,7 @@ import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 
 const Clients = suite('clients that read');
 
-Clients('read what they wrote at every node by their token, which waits, and says when it waited in vain (§8)', () => {
+Clients('read their own writes at every node with a token, or get an error after the timeout (§8)', () => {
   const scenario = Scenario.up({ timing: calm });
   const { cluster } = scenario;
   for (let i = 0; i < 20; i++) {
@@ -33,7 +33,7 @@ Clients('read what they wrote at every node by their token, which waits, and say
   const early = scenario.written(1, { lamportTime: wrote.firstLamport, timeoutMs: 700 });
   assert.is(codeOf(early), 'LOG_NOT_CAUGHT_UP');
   assert.is(early.kind === 'trouble' && early.outcome, 'not_done');
-  // Without a token it serves what it has.
+  // Without a token, the node serves what it has.
   assert.is(scenario.read(1).kind, 'ready');
   const waiting = { answer: null as ReadPoint | Trouble | null };
   cluster.readPoint(1, { lamportTime: wrote.firstLamport }, (answer) => Object.assign(waiting, { answer }));
@@ -58,8 +58,8 @@ Clients('cannot move the clock with a token: a future one waits, an absurd one i
 });
 
 /**
- * Clients that read linearizably all the time at all nodes; each answer is compared with what had been acknowledged
- * to anybody before the read began.
+ * Clients that continuously make linearizable reads at all nodes. Each response is compared with the writes that had been
+ * acknowledged to any client before the read started.
  */
 class Readers {
   readonly scenario: Scenario;
@@ -98,7 +98,7 @@ class Readers {
   }
 }
 
-Clients('never get a stale answer to a linearizable read, whatever is paused, cut, killed or held up (§6)', () => {
+Clients('never get a stale linearizable read, despite pauses, partitions, crashes and delays (§6)', () => {
   let answered = 0;
   let refused = 0;
   const played = seeds(8);
@@ -115,7 +115,7 @@ Clients('never get a stale answer to a linearizable read, whatever is paused, cu
       if (what === 0) cluster.pause(leader);
       else if (what === 1) cluster.network.isolate(leader);
       else if (what === 2) {
-        // Its followers' answers are late: they may be of a time before another leader was there.
+        // Delay the followers' responses, so that they may arrive after another leader has been elected.
         for (const id of three) if (id !== leader) cluster.network.strand(id, leader, dice.between(100, 900));
       } else if (what === 3 && cluster.isUp(leader)) cluster.crash(leader);
       else if (what === 4) cluster.network.cut(leader, dice.pick(three), { oneWay: true });
@@ -171,7 +171,7 @@ Clients('get no linearizable answer from a leader that was paused or cut off whi
 });
 
 Clients(
-  'get a linearizable read right after a failover as soon as the barrier is committed, with everything in it (R6, §6)',
+  'get a complete linearizable read after a failover, as soon as the barrier is committed (R6, §6)',
   () => {
     for (const seed of seeds(4)) {
       const scenario = Scenario.up({ seed, timing: calm });
@@ -190,7 +190,7 @@ Clients(
   },
 );
 
-/** Of each message its `seen`, as the log has it. */
+/** Returns the `seen` field of each message, as stored in the log. */
 function seenOf(
   cluster: SimulatedCluster,
   id: NodeId,
@@ -214,7 +214,7 @@ function seenOf(
   return found;
 }
 
-Clients('find in `seen` what came before what: never itself, and everything that its writer had read (§8)', () => {
+Clients('find that `seen` covers everything the writer had read, but never the message itself (§8)', () => {
   for (const seed of seeds(4)) {
     const dice = new SeededDice(`seen ${seed}`);
     const scenario = Scenario.up({ seed, timing: { ...defaultTiming, stableMs: 300 } });
@@ -225,7 +225,7 @@ Clients('find in `seen` what came before what: never itself, and everything that
       if (cluster.isUp(at) && cluster.node(at).facade.status().serving) {
         const point = cluster.node(at).facade.status().lastId;
         known.push({ told: scenario.write(at, {}, 1 + dice.int(3)), read: point });
-        // A reader of node `at` writes at another one, with its token.
+        // A client passes the token of the latest acknowledged write along with a write at a random node.
         const { firstLamport, firstId } = latest(scenario);
         const other = dice.pick(three);
         if (firstId && cluster.isUp(other) && cluster.node(other).facade.status().serving)
@@ -257,7 +257,7 @@ function latest(scenario: Scenario): { readonly firstId: number; readonly firstL
   return done.length === 0 ? { firstId: 0, firstLamport: 0 } : doneOf((done[done.length - 1] as Told).answer);
 }
 
-Clients('can read at a minority, and write nothing there (§6, R10)', () => {
+Clients('can read in a minority partition, but cannot write there (§6, R10)', () => {
   const scenario = Scenario.up({ timing: calm });
   const { cluster } = scenario;
   for (let i = 0; i < 10; i++) scenario.written(1);
@@ -278,13 +278,13 @@ Clients('can read at a minority, and write nothing there (§6, R10)', () => {
   }
 });
 
-Clients('still see at a restarted minority node what it had shown (PROTOCOL §2: the commit is in the frames)', () => {
+Clients('still see committed messages at a node that restarts alone (PROTOCOL §2: records store the commit)', () => {
   for (const left of three)
     for (const how of ['kill', 'power'] as const) {
       const scenario = Scenario.up({ timing: calm });
       const { cluster } = scenario;
       for (let i = 0; i < 30; i++) scenario.written(1 + (i % 3));
-      scenario.run(500); // Quiet: the marker with the newest commit gets written.
+      scenario.run(500); // While the cluster is idle, each node writes a marker with the latest commit index.
       for (const id of three) {
         if (how === 'kill') cluster.kill(id);
         else cluster.crash(id);

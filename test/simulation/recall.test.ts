@@ -1,4 +1,4 @@
-/** Three simulated nodes, and somebody who asks what they kept of their past. */
+/** Tests fetching the incident history from the peers, in a cluster of three simulated nodes. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PastOfPeer } from '../../actors/facade.ts';
@@ -22,7 +22,7 @@ const asked = (scenario: Scenario, at: NodeId): { pasts: readonly PastOfPeer[] |
   return answer;
 };
 
-Recall('brings what the peers kept, a part at a time, and how far their clocks are ahead', () => {
+Recall("fetches the peers' histories in chunks, with their clock offsets", () => {
   const scenario = aTown();
   const { cluster } = scenario;
   const answer = asked(scenario, 1);
@@ -44,7 +44,7 @@ Recall('brings what the peers kept, a part at a time, and how far their clocks a
   assert.equal(scenario.verdict(), []);
 });
 
-Recall('waits for nobody who is not there', () => {
+Recall('does not wait indefinitely for an unreachable peer', () => {
   const scenario = aTown();
   scenario.cluster.network.partition([1, 2], [3]);
   const answer = asked(scenario, 1);

@@ -6,7 +6,7 @@ import { SeededDice } from '../support/dice.ts';
 import { Scenario, type Told } from '../support/scenario.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 
-/** Three regions of the world, as far apart as `npm run wan` and the cloud have them (PROTOCOL §5). */
+/** Tests three regions with the same latencies as `npm run wan` and the cloud deployment (PROTOCOL §5). */
 const Regions = suite('three regions');
 
 const nodeIn = (region: Region): NodeId => regions.indexOf(region) + 1;
@@ -15,7 +15,7 @@ const wires = publishedLinks.flatMap(({ from, to, rttMs }) => [
   { from: nodeIn(to), to: nodeIn(from), latencyMs: rttMs / 2 },
 ]);
 
-/** The links are long from the beginning; `leader` has the highest priority. */
+/** Starts a cluster whose links have these latencies from the beginning. `leader` has the highest priority. */
 function apart(leader: Region, seed: number, jitterMs = 10, writeMs?: readonly [number, number]): Scenario {
   const priorities = new Map([[nodeIn(leader), 1]]);
   const scenario = new Scenario({ seed, segmentBytes: 8 * 1024 * 1024, priorities, ...(writeMs && { writeMs }) });
@@ -24,7 +24,7 @@ function apart(leader: Region, seed: number, jitterMs = 10, writeMs?: readonly [
   cluster.start();
   return scenario;
 }
-/** Now and then nothing comes over a wire for as long as TCP needs to send again what was lost. */
+/** Stalls a random wire from time to time, for about as long as a TCP retransmission takes. */
 function stallsAlways(scenario: Scenario, everyMs: number, seed: number): void {
   const { cluster } = scenario;
   const dice = new SeededDice(`stalls ${seed}`);
@@ -37,12 +37,12 @@ function stallsAlways(scenario: Scenario, everyMs: number, seed: number): void {
 }
 
 for (const leader of someOf(regions))
-  Regions(`elect nobody by mistake in two minutes of writes, jitter and stalls, led from ${leader} (R12, R16)`, () => {
+  Regions(`have no spurious election in two minutes of jitter and stalls, led from ${leader} (R12, R16)`, () => {
     for (const seed of [1]) {
       const scenario = apart(leader, seed);
       const { cluster } = scenario;
       assert.is(cluster.settleLeader(nodeIn(leader), 20_000), nodeIn(leader), scenario.because('nobody leads'));
-      scenario.run(4000); // Time to measure how far the others are.
+      scenario.run(4000); // Give the nodes time to measure the round trips.
       const at = scenario.now;
       scenario.writeAlways(50);
       stallsAlways(scenario, 3000, seed);
@@ -55,7 +55,7 @@ for (const leader of someOf(regions))
     }
   });
 
-Regions('take much at a node that is far from its leader: what is forwarded fills the way there (ingress A3)', () => {
+Regions('reach high throughput at a distant follower, because forwarded writes fill the link', () => {
   const scenario = apart('asia', 1, 0);
   const { cluster } = scenario;
   const [leader, far] = [nodeIn('asia'), nodeIn('eu')];
@@ -66,12 +66,12 @@ Regions('take much at a node that is far from its leader: what is forwarded fill
   const hasAtMost = (most: number) => (): boolean => told.filter(({ answer }) => answer === null).length <= most;
   const told: Told[] = [];
   for (let i = 0; i < 120; i++) {
-    assert.ok(cluster.runUntil(hasAtMost(25), 60_000)); // More would be refused.
+    assert.ok(cluster.runUntil(hasAtMost(25), 60_000)); // More pending writes would be refused.
     told.push(scenario.writeText(far, texts(i), { timeoutMs: 60_000 }));
   }
   assert.ok(cluster.runUntil(hasAtMost(0), 60_000));
   assert.ok(told.every(({ answer }) => answer?.kind === 'done'));
-  // 30 MB: with 1 MiB in each 406 ms, there, through the log and back, they would take 12 s.
+  // With only 1 MiB in flight per 406 ms (to the leader, through the log and back), these 30 MB would take 12 s.
   const tookMs = scenario.now - at;
   assert.ok(tookMs < 6000, `${tookMs} ms`);
   assert.equal(scenario.leaderships(at), []);
@@ -79,7 +79,7 @@ Regions('take much at a node that is far from its leader: what is forwarded fill
 });
 
 Regions(
-  'let many clients wait for one round trip each: what comes while many batches are out goes into bigger ones',
+  'serve many clients in one round trip each, by growing the batches while many are in flight',
   () => {
     const scenario = apart('asia', 1, 2, [0.1, 0.3]);
     const { cluster } = scenario;
@@ -97,7 +97,7 @@ Regions(
     scenario.run(1000);
     done = 0;
     scenario.run(2000);
-    // 1000 clients, each after 154 ms and 10 of its own: 6000 a second. One batch a message would leave 1700.
+    // 1000 clients that each wait 154 ms and think for 10 ms make 6000 writes a second. One batch per message would allow 1700.
     assert.ok(done / 2 > 5000, `${done / 2} a second`);
     const lag = ({ commitIndex }: { commitIndex: number }): number =>
       cluster.node(leader).facade.status().commitIndex - commitIndex;
@@ -105,7 +105,7 @@ Regions(
   },
 );
 
-Regions('answer a write after one round trip to the leader, wherever it comes (R8a)', () => {
+Regions('answer a write at any follower after one round trip to the leader (R8a)', () => {
   for (const leader of regions) {
     const scenario = apart(leader, 1, 0);
     const { cluster } = scenario;
@@ -126,7 +126,7 @@ Regions('answer a write after one round trip to the leader, wherever it comes (R
   }
 });
 
-Regions('answer a linearizable read as soon as light allows, however many read at once (§6)', () => {
+Regions('answer a linearizable read in one round trip, however many reads are concurrent (§6)', () => {
   const rtt = (a: Region, b: Region): number => rttMs(publishedLinks, a, b);
   for (const leader of regions) {
     const scenario = apart(leader, 1, 0);
@@ -135,7 +135,7 @@ Regions('answer a linearizable read as soon as light allows, however many read a
     scenario.run(4000);
     const nearestMs = Math.min(...regions.filter((other) => other !== leader).map((other) => rtt(leader, other)));
     for (const region of regions) {
-      const floorMs = region === leader ? nearestMs : rtt(region, leader); // R6a: who asks counts itself.
+      const floorMs = region === leader ? nearestMs : rtt(region, leader); // R6a: the asker counts for the quorum.
       const tookMs: number[] = [];
       const ask = (): void => {
         const askedAt = scenario.now;
@@ -153,7 +153,7 @@ Regions('answer a linearizable read as soon as light allows, however many read a
   }
 });
 
-Regions('hand the lead back to one that returned across an ocean while writes go on (R17)', () => {
+Regions('transfer leadership back to a distant node that returns during writes (R17)', () => {
   for (const leader of someOf(regions)) {
     const scenario = apart(leader, 1);
     const { cluster } = scenario;
@@ -174,7 +174,7 @@ Regions('hand the lead back to one that returned across an ocean while writes go
   }
 });
 
-Regions('are led by the one that is meant to from the first election on, however long the links are (R15, R21)', () => {
+Regions('elect the preferred leader in the first election, despite the latency (R15, R21)', () => {
   for (const leader of regions)
     for (const seed of seeds(10)) {
       const scenario = apart(leader, seed, 20);

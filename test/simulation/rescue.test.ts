@@ -1,4 +1,4 @@
-/** A majority is gone for good, and one log is left: R42. */
+/** Tests disaster recovery, when a majority is lost for good and one log survives (R42). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -9,7 +9,7 @@ import { order } from './orders.ts';
 
 const Rescue = suite('a rescue');
 
-/** All three have written, and 1 and 2 are gone, with the last messages of 2 or not. */
+/** Writes at all three nodes, and then cuts the power of all of them. */
 function aDisaster(seed: number): Scenario {
   const scenario = Scenario.up({ seed });
   scenario.writeAlways(5);
@@ -24,7 +24,7 @@ const idOf = (scenario: Scenario, at: NodeId): number => {
   return written.kind === 'done' ? written.firstId : 0;
 };
 
-Rescue('goes on with every message of the log that is left, and the others join on empty disks', () => {
+Rescue('keeps every message of the surviving log, and lets other nodes join with empty disks', () => {
   const scenario = aDisaster(1);
   const { cluster } = scenario;
   assert.ok(cluster.rescue(1));
@@ -52,13 +52,13 @@ Rescue('goes on with every message of the log that is left, and the others join 
   for (const id of [1, 4, 5]) assert.ok(cluster.node(id).facade.cluster().rescue, `${id} tells of it`);
 });
 
-Rescue('leaves the folder as it was, or rescued, wherever the power fails', () => {
+Rescue('leaves the data directory either unchanged or rescued, whenever the power fails', () => {
   const ends = new Set<boolean>();
   for (const ms of someOf([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11])) {
     const scenario = aDisaster(2);
     const { cluster } = scenario;
     cluster.rescue(1, ms);
-    // The first start writes the entry: its power fails, too.
+    // The first start writes the rescue entry. Cut the power during that start too.
     cluster.start(1);
     cluster.run(ms / 2);
     cluster.crash(1);
@@ -73,7 +73,7 @@ Rescue('leaves the folder as it was, or rescued, wherever the power fails', () =
   assert.is(ends.size, 2, 'only one of the two was seen');
 });
 
-/** Which text had this id, by any answer. */
+/** Maps each acknowledged id to its text. */
 function textsById({ told }: Scenario, from = 0): ReadonlyMap<number, string> {
   const texts = told.slice(from).flatMap(({ texts, answer }) => {
     const firstId = answer?.kind === 'done' ? answer.firstId : 0;
@@ -82,7 +82,7 @@ function textsById({ told }: Scenario, from = 0): ReadonlyMap<number, string> {
   return new Map(texts);
 }
 
-Rescue('never gives an id to two messages, whatever the one that is left had missed', () => {
+Rescue('never assigns an id to two messages, whatever the survivor had missed', () => {
   let missed = 0;
   for (const seed of seeds(9)) {
     const scenario = Scenario.up({ seed });
@@ -91,7 +91,7 @@ Rescue('never gives an id to two messages, whatever the one that is left had mis
     const left = dice.pick([1, 2, 3]);
     scenario.writeAlways(3);
     scenario.run(200 + dice.int(200));
-    // It falls behind, with a part of what the others acknowledge.
+    // The survivor falls behind, and has only some of the writes that the others acknowledge.
     for (const id of [1, 2, 3]) if (id !== left && dice.chance(0.7)) cluster.network.cut(id, left);
     scenario.run(dice.int(300));
     for (const id of [1, 2, 3]) cluster.crash(id);
@@ -115,7 +115,7 @@ Rescue('never gives an id to two messages, whatever the one that is left had mis
   assert.ok(missed > 10, 'nothing was ever lost');
 });
 
-Rescue('is another cluster than that of those who were given up: they are refused, and told', () => {
+Rescue('creates a new cluster, which rejects the abandoned nodes and tells them why', () => {
   const scenario = aDisaster(3);
   const { cluster } = scenario;
   assert.ok(cluster.rescue(1));
@@ -132,7 +132,7 @@ Rescue('is another cluster than that of those who were given up: they are refuse
   assert.equal(scenario.verdict([1]), []);
 });
 
-Rescue('is not what a restore does: it begins, and goes on, with the ids of its back-up', () => {
+Rescue('differs from a restore, which starts and continues with the ids of its backup', () => {
   const scenario = Scenario.up({ seed: 4 });
   const { cluster } = scenario;
   for (const _ of [1, 2]) assert.is(order(scenario, 2, { next_id: 500 }).kind, 'done');

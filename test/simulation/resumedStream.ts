@@ -1,8 +1,9 @@
 /**
- * A stream with a session, in virtual time: its frames are sent several times, at any nodes, each time cut into other runs (R10e).
- * A try begins at the first unanswered frame or before it, and now and then while another one still runs.
+ * A simulated stream with a session. Its frames are sent several times, to random nodes, and are split into different runs each
+ * time (R10e). An attempt starts at or before the first unanswered frame, sometimes while another attempt is still in flight.
  *
- * A1. Each frame is one record with all its tries. Their order is promised up to the first frame that failed in any try.
+ * Each frame becomes one history record that covers all its attempts. Order is guaranteed up to the first frame that failed in
+ * any attempt.
  */
 import type { Appended, RunOutcomes, Trouble } from '../../actors/facade.ts';
 import type { Lamport, NodeId } from '../../actors/protocol/epoch.ts';
@@ -34,7 +35,7 @@ export class ResumedStream {
   readonly #beganAt: number;
   readonly #ended: () => void;
   #triesLeft: number;
-  /** Timers and questions. */
+  /** The number of pending timers and requests. */
   #open = 0;
 
   constructor(world: StreamWorld, session: string, keySince: Lamport, ended: () => void) {
@@ -55,7 +56,7 @@ export class ResumedStream {
     if (dice.chance(0.5)) this.#later(dice.pick([0, 5, 100]), () => this.#try());
   }
 
-  /** A1. */
+  /** One history record per frame sent. Only the frames before the first failure are checked for order. */
   get records(): readonly Omit<Append, 'client'>[] {
     const sent = this.#frames.filter(({ tries }) => tries > 0);
     const failed = sent.findIndex(({ answers, tries }) => answers.filter(isDone).length < tries);

@@ -10,8 +10,8 @@ import { assertAgrees, busyDisks, serves, three, troubleOf } from '../support/sc
 import { seeds, someOf } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
-/** Bits that turn on the disk of a minority (R-D3, R-D1a). */
-const Rot = suite('rot');
+/** Tests bit rot on the disks of a minority (R-D3, R-D1a). */
+const Rot = suite('bit rot');
 
 const calm = { ...defaultTiming, stableMs: 60_000 };
 const slotBytes = 4096;
@@ -37,7 +37,7 @@ function rotten(victim: NodeId, options: ClusterOptions = {}): Scenario {
 }
 const oldest = segmentName(1);
 
-/** Every kind of record there is on a disk, and a place in one of it; all but the last write proven by what came later. */
+/** A position in each kind of record on disk. Rot counts as damage wherever a later write proves that the record was complete. */
 type Spot = readonly [what: string, segment: number, offset: number, verdict: 'damaged' | 'harmless'];
 function spots(scenario: Scenario, id: NodeId): readonly Spot[] {
   const disk = scenario.cluster.disk(id);
@@ -70,10 +70,10 @@ function spots(scenario: Scenario, id: NodeId): readonly Spot[] {
   ];
 }
 
-Rot('of every class of record in a minority loses nothing: the node heals, is elected, and has it all (R-D3)', () => {
+Rot('in any kind of record loses nothing: the node heals and is elected with the full log (R-D3)', () => {
   const count = spots(rotten(3), 3).length;
   for (let i = 0; i < count; i++) {
-    // Node 3 is the best one: it gets the lead as soon as it may have it.
+    // Node 3 is the preferred leader, so it takes over as soon as it is eligible.
     const scenario = rotten(3, { seed: i + 1, timing: { ...defaultTiming, stableMs: 200 } });
     const { cluster } = scenario;
     const [what, segment, offset, verdict] = spots(scenario, 3)[i] as Spot;
@@ -87,14 +87,14 @@ Rot('of every class of record in a minority loses nothing: the node heals, is el
       assert.ok(lastIndex >= 41, `${what}: 40 messages and a barrier were cut to ${lastIndex}`);
     assert.is(cluster.settleLeader(3, 20_000), 3, scenario.because(`${what}: node 3 is not elected`));
     assert.is(cluster.messages(3).length, 40, what);
-    // The others remember by it alone.
+    // Without node 1, the remaining majority depends on the healed node.
     cluster.kill(1);
     assert.is(scenario.written(2).kind, 'done', what);
     assertAgrees(scenario, what);
   }
 });
 
-Rot('calls a rotten log damaged, learns it anew, and votes again (R-D3)', () => {
+Rot('marks the log as damaged, and the node catches up and votes again (R-D3)', () => {
   for (const victim of three)
     for (const offset of someOf([8, 80, 130, 1500, 5000])) {
       const scenario = rotten(victim, { seed: offset });
@@ -108,7 +108,7 @@ Rot('calls a rotten log damaged, learns it anew, and votes again (R-D3)', () => 
         cluster.runUntil(() => troubleOf(scenario, victim) === null, 20_000),
         scenario.because(`${what}: not healed`),
       );
-      // It votes again: it and any other node are a majority.
+      // The node votes again, so it forms a majority with any other node.
       const dead = victim === 1 ? 2 : 1;
       cluster.kill(dead);
       assert.is(scenario.written(victim).kind, 'done', what);
@@ -116,7 +116,7 @@ Rot('calls a rotten log damaged, learns it anew, and votes again (R-D3)', () => 
     }
 });
 
-Rot('in a segment that a start has not read is told soon, and healed by the next start (R-D3)', () => {
+Rot('in a segment that startup skipped is found by the scrubber, and healed by the next start (R-D3)', () => {
   const scenario = rotten(3);
   const { cluster } = scenario;
   cluster.start(3);
@@ -150,7 +150,7 @@ Rot('in a segment that a start has not read is told soon, and healed by the next
   assertAgrees(scenario, 'healed');
 });
 
-Rot('is never shown as a log that ends there: whoever reads it finds the node gone (R-D3)', () => {
+Rot('never looks like the end of the log: a read that hits it stops the node (R-D3)', () => {
   const scenario = rotten(3);
   const { cluster } = scenario;
   cluster.start(3);
@@ -163,7 +163,7 @@ Rot('is never shown as a log that ends there: whoever reads it finds the node go
   assertAgrees(scenario, 'healed');
 });
 
-Rot('hands the lead to a healed node although nobody writes (R-D3, R17)', () => {
+Rot('does not keep a healed node from regaining leadership in an idle cluster (R-D3, R17)', () => {
   const scenario = rotten(3, { timing: defaultTiming });
   const { cluster } = scenario;
   cluster.disk(3).flip(oldest, 200);
@@ -177,7 +177,7 @@ Rot('hands the lead to a healed node although nobody writes (R-D3, R17)', () => 
   assertAgrees(scenario, 'healed');
 });
 
-Rot('stays damaged through restarts until it has healed, and gives no vote meanwhile (R-D3)', () => {
+Rot('keeps the node damaged and without a vote, across restarts, until it has healed (R-D3)', () => {
   for (const victim of three) {
     const scenario = rotten(victim, { seed: victim });
     const { cluster } = scenario;
@@ -191,7 +191,7 @@ Rot('stays damaged through restarts until it has healed, and gives no vote meanw
       if (life === 1) cluster.crash(victim);
       else cluster.kill(victim);
     }
-    // With another node dead there is no majority of those that remember, and so there is no leader.
+    // With another node dead, the intact nodes are not a majority, so there is no leader.
     const dead = victim === 3 ? 2 : 3;
     cluster.kill(dead);
     cluster.network.heal();
@@ -223,8 +223,8 @@ Rot('loses nothing when a damaged node loses its power at any moment of its reco
   }
 });
 
-Rot('commits nothing with the acknowledgements of a damaged node (R-D3)', () => {
-  const scenario = rotten(1, { bytesPerSecond: 30_000 }); // It takes more than a second until it has healed.
+Rot('keeps the acknowledgements of a damaged node from counting towards a commit (R-D3)', () => {
+  const scenario = rotten(1, { bytesPerSecond: 30_000 }); // Healing takes more than a second on these links.
   const { cluster } = scenario;
   cluster.disk(1).flip(oldest, 200);
   cluster.start(1);
@@ -239,7 +239,7 @@ Rot('commits nothing with the acknowledgements of a damaged node (R-D3)', () => 
   assertAgrees(scenario, 'a learner');
 });
 
-Rot('lets no leader be established by a damaged node (R-D3, R6)', () => {
+Rot('keeps a damaged node from establishing a leader (R-D3, R6)', () => {
   for (const seed of seeds(3)) {
     const scenario = rotten(1, { seed });
     const { cluster } = scenario;
@@ -248,7 +248,7 @@ Rot('lets no leader be established by a damaged node (R-D3, R6)', () => {
     cluster.disk(1).flip(oldest, 200);
     cluster.start();
     serves(scenario, ...three);
-    // Node 3 is elected by node 2, which dies before it has the barrier; node 1 follows, and learns.
+    // Node 3 is elected by node 2, which dies before it has the barrier. Node 1 follows only as a learner.
     const isElected = (): boolean => cluster.node(3).facade.status().role === 'establishing';
     assert.ok(cluster.runUntil(isElected, 5000), scenario.because('nobody was elected'));
     cluster.crash(2);
@@ -259,7 +259,7 @@ Rot('lets no leader be established by a damaged node (R-D3, R6)', () => {
   }
 });
 
-Rot('keeps its promise when one slot of it rots, and is gone when both do (R-D1a, R-D4)', () => {
+Rot('in one identity slot keeps the promise, and in both slots stops the node (R-D1a, R-D4)', () => {
   for (const victim of three)
     for (const slot of [0, 1]) {
       const scenario = busyDisks({ seed: victim });
@@ -288,7 +288,7 @@ Rot('keeps its promise when one slot of it rots, and is gone when both do (R-D1a
   }
 });
 
-Rot('promises an old candidate nothing after one slot has rotted: the newer promise stands (R-D1a, R1)', () => {
+Rot('in one identity slot does not let an old candidate override a newer promise (R-D1a, R1)', () => {
   for (const slot of [0, 1]) {
     const prepares: { readonly type: string }[] = [];
     const scenario = Scenario.up({
@@ -302,7 +302,7 @@ Rot('promises an old candidate nothing after one slot has rotted: the newer prom
     });
     const { cluster } = scenario;
     cluster.crash(3);
-    // Node 2 dies twice with the promise of node 1, and before it writes: no entry reminds node 1 of these epochs.
+    // Twice, node 2 gets node 1's promise and dies before it appends. So node 1's log has no entry from these epochs.
     const candidacy = (): number => {
       const before = promisedBy(scenario, 1);
       const hasPromised = (): boolean => ballotOf(scenario, 1).durable > before;

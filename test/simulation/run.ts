@@ -1,13 +1,13 @@
 /**
- * One run: a seed makes a cluster, clients and faults, and the run says what was broken.
+ * One deterministic simulation run. A seed generates a cluster, clients and faults, and the run reports the violated invariants.
  *
- *   start     the nodes come up and elect a leader; where logs may rot, some segments are often filled first
- *   safety    faults happen, clients are busy; the invariants are checked as things happen
- *   liveness  a core of at least a majority heals, sometimes with the rest staying dead: its best node leads, a write
- *             commits, its replicas become equal, every call ends, and then the leader stays
- *   history   what clients were told is held against the final logs (test/history/checkers.ts)
+ *   start     The nodes start and elect a leader. If logs may rot, some segments are often filled first.
+ *   safety    Faults are injected while clients are busy. The invariants are checked continuously.
+ *   liveness  A core of at least a majority heals, and sometimes the other nodes stay down. The core's best node must lead, a
+ *             write must commit, the replicas must converge, every call must return, and then the leader must not change.
+ *   history   The responses that clients received are checked against the final logs (test/history/checkers.ts).
  *
- * A1. The same seed and the same options give the same run, event for event; the hash says so.
+ * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
 import type { CommitAdvanced } from '../../actors/events.ts';
 import { majorityOf, type NodeId } from '../../actors/protocol/epoch.ts';
@@ -25,7 +25,7 @@ import { Story } from './story.ts';
 
 export interface RunOptions extends PlanOptions {
   readonly seed: string | number;
-  /** Lines of the story that are kept. Default 0. */
+  /** How many lines of the event trace to keep. Default: 0. */
   readonly story?: number;
 }
 
@@ -42,7 +42,7 @@ export interface Counts {
   unknown: number;
   reads: number;
   tails: number;
-  /** Configurations of voters that were committed: two for each change. */
+  /** The number of committed voter configurations. Joint consensus commits two per change. */
   configurations: number;
 }
 
@@ -64,11 +64,11 @@ const startMsMax = 60_000;
 const leadMsMax = 120_000;
 const levelMsMax = 60_000;
 const answerMsMax = 15_000;
-/** A node answers an order after 15 s at the latest, by its own clock. */
+/** A node answers an admin request within 15 s by its own clock. */
 const orderMsMax = 20_000;
-/** The slowest disk takes 3 s for a write, and a node that leaves 6 s. */
+/** The slowest disk takes 3 s per write, and a graceful shutdown takes up to 6 s. */
 const lateMs = 6000;
-/** What was cut or slow a moment ago still shows: connections that nobody answers are found after 5 s. */
+/** Recent faults have after-effects: it takes 5 s to detect a dead connection. */
 const settleMs = 6000;
 const quietMs = 10_000;
 const lookEveryMs = 50;
@@ -110,11 +110,11 @@ class Run implements Place {
     tails: 0,
     configurations: 0,
   };
-  /** What full disks had free. */
+  /** The free space that each full disk had before it was filled. */
   readonly #rooms = new Map<NodeId, number>();
   /** When the last cut of a wire ends. */
   readonly #cutUntil = new Map<string, number>();
-  /** Who may be started again; everybody until the liveness phase. */
+  /** The nodes that may be restarted. Until the liveness phase, that is all of them. */
   #core: readonly NodeId[];
   #phase: 'start' | 'safety' | 'liveness' = 'start';
 
@@ -207,7 +207,7 @@ class Run implements Place {
     for (const id of plan.voters) this.later(dice.between(0, 500), () => this.start(id));
     const late = dice.fork('newcomers');
     for (const id of plan.newcomers.keys()) this.later(late.between(0, 3000), () => this.start(id));
-    // The one failpoint that only a forming cluster passes.
+    // This failpoint is reached only while the cluster forms, so it has to be set now.
     if (plan.faults.includes('failpoint') && dice.chance(0.5)) cluster.doom(dice.pick(plan.voters), 'roster.persisted');
     const leads = this.#waitFor(() => cluster.leader !== null, startMsMax);
     cluster.invariants.check(leads, 'I16', () => `no leader after ${startMsMax} ms`);
@@ -255,7 +255,7 @@ class Run implements Place {
     this.#tell(null, what);
   }
 
-  /** Ends all faults; who belongs to the core starts, and of the others nobody comes back. */
+  /** Ends all faults and starts the nodes of the core. The other nodes are not restarted. */
   #heal(): void {
     const { cluster, dice, plan } = this;
     const { nodes } = cluster;
@@ -266,7 +266,7 @@ class Run implements Place {
     this.#tell(null, `all heals; the core is ${this.#core.join(' ')}`);
     cluster.network.heal();
     cluster.undoom();
-    // Who was told that it is the second one takes no part until it starts anew.
+    // A node that was rejected as a duplicate stays inactive until it restarts.
     for (const each of [...this.replaced].flat()) cluster.kill(each);
     this.replaced.clear();
     for (const from of nodes) for (const to of nodes) if (from !== to) cluster.network.shape(from, to, plan.shape);
@@ -275,12 +275,12 @@ class Run implements Place {
       this.#empty(id);
       cluster.resume(id);
       if (this.#core.includes(id)) this.start(id);
-      // A wiped node may run, it has no part in the log.
+      // A wiped node may keep running, because it takes no part in the log.
       else if (!this.wiped.has(id) || plan.bareMajority) cluster.kill(id);
     }
   }
 
-  /** Of these as many as need to live for whatever may decide. */
+  /** Returns a minimal subset of these nodes that is a quorum in every configuration that may be in effect. */
   #fewest(nodes: readonly NodeId[]): readonly NodeId[] {
     return nodes.reduce((left, id) => {
       const others = left.filter((other) => other !== id);
@@ -295,7 +295,7 @@ class Run implements Place {
   #live(): void {
     const { cluster, dice } = this;
     const { invariants } = cluster;
-    // A write of a slow or failing disk, and a node that was told to stop, are still under way.
+    // Writes to a slow or failing disk, and graceful shutdowns, may still be in progress.
     cluster.run(lateMs);
     this.#waitFor(() => cluster.nodes.every((id) => !cluster.isStopping(id)), lateMs);
     if (this.#isChanging) this.#settleChanges();
@@ -305,7 +305,7 @@ class Run implements Place {
       'I17',
       () => `node ${best} does not lead ${leadMsMax} ms after healing, but ${cluster.leader}`,
     );
-    // A node that comes upon its rot ends, and what it was asked stays unknown.
+    // Avoid nodes with a rotten log. They exit when they find the rot, which leaves the outcome of the write unknown.
     const whole = this.#core.filter((id) => !this.rotten.has(id));
     const written = this.#clients.writeOnce(dice.pick(whole));
     invariants.check(
@@ -336,13 +336,13 @@ class Run implements Place {
       }
   }
 
-  /** What was ordered is answered, and what was begun is ended. */
+  /** Waits until all admin requests are answered and all membership changes are complete. */
   #settleChanges(): void {
     const { cluster } = this;
     const { invariants } = cluster;
     const hasAnswers = this.#waitFor(() => this.#people.unanswered.length === 0, orderMsMax);
     invariants.check(hasAnswers, 'I20', () => `not answered: ${this.#people.unanswered.join(', ')}`);
-    // An order that was under way when the others went may need them.
+    // A change that was in progress when the other nodes were stopped may need them.
     if (!this.#areEnough(this.#core)) {
       this.#core = cluster.nodes;
       for (const id of this.#core) this.start(id);
@@ -352,7 +352,7 @@ class Run implements Place {
       this.#core.every((id) => cluster.isUp(id) && !cluster.node(id).facade.cluster().isChanging);
     invariants.check(this.#waitFor(isSettled, leadMsMax), 'I22', () => `led by ${cluster.leader}`);
   }
-  /** Each node knows whether it votes. */
+  /** Checks that each node knows whether it is a voter. */
   #askWhoVotes(): void {
     const { cluster } = this;
     const { invariants } = cluster;
@@ -400,7 +400,7 @@ class Run implements Place {
     return [...cluster.invariants.broken, ...wrong];
   }
 
-  /** Who finds only now that its log has rotted ends, and repairs itself when it starts again. */
+  /** Reads a node's log. If the read finds rot, the node exits, so it is restarted to repair itself. */
   #finalLog(id: NodeId): readonly ShownMessage[] {
     const { cluster } = this;
     const read = cluster.messages(id);
@@ -411,7 +411,7 @@ class Run implements Place {
     return cluster.serves(id) ? cluster.messages(id) : [];
   }
 
-  /** Looks now and then, which costs less than after each step. */
+  /** Polls the condition, which is cheaper than checking it after every step. */
   #waitFor(holds: () => boolean, ms: number): boolean {
     const end = this.cluster.clock.now() + ms;
     while (!holds()) {
@@ -421,7 +421,7 @@ class Run implements Place {
     return true;
   }
 
-  // ------------------------------------------------------------------------------------------------- what faults do
+  // ---------------------------------------------------------------------------------------------- helpers for faults
 
   later(ms: number, act: () => void): void {
     this.cluster.clock.setTimeout(act, ms);
@@ -431,7 +431,7 @@ class Run implements Place {
     this.#counts.restarts++;
     this.cluster.start(id);
   }
-  /** A wire that several faults cut stays so until the last of them ends. */
+  /** If several faults cut the same wire, it stays cut until the last of them ends. */
   cut(wires: readonly Wire[], ms: number): void {
     const { network, clock } = this.cluster;
     if (this.#phase === 'liveness') return;
@@ -469,7 +469,7 @@ class Run implements Place {
     this.#rooms.delete(id);
   }
 
-  // -------------------------------------------------------------------------------------------------- what happens
+  // ---------------------------------------------------------------------------------------------- events and results
 
   #ended(id: NodeId, how: Ending): void {
     this.#tell(id, `ends: ${how}`);
@@ -491,7 +491,7 @@ class Run implements Place {
     this.cluster.disk(id).faults.failingFsync = false;
   }
 
-  /** The story ends a little behind the first thing that was broken. */
+  /** Adds a line to the event trace, which ends a few lines after the first violation. */
   #tell(node: NodeId | null, words: string): void {
     const { broken } = this.cluster.invariants;
     const first = broken[0];
@@ -501,7 +501,7 @@ class Run implements Place {
     this.#story.tell(now, node, words);
   }
 
-  /** Tells more than the faults and the answers. */
+  /** Returns hooks that add log lines, protocol messages and commits to the event trace. */
   #narrator() {
     const told = new Set([
       'leader_elected',
@@ -518,7 +518,7 @@ class Run implements Place {
         if (told.has(event)) this.#tell(node, message);
       },
       spoke: (id: NodeId, to: NodeId, what: string, epoch: number): void => {
-        // The first of a kind in an epoch to each.
+        // Trace only the first message of each kind per epoch and recipient.
         const name = `${id} ${to} ${what}`;
         if (spoken.get(name) === epoch) return;
         spoken.set(name, epoch);

@@ -1,6 +1,6 @@
 /**
- * Seeded bugs that take many seeds, or a story of their own; the others in seededBugs.test.ts. Each has its control: the
- * seed that finds the bug finds nothing with the real modules.
+ * The seeded bugs that need many seeds or a scripted scenario. seededBugs.test.ts has the others. Each has a control run: the
+ * seed that finds the bug must find nothing with the real modules.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -10,7 +10,7 @@ import { seededBugs } from './bugs/table.ts';
 const Bugs = suite('seeded bugs, slow');
 
 for (const bug of seededBugs.filter(({ quick }) => !quick))
-  Bugs(`${bug.name}: the simulator finds it, and only it (${bug.rule})`, async () => {
+  Bugs(`${bug.name}: the simulator finds it, and the control run passes (${bug.rule})`, async () => {
     const { seed } = await hunt(bug);
     assert.ok(seed !== null, `nothing like ${bug.shows} within ${bug.seeds} seeds`);
     assert.equal((await control(bug, seed)).violations, []);

@@ -1,5 +1,5 @@
 /**
- * Seeded bugs, those that are found in a moment; the others in seededBugs.slow.test.ts.
+ * The seeded bugs that are found quickly. seededBugs.slow.test.ts has the others.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -7,7 +7,7 @@ import { control, hunt } from './bugs/hunt.ts';
 import { type SeededBug, seededBugs } from './bugs/table.ts';
 
 const Bugs = suite('seeded bugs');
-/** By world and seed: several are found by the same. */
+/** Keyed by world and seed, because one run may find several bugs and needs only one control run. */
 const found = new Map<string, { readonly bug: SeededBug; readonly seed: number }>();
 
 for (const bug of seededBugs.filter(({ quick }) => quick))
@@ -17,7 +17,7 @@ for (const bug of seededBugs.filter(({ quick }) => quick))
     found.set(`${bug.world} ${seed}`, { bug, seed });
   });
 
-Bugs('none: the same seeds find nothing with the real modules', async () => {
+Bugs('control: the same seeds find nothing with the real modules', async () => {
   assert.ok(found.size > 0);
   for (const { bug, seed } of found.values()) {
     assert.equal((await control(bug, seed)).violations, [], `seed ${seed} of ${bug.name}`);

@@ -1,4 +1,4 @@
-/** `npm run simulate` as the process that it is, alone and with `--jobs`; and a long simulation of rot and failpoints. */
+/** Tests `npm run simulate` as a process, with and without `--jobs`, and runs a long simulation of rot and failpoints. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ const Jobs = suite('simulate --jobs');
 const Failpoints = suite('simulation at every failpoint');
 
 const script = fileURLToPath(new URL('./simulate.js', import.meta.url));
-/** Puts the bug that BUG names in the place of a module. */
+/** Replaces a module with the seeded bug that the BUG variable names. */
 const hook = new URL('./bugs/hook.js', import.meta.url).href;
 const command = (args: readonly string[], env: Readonly<Record<string, string>> = {}) =>
   spawnSync(process.execPath, ['--import', hook, script, ...args], {
@@ -36,7 +36,7 @@ function simulate(args: readonly string[], env: Readonly<Record<string, string>>
   }
 }
 
-Simulate('says which seed it was, and the same of it each time', () => {
+Simulate('prints the seed, and the same output each time', () => {
   const [one, two] = [1, 2].map(() => command(['--nodes', '3', '--faults', 'power,cut'], { SEED: 'words' }));
   assert.is(one?.status, 0, one?.stdout);
   assert.match(one?.stdout ?? '', /^seed words: hash [0-9a-f]{8}, nothing was violated\n/);
@@ -44,7 +44,7 @@ Simulate('says which seed it was, and the same of it each time', () => {
   assert.is(withoutSpeed(two?.stdout), withoutSpeed(one?.stdout));
 });
 
-Simulate('says what it did, in words and as JSON, and ends with 0', () => {
+Simulate('prints a summary as text and as JSON, and exits with 0', () => {
   const folder = mkdtempSync(join(tmpdir(), 'simulate-'));
   try {
     const json = join(folder, 'summary.json');
@@ -60,7 +60,7 @@ Simulate('says what it did, in words and as JSON, and ends with 0', () => {
   }
 });
 
-Simulate('ends with 1 at a violation: it tells the rule and the story, and the command that finds it again', () => {
+Simulate('exits with 1 on a violation, and prints the invariant, the event trace and the replay command', () => {
   const folder = mkdtempSync(join(tmpdir(), 'simulate-'));
   try {
     const env = { BUG: 'promiseForgotten' };
@@ -89,13 +89,13 @@ Simulate('ends with 1 at a violation: it tells the rule and the story, and the c
   }
 });
 
-Simulate('ends with 2 when it cannot understand', () => {
+Simulate('exits with 2 on invalid arguments', () => {
   const { status, stderr } = command(['--nodes', '2']);
   assert.is(status, 2);
   assert.match(stderr, /--nodes 2: wants 3, 5, 7/);
 });
 
-Jobs('gives the totals that one process gives', () => {
+Jobs('gives the same totals as a single process', () => {
   const [one, two] = ['1', '2'].map((jobs) => {
     const { status, stdout, summary } = simulate(['--calm', '--seeds', '3', '--from', '5', '--jobs', jobs]);
     assert.is(status, 0, stdout);
@@ -108,7 +108,7 @@ Jobs('gives the totals that one process gives', () => {
   assert.equal(two, one);
 });
 
-Jobs('plays an unbroken row of seeds when the time ends it, though one process is slower', async () => {
+Jobs('has run a contiguous range of seeds when time is up, even if one worker is slower', async () => {
   const played: number[] = [];
   const turns = { fast: 1, slow: 5 };
   await share(
@@ -127,7 +127,7 @@ Jobs('plays an unbroken row of seeds when the time ends it, though one process i
   );
 });
 
-Jobs('ends with 1 at a violation in any of them, with the command and the hash of that run', () => {
+Jobs('exits with 1 on a violation in any worker, and prints the command and hash of that run', () => {
   const env = { BUG: 'promiseForgotten' };
   const args = ['--nodes', '3', '--faults', 'power,kill', '--story', '1'];
   const { status, stdout, summary } = simulate([...args, '--seeds', '9', '--from', '1', '--jobs', '2'], env);
@@ -138,11 +138,11 @@ Jobs('ends with 1 at a violation in any of them, with the command and the hash o
   assert.is(simulate(args, { ...env, SEED: seed }).summary.violation.hash, hash);
 });
 
-Failpoints('lets logs rot, and nodes die at each of them', () => {
+Failpoints('crashes nodes at every failpoint, and injects bit rot', () => {
   const reached = new Set<string>();
   let rots = 0;
   for (let seed = 1; seed <= 80 && (reached.size < failpoints.length || rots === 0); seed++) {
-    // A leader that stops hands over, if it is left in peace.
+    // The leadership transfer failpoint needs a graceful shutdown that no other fault interrupts.
     const faults: readonly FaultName[] = seed % 2 === 0 ? ['failpoint', 'stop'] : ['failpoint', 'rot', 'kill'];
     const result = runSimulation({ seed: `failpoints ${seed}`, nodes: 3, safetyMs: 6000, faultEveryMs: 300, faults });
     assert.equal(result.broken, [], `seed ${seed}`);

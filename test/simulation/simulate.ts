@@ -1,8 +1,8 @@
 /**
- * `npm run simulate`: whole clusters in virtual time, seed after seed, each under its own mixture of faults; everything
- * that must hold is checked as it happens. See `--help` (commandLine.ts).
+ * `npm run simulate` runs whole clusters in virtual time, one seed after another, each with its own mix of faults. The
+ * invariants are checked continuously. See `--help` (commandLine.ts).
  *
- * A1. A violation ends it, with the command that repeats the run, and the last events before it as a story.
+ * It stops at the first violation, and prints the events that led up to it and the command that replays the run.
  */
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ function tellViolation(result: Result, wanted: Wanted): void {
   for (const invariant of new Set(broken.map((one) => one.invariant)))
     say(`  ${invariant}: ${rules.get(invariant) ?? ''}`);
   if (wanted.storyLines > 0) {
-    // The same run once more, told: that costs nothing as long as nothing is wrong.
+    // Replay the run with tracing on. This way, runs that pass do not pay for tracing.
     const told = runSimulation({ ...wanted, seed, story: wanted.storyLines });
     if (told.hash !== hash) say(`  (told again it went another way: hash ${told.hash})`);
     say(`\n${told.story.join('\n')}`);
@@ -41,7 +41,7 @@ function tellViolation(result: Result, wanted: Wanted): void {
   say(`\n${replayCommand(seed, wanted)}`);
 }
 
-/** On a terminal one line that changes, else a new line now and then; beside the results, which do not depend on how long they took. */
+/** Prints progress to stderr, apart from the results. It rewrites one line on a terminal, and appends otherwise. */
 class Progress {
   #toldAt = performance.now();
 

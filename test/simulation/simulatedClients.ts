@@ -1,9 +1,9 @@
 /**
- * Clients in virtual time: they write, read, tail and talk to each other, and keep a History of what they were told.
+ * Simulated clients. They write, read, follow live tails and pass tokens to each other, and record the responses in a History.
  *
- * A1. A client makes one call at a time. A call is one record; of a write with a key all its tries together.
- * A2. A write whose try is lost is unknown, a lost read is nothing (questions.ts).
- * A3. Whatever is still open in the end is recorded as unknown: a text in a log always has its append in the history.
+ * - A client makes one call at a time. Each call is one record, which for a write with a key covers all its attempts.
+ * - If a response is lost, a write is recorded as unknown and a read is not recorded (questions.ts).
+ * - Writes still open at the end are recorded as unknown, so every message in a log has its append in the history.
  */
 import type { AppendRequest, ReadPoint, ReadRequest } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -19,11 +19,11 @@ interface Client {
   readonly kind: 'writer' | 'reader' | 'tail' | 'stream' | 'resumer';
   readonly keepsSession: boolean;
   token: number;
-  /** The newest Lamport time that it was told, whether it sends that back or not. */
+  /** The highest Lamport time that the client has received, whether or not it sends that back as a token. */
   heard: number;
-  /** The newest id that it was shown. */
+  /** The highest id that the client has read. */
   lastId: number;
-  /** The node that it asks rather. */
+  /** The client's preferred node. */
   near: NodeId;
   isIdle: boolean;
 }
@@ -45,16 +45,16 @@ export class SimulatedClients {
     shown: 0,
     told: 0,
   };
-  /** What is open at which node; whoever ends a node tells it. */
+  /** The open requests at each node. The caller must notify it when a node stops. */
   readonly questions: Questions;
   readonly #cluster: SimulatedCluster;
   readonly #dice: SeededDice;
   readonly #plan: ClientPlan;
   readonly #note: (node: NodeId, words: string) => void;
   readonly #clients: Client[] = [];
-  /** Of clients: each write of a stream has one of its own, since a client makes one call at a time. */
+  /** The last client number used. Each write of a stream gets its own number, because a client makes one call at a time. */
   #numbers = 0;
-  /** What must be recorded when all ends. */
+  /** Callbacks that record the calls still open at the end of the run. */
   readonly #open = new Set<() => void>();
   #texts = 0;
   #isStopping = false;
@@ -93,16 +93,16 @@ export class SimulatedClients {
   start(): void {
     for (const client of this.#clients) this.#thinkThen(client);
   }
-  /** No further calls; those that run end by themselves. */
+  /** Starts no further calls. Calls in progress finish normally. */
   stop(): void {
     this.#isStopping = true;
   }
-  /** Ends every record. */
+  /** Records all calls that are still open. */
   finish(): void {
     for (const close of [...this.#open]) close();
   }
 
-  /** One more write, without a key, as soon as the node serves: it may be down. Gives what has become of it. */
+  /** Sends one more write, without a key, as soon as the node is serving. Returns a function that gives its current outcome. */
   writeOnce(node: NodeId): () => Outcome['kind'] | 'open' {
     const before = this.events.length;
     const number = ++this.#numbers;
@@ -145,12 +145,12 @@ export class SimulatedClients {
     });
   }
 
-  // ------------------------------------------------------------------------------------------------------ asking
+  // -------------------------------------------------------------------------------------------------- scheduling
 
   #thinkThen(client: Client): void {
     const [from, to] = this.#plan.thinkMs;
     client.isIdle = true;
-    // A stream is many writes, and they would be most of all.
+    // A stream has many writes. Without a longer pause, streams would dominate the workload.
     const share = client.kind === 'stream' || client.kind === 'resumer' ? 15 : 1;
     this.#cluster.clock.setTimeout(() => this.#act(client), this.#dice.between(from, to * share));
   }
@@ -180,13 +180,13 @@ export class SimulatedClients {
     return client.near;
   }
 
-  /** What a session client has learnt. */
+  /** Notes a Lamport time that the client received. Only a client with a session keeps it as its token. */
   #learn(client: Client, token: number): void {
     client.heard = Math.max(client.heard, token);
     if (client.keepsSession) client.token = Math.max(client.token, token);
   }
 
-  /** Now and then it tells somebody what it knows. */
+  /** Occasionally passes the client's Lamport token to another client. */
   #tellSomebody(client: Client): void {
     if (!client.keepsSession || client.token === 0 || !this.#dice.chance(0.08)) return;
     const other = this.#dice.pick(this.#clients);
@@ -271,11 +271,11 @@ export class SimulatedClients {
       );
     };
     this.#open.add(close);
-    if (key !== undefined && dice.chance(0.3)) again(0); // Without waiting for the answer.
+    if (key !== undefined && dice.chance(0.3)) again(0); // Send a duplicate without waiting for the response.
     attempt(first, dice.int(4));
   }
 
-  /** Writes of one lane, one behind the other; none is sent once one has failed. */
+  /** Pipelines writes in one lane, and stops sending after the first failure. */
   #stream(client: Client, node: NodeId): void {
     const { clock } = this.#cluster;
     const dice = this.#dice;
@@ -366,7 +366,7 @@ export class SimulatedClients {
     const dice = this.#dice;
     const token = client.token > 0 ? client.token : undefined;
     const linearizable = dice.chance(0.3);
-    // Seldom the whole log: that costs its length each time.
+    // Read the whole log only rarely, because the cost grows with its length.
     const wantedAfter = dice.chance(0.05) ? 0 : Math.max(0, client.lastId - dice.int(20));
     const limit = dice.chance(0.25) ? 1 + dice.int(15) : Number.POSITIVE_INFINITY;
     const beganAt = clock.now();

@@ -13,12 +13,12 @@ const Simulation = suite('simulation');
 const wrongWith = ({ seed, broken }: Result): string =>
   `seed ${seed}: ${broken.map(({ invariant, words }) => `${invariant} ${words}`).join('; ')}`;
 
-Simulation('breaks no promise, whatever breaks', () => {
+Simulation('violates no invariant under any kind of fault', () => {
   const happened = new Map<FaultName, number>();
   let acknowledged = 0;
   let elections = 0;
   let reads = 0;
-  // Each kind of fault has its turn in some seed, together with others that come with the seed.
+  // Each kind of fault is enabled in one run, together with the next kind and with power cuts.
   for (const [i, name] of faultNames.entries()) {
     if (i % 2 === 1) continue;
     const faults = [...new Set([name, faultNames[i + 1] ?? name, 'power'] as const)];
@@ -35,7 +35,7 @@ Simulation('breaks no promise, whatever breaks', () => {
     elections += result.counts.elections;
     reads += result.counts.reads;
   }
-  // A cluster that refused everything would break no promise either.
+  // A cluster that refused everything would not violate any invariant either.
   assert.ok(acknowledged > 500, `${acknowledged} acknowledged`);
   assert.ok(reads > 200, `${reads} reads`);
   assert.ok(elections > 20, `${elections} elections`);
@@ -44,7 +44,7 @@ Simulation('breaks no promise, whatever breaks', () => {
   assert.equal(missing, []);
 });
 
-Simulation('gives the same run for the same seed, told or not, and another one for another', () => {
+Simulation('gives the same run for the same seed, traced or not, and a different run for another seed', () => {
   const options = { nodes: 3, safetyMs: 2000 };
   const one = runSimulation({ seed: 'a', ...options });
   const two = runSimulation({ seed: 'a', ...options, story: 30 });
@@ -54,11 +54,11 @@ Simulation('gives the same run for the same seed, told or not, and another one f
   assert.is.not(runSimulation({ seed: 'b', ...options }).hash, one.hash);
 });
 
-Simulation('draws clusters of all sizes, and does not switch all faults on', () => {
+Simulation('varies the cluster size and the set of faults', () => {
   const sizes = new Set<number>();
   const counts = new Set<number>();
   for (let seed = 1; seed <= 12; seed++) {
-    // The plan is drawn before anything runs.
+    // The plan is generated before anything runs, so a very short run is enough.
     const { plan } = runSimulation({ seed, safetyMs: 1, ...(seed > 4 && { nodes: 3 }) });
     sizes.add(plan.voters.length);
     counts.add(plan.faults.length);
@@ -68,8 +68,8 @@ Simulation('draws clusters of all sizes, and does not switch all faults on', () 
   assert.ok(sizes.size > 1);
 });
 
-Simulation('reports a node that ends by itself', () => {
-  // What the simulator promises of its clusters, directed tests have too.
+Simulation('reports a node that exits by itself', () => {
+  // Scripted tests use the same cluster as the simulator, so they get the same checks.
   const cluster = new SimulatedCluster();
   cluster.start();
   cluster.settleLeader(3);
@@ -79,7 +79,7 @@ Simulation('reports a node that ends by itself', () => {
   assert.match(cluster.failures[0]?.reason ?? '', /EIO/);
 });
 
-Simulation('asks for its last write when the node is back that is still down after healing', () => {
+Simulation('delays its final write until a node that is still down after healing is back', () => {
   const cluster = new SimulatedCluster();
   cluster.start();
   cluster.settleLeader(3);
@@ -108,11 +108,11 @@ const faultsOf = (args: readonly string[], seed?: string): readonly string[] => 
   return understood.kind === 'faulty' ? understood.faults : [];
 };
 
-Simulation('runs a minute from a random seed without arguments', () => {
+Simulation('runs for a minute from a random seed by default', () => {
   assert.equal(wantedOf([]), { from: 77, seeds: Number.POSITIVE_INFINITY, minutes: 1, jobs: 1, storyLines: 80 });
 });
 
-Simulation('reads its arguments', () => {
+Simulation('parses its arguments', () => {
   const args = [
     '--seeds',
     '5',
@@ -145,7 +145,7 @@ Simulation('reads its arguments', () => {
   assert.is(understand(['--help'], undefined, random).kind, 'help');
 });
 
-Simulation('tells all that is wrong with its arguments at once', () => {
+Simulation('reports all invalid arguments at once', () => {
   const wrong = faultsOf(['--seeds', '0', '--minutes', '0', '--nodes', '4', '--faults', 'kill,flood', '--story', 'x']);
   assert.is(wrong.length, 5);
   for (const [i, name] of ['seeds', 'minutes', 'nodes', 'story', 'faults'].entries())
@@ -158,7 +158,7 @@ Simulation('tells all that is wrong with its arguments at once', () => {
   assert.match(faultsOf([], '')[0] ?? '', /wants a seed/);
 });
 
-Simulation('names the command that repeats a run', () => {
+Simulation('builds the command that replays a run', () => {
   assert.is(replayCommand('8', {}), 'SEED=8 npm run simulate');
   assert.is(
     replayCommand('8', { nodes: 3, faults: ['kill', 'slow disk'] }),

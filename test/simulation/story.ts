@@ -1,6 +1,6 @@
 /**
- * Story: the last events of a run as a space-time picture: time runs down, each node has a column, and what concerns all
- * stands across. Kept only when somebody wants to read it; a run gives the same with and without.
+ * Draws the last events of a run as a space-time diagram. Time runs downwards, each node has a column, and cluster-wide events
+ * span all columns. Events are kept only on request, and keeping them does not change the run.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 
@@ -46,7 +46,7 @@ function line({ at, node, words }: Told, voters: readonly NodeId[]): string {
     .slice(0, column)
     .map(() => '|'.padEnd(columnWidth))
     .join('');
-  // Words may run over the columns behind; what does not leaves the lines of time visible.
+  // A long text overflows into the following columns. A short one leaves their timelines visible.
   const own = words.length < columnWidth ? words.padEnd(columnWidth) : words;
   const after =
     words.length < columnWidth

@@ -1,4 +1,4 @@
-/** Faults in a dense stream of writes, while frames are held back and writes gathered (pipeline/haste.ts, ingress/rollCall.ts). */
+/** Tests faults in a dense stream of writes, during replication pacing and linger (pipeline/haste.ts, ingress/rollCall.ts). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -15,7 +15,7 @@ function stream(scenario: Scenario, at: NodeId, count: number): void {
   }
 }
 
-/** Up to a moment in which one follower has much more than the other; gives that one. */
+/** Writes until one follower is well ahead of the other, and returns that follower as `quick`. */
 function aStream(seed: number, at: NodeId): { readonly scenario: Scenario; readonly quick: NodeId } {
   const scenario = Scenario.up({ seed, latencyMs: 0.1 });
   scenario.run(200);
@@ -31,7 +31,7 @@ function aStream(seed: number, at: NodeId): { readonly scenario: Scenario; reado
 const faults: Readonly<Record<string, (scenario: Scenario, quick: NodeId) => void>> = {
   'the leader loses power': ({ cluster }) => cluster.crash(3),
   'the quick follower loses power': ({ cluster }, quick) => cluster.crash(quick),
-  'both do': ({ cluster }, quick) => {
+  'the leader and the quick follower lose power': ({ cluster }, quick) => {
     for (const id of [3, quick]) cluster.crash(id);
   },
   'the connections are reset': ({ cluster }) => {
@@ -50,7 +50,7 @@ for (const [when, happens] of Object.entries(faults))
       }
   });
 
-/** Six clients write again when they are answered, one after the other; up to a moment in which half of them are back. */
+/** Runs six closed-loop clients, and stops at a moment when the node is lingering and half of them have written again. */
 function aRollCall(seed: number, at: NodeId): Scenario {
   const scenario = Scenario.up({ seed, latencyMs: 0.1 });
   scenario.run(200);
@@ -64,7 +64,7 @@ function aRollCall(seed: number, at: NodeId): Scenario {
   return scenario;
 }
 for (const [when, happens] of Object.entries(faults))
-  Streams(`loses nothing in a roll call when ${when}`, () => {
+  Streams(`loses nothing during a linger when ${when}`, () => {
     for (const seed of seeds(2))
       for (const at of [1, 3]) {
         const scenario = aRollCall(seed, at);
@@ -75,13 +75,13 @@ for (const [when, happens] of Object.entries(faults))
       }
   });
 
-Streams('goes on with the other follower within milliseconds when the quick one falls silent', () => {
+Streams('switches to the other follower within milliseconds when the quick one falls silent', () => {
   const { scenario, quick } = aStream(1, 3);
   const since = scenario.now;
   scenario.cluster.network.isolate(quick);
   stream(scenario, 3, 200);
   assert.ok(scenario.longestPauseMs(since) < 7, `${scenario.longestPauseMs(since)}`);
-  // A roll call in vain takes up to 3 ms here, a frame that is held back 5.
+  // A linger that times out takes up to 3 ms here, whereas pacing would delay a frame by 5 ms.
   assert.ok(scenario.longestPauseMs(since + 15) < 3, 'and holds back nothing for that one');
 });
 

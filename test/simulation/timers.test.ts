@@ -6,10 +6,10 @@ import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
 
-/** Timers that are wrong, clocks that lie, links that are far: no time decides what is committed (PROTOCOL §1, §5). */
+/** Tests wrong timers, wrong clocks and distant links. Timing never decides what is committed (PROTOCOL §1, §5). */
 const Timers = suite('timers');
 
-Timers('keeps every promise when all timers are 0 (no timer decides what is committed, PROTOCOL §1)', () => {
+Timers('stays safe when all timers are 0, because no timer decides what is committed (PROTOCOL §1)', () => {
   for (const seed of seeds(5)) {
     // A heartbeat of 0 would let virtual time stand still.
     const timing = { heartbeatMs: 1, suspectMs: 0, staggerMs: 0, handoverMs: 0, stableMs: 0 };
@@ -26,7 +26,7 @@ Timers('keeps every promise when all timers are 0 (no timer decides what is comm
     scenario.run(300);
     assert.equal(cluster.violations, []);
     assert.equal(cluster.failures, []);
-    // With timers that mean something the same disks agree.
+    // All logs must be prefixes of the longest one, which must contain every acknowledged write.
     const logs = three.map((id) => cluster.messages(id).map(({ text }) => text));
     const longest = logs.reduce((a, b) => (a.length >= b.length ? a : b));
     for (const log of logs) assert.equal(log, longest.slice(0, log.length), `seed ${seed}`);
@@ -35,7 +35,7 @@ Timers('keeps every promise when all timers are 0 (no timer decides what is comm
   }
 });
 
-Timers('keeps every promise with random timers, other ones at each node (PROTOCOL §1)', () => {
+Timers('stays safe with random timers that differ between nodes (PROTOCOL §1)', () => {
   for (const seed of seeds(5)) {
     const dice = new SeededDice(`timers ${seed}`);
     const timings = new Map(
@@ -72,7 +72,7 @@ Timers('keeps every promise with random timers, other ones at each node (PROTOCO
     }
     scenario.stopWriting();
     assert.equal(cluster.violations, [], `seed ${seed}`);
-    // With the timers that we deliver it also comes to rest again.
+    // With the default timers, the cluster must also stabilize again.
     for (const id of three) {
       cluster.resume(id);
       if (cluster.isUp(id)) cluster.kill(id);
@@ -84,7 +84,7 @@ Timers('keeps every promise with random timers, other ones at each node (PROTOCO
   }
 });
 
-Timers('is moved by no jump of any wall clock (PROTOCOL §1)', () => {
+Timers('is not affected by wall clock jumps (PROTOCOL §1)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;
@@ -102,7 +102,7 @@ Timers('is moved by no jump of any wall clock (PROTOCOL §1)', () => {
   assertHeals(scenario);
 });
 
-Timers('lives with clocks that run at half and at double speed (PROTOCOL §1)', () => {
+Timers('tolerates clocks that run at half and at double speed (PROTOCOL §1)', () => {
   for (const rates of [
     [1, 1, 2],
     [0.5, 2, 1],
@@ -119,7 +119,7 @@ Timers('lives with clocks that run at half and at double speed (PROTOCOL §1)', 
   }
 });
 
-Timers('elects across oceans, and does not suspect what is merely far (H, TS and D follow the round trip)', () => {
+Timers('elects across oceans without suspecting distant peers, because timeouts follow the round trip', () => {
   for (const seed of seeds(2)) {
     const scenario = new Scenario({ seed, latencyMs: 60 + 60 * seed, jitterMs: 30 });
     const { cluster } = scenario;

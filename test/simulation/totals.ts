@@ -1,4 +1,4 @@
-/** What many runs had in all, and its words. */
+/** Sums up the statistics of many runs and formats them. */
 import { type FaultName, faultNames } from './faults.ts';
 import type { Counts, Result } from './run.ts';
 
@@ -27,7 +27,7 @@ export class Totals {
   #count(name: keyof Counts): number {
     return this.#counts.get(name) ?? 0;
   }
-  /** Simulated seconds of a cluster in one second of one core. */
+  /** Simulated seconds per second of CPU time. */
   get clusterSecondsPerSecond(): number {
     return this.coreMs === 0 ? 0 : this.simulatedMs / this.coreMs;
   }

@@ -1,4 +1,4 @@
-/** Messages go while clients write: R32 to R37. */
+/** Tests trimming and retention while clients write (R32 to R37). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, OrderOutcome } from '../../actors/facade.ts';
@@ -7,7 +7,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import type { ClusterWatch } from '../support/simulatedCluster.ts';
 
-const Trims = suite('a log that loses its first messages');
+const Trims = suite('trimming');
 
 function order(scenario: Scenario, at: NodeId, change: Change): OrderOutcome {
   const outcome = scenario.ordered(at, change);
@@ -21,7 +21,7 @@ const segmentsOf = ({ cluster }: Scenario, at: NodeId): readonly string[] =>
     .sort();
 const key = (name: string) => ({ key: { key: name, bodyHash: Buffer.alloc(16, name) } });
 
-Trims('at every node, and a key still gives what its write had', () => {
+Trims('removes messages at every node, and a repeated key still returns its original id', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
   assert.is(order(scenario, 1, { format: 2 }).kind, 'done');
@@ -39,7 +39,7 @@ Trims('at every node, and a key still gives what its write had', () => {
   cluster.kill(3);
   scenario.run(2000);
   assert.equal((scenario.written(1, key('first')) as Appended).firstId, 1, 'at the next leader');
-  // Who was away begins anew; and so does one that comes on an empty disk.
+  // The node that was down catches up, and a node that joins with an empty disk gets only the retained log.
   cluster.start(3);
   cluster.join(4);
   cluster.start(4);
@@ -66,7 +66,7 @@ Trims('at every node, and a key still gives what its write had', () => {
   assert.equal(cluster.failures, []);
 });
 
-Trims('by their age, and idle nodes write nothing for it', () => {
+Trims('removes messages by age, and writes nothing while the log is empty and idle', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
   for (const format of [2, 3]) order(scenario, 1, { format });
@@ -91,13 +91,13 @@ Trims('by their age, and idle nodes write nothing for it', () => {
   assert.equal(cluster.failures, []);
 });
 
-Trims('by their size: whole files go, and about as much is left as was wanted', () => {
+Trims('removes whole segments by size, and keeps about the requested amount', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
   for (const format of [2, 3]) order(scenario, 1, { format });
   for (let i = 0; i < 250; i++) scenario.written(2, {}, 100);
   const before = segmentsOf(scenario, 3).length;
-  // What the leader does every ten seconds, with a limit below the least that people may set.
+  // Do what the leader does every ten seconds, but with a limit below the minimum that users may set.
   let first = 0;
   const reply = (index: number): void => {
     first = index;
@@ -114,7 +114,7 @@ Trims('by their size: whole files go, and about as much is left as was wanted', 
   assert.equal(cluster.failures, []);
 });
 
-Trims('exactly where a person asks, although retention has just started to look for a later start', () => {
+Trims('stops at the requested id although retention has just started to look for a later start', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
   for (let i = 0; i < 250; i++) scenario.written(2, {}, 100);
@@ -129,7 +129,7 @@ Trims('exactly where a person asks, although retention has just started to look 
   assert.equal(cluster.failures, []);
 });
 
-Trims('while a new node copies them over a thin link: it begins once, and ends beside clients that write', () => {
+Trims('lets a learner catch up over a slow link during writes, without starting over', () => {
   let beginnings = 0;
   const watch: ClusterWatch = {
     event: (id, _, { type }) => {
@@ -140,7 +140,7 @@ Trims('while a new node copies them over a thin link: it begins once, and ends b
   const { cluster } = scenario;
   for (const format of [2, 3]) order(scenario, 1, { format });
   scenario.writeAlways(20, { contents: [Buffer.alloc(4000, 'x')] });
-  // Five seconds of writes are kept, and a file goes three times a second.
+  // Keep five seconds of writes, so that about three segments are removed per second.
   const limit = (): void => {
     const reply = (first: number): void => cluster.ask(3, 'pipeline', { type: 'log.measured', first });
     cluster.ask(3, 'writer', { type: 'log.measure', bytes: 1_000_000, reply });
@@ -167,7 +167,7 @@ Trims('while a new node copies them over a thin link: it begins once, and ends b
   assert.equal(cluster.failures, []);
 });
 
-Trims('when all disks are full, and then writes go on by themselves', () => {
+Trims('works when all disks are full, and then writes resume by themselves', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096, totalBytes: 400 * 1024 });
   const { cluster } = scenario;
   for (const format of [2, 3]) order(scenario, 1, { format });

@@ -1,4 +1,4 @@
-/** Who votes changes while clients write: R26 to R31, R40. */
+/** Tests membership changes by joint consensus while clients write (R26 to R31, R40). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Change } from '../../actors/protocol/changes.ts';
@@ -7,9 +7,9 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { give, order } from './orders.ts';
 
-const Voters = suite('a change of voters');
+const Voters = suite('membership change');
 
-/** Whom its page and its figures show. */
+/** Returns the peers that a node's dashboard and metrics show. */
 const peersOf = (scenario: Scenario, at: NodeId): readonly NodeId[] =>
   scenario.cluster
     .node(at)
@@ -21,7 +21,7 @@ const votersOf = (scenario: Scenario, at: NodeId): readonly string[] =>
     .facade.cluster()
     .nodes.map(({ id, role }) => `${id} ${role}`);
 
-Voters('a new machine takes the place of a lost one, and nothing is lost', () => {
+Voters('a new machine replaces a lost one, without data loss', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
@@ -43,7 +43,7 @@ Voters('a new machine takes the place of a lost one, and nothing is lost', () =>
   assert.equal(scenario.verdict([2, 3, 4]), []);
 });
 
-Voters('a machine that was lost before anybody had upgraded the log is replaced, too', () => {
+Voters('a machine that was lost before the log format was upgraded can also be replaced', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
@@ -59,7 +59,7 @@ Voters('a machine that was lost before anybody had upgraded the log is replaced,
   assert.equal(scenario.verdict([1, 2, 3, 4]), []);
 });
 
-Voters('who copies the log finds a leader again that was started anew, and knows nothing of it', () => {
+Voters('a learner reconnects to a leader that has restarted and forgotten it', () => {
   const scenario = Scenario.up({ voters: [2, 3, 4] });
   const { cluster } = scenario;
   cluster.join(1);
@@ -74,7 +74,7 @@ Voters('who copies the log finds a leader again that was started anew, and knows
   assert.ok(cluster.runUntil(isLevel, 10_000), scenario.because('node 1 has the message'));
 });
 
-/** A newcomer whose PEERS name one follower alone, in a cluster that is led by another node. */
+/** Starts a new node whose PEERS list only one follower, and not the leader. */
 function aStranger(id: NodeId, knows: NodeId, voters: readonly NodeId[]): Scenario {
   const scenario = Scenario.up({ voters, membership: new Map([[id, [knows, id]]]) });
   scenario.writeAlways(20);
@@ -88,7 +88,7 @@ const hasAll = ({ cluster }: Scenario, id: NodeId): boolean => {
   return leaderId === cluster.leader && lastId > 0 && lastId >= cluster.node(2).facade.status().lastId - 10;
 };
 
-Voters('a newcomer finds the leader, whomever its PEERS name, and each one that comes after it', () => {
+Voters('a new node finds the leader and each later leader, whichever member its PEERS list', () => {
   for (const [id, knows, voters] of [
     [4, 1, [1, 2, 3]],
     [1, 2, [2, 3, 4]],
@@ -107,10 +107,10 @@ Voters('a newcomer finds the leader, whomever its PEERS name, and each one that 
       cluster.runUntil(() => hasAll(scenario, id), 3000),
       scenario.because(`${id} goes on`),
     );
-    // The one that it knows by its PEERS leads now.
+    // Restore the first leader, which is not in the new node's PEERS.
     cluster.start(first);
     cluster.settleLeader(first);
-    // It starts again, and nothing but its PEERS says where anybody is. It does not wait to be called.
+    // After a restart, the node has no addresses except its PEERS. It must connect by itself, without waiting to be dialled.
     cluster.kill(id);
     cluster.start(id);
     assert.ok(
@@ -121,7 +121,7 @@ Voters('a newcomer finds the leader, whomever its PEERS name, and each one that 
   }
 });
 
-Voters('a newcomer that is far behind finds those that vote now, and may vote itself', () => {
+Voters('a new node that is far behind finds the current voters, and can become one', () => {
   const scenario = aStranger(6, 2, [1, 2, 3]);
   const { cluster } = scenario;
   assert.ok(cluster.runUntil(() => hasAll(scenario, 6), 8000));
@@ -143,13 +143,13 @@ Voters('a newcomer that is far behind finds those that vote now, and may vote it
   );
   scenario.run(3000);
   assert.equal(order(scenario, 2, { voters: [{ id: 4 }, { id: 5 }, { id: 6 }] }).kind, 'done');
-  // Also of those that do not know their own address, whoever called whom.
+  // The configuration has all addresses, even of nodes that do not know their own, regardless of which side dialled.
   const { voters } = cluster.node(6).root.system.get('pipeline').getSnapshot().context.core.configuration;
   assert.equal(
     voters.map(({ address }: Voter) => address),
     ['machine 4:1', 'machine 5:1', 'machine 6:1'],
   );
-  // The one that its PEERS name is gone for good.
+  // The only member in node 6's PEERS is now gone for good.
   cluster.kill(2);
   cluster.kill(6);
   cluster.start(6);
@@ -159,7 +159,7 @@ Voters('a newcomer that is far behind finds those that vote now, and may vote it
   assert.equal(scenario.verdict([4, 5, 6]), []);
 });
 
-Voters('what was ordered before a restart is no answer to what is ordered behind it', () => {
+Voters('the response to an admin request from before a restart is not matched to a later request', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   assert.is(order(scenario, 3, { format: 2 }).kind, 'done');
@@ -180,7 +180,7 @@ Voters('what was ordered before a restart is no answer to what is ordered behind
   assert.equal(order(scenario, 2, wanted).kind, 'done');
 });
 
-Voters('the leader is exchanged: it hands over first, and copies from then on (R30)', () => {
+Voters('a leader that is replaced transfers leadership first, and then becomes a learner (R30)', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
@@ -220,7 +220,7 @@ Voters('a lost disk is replaced under the same id (R31)', () => {
   }
 });
 
-Voters('one becomes three, three become five, and three again, while leaders die', () => {
+Voters('the cluster grows from one to three to five voters, and shrinks to three after its leader dies', () => {
   const scenario = Scenario.up({ voters: [2] });
   const { cluster } = scenario;
   scenario.writeAlways(2);
@@ -244,7 +244,7 @@ Voters('one becomes three, three become five, and three again, while leaders die
   assert.equal(scenario.verdict([1, 2, 3, 4, 5]), []);
 });
 
-Voters('what would be dangerous is refused, with the reason', () => {
+Voters('a dangerous change is refused with a reason', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   const refusal = (change: Change, revision: number | null = null): string => {

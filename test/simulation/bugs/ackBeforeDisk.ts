@@ -1,6 +1,6 @@
 /**
- * A follower acknowledges what it has taken, not what its disk has confirmed (R8): a power cut takes entries back that the
- * leader has counted.
+ * A follower acknowledges entries when it receives them, before they are durable (R8). A power cut then loses entries that the
+ * leader has already counted.
  */
 
 import type { FrameReceived } from '../../../actors/events.ts';

@@ -1,6 +1,6 @@
 /**
- * The age of messages is told by the clocks that people set (R37), as the newest write shows them: where one is a day ahead, what
- * came a minute ago is gone.
+ * Retention measures the age of messages by the wall clock times in the writes (R37). If one node's clock is a day ahead,
+ * messages written a minute ago are removed.
  */
 import * as real from '../../../actors/pipeline/core.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';

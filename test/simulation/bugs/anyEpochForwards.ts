@@ -1,6 +1,6 @@
 /**
- * A leader appends a forwarded write that was meant for an earlier leadership (R24). Its origin has meanwhile seen a later
- * barrier without it, and sent it again (R10a b).
+ * A leader appends a forwarded write that was addressed to an earlier epoch (R24). Meanwhile the origin has seen a later barrier
+ * commit without the write, and has resent it (R10a), so it is appended twice.
  */
 import * as real from '../../../actors/pipeline/leader.ts';
 import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';

@@ -1,5 +1,5 @@
 /**
- * Nobody says that a batch may begin a log (R34): whoever lacks what is gone is sent the same again and again, and never has it.
+ * APPEND never carries the flag that lets a batch start a log (R34). A follower behind the trim point then never catches up.
  */
 import type { Lamport } from '../../../actors/protocol/epoch.ts';
 import * as real from '../../../actors/protocol/frameCodec.ts';

@@ -1,6 +1,6 @@
 /**
- * A batch that begins a log takes the place of the whole log, also of one that holds what is before it (R34): what this node has
- * acknowledged since is gone.
+ * A batch that may start a log replaces the whole log, even if the follower has the preceding entry (R34). The follower loses
+ * the entries that it has acknowledged since.
  */
 import type { FrameReceived } from '../../../actors/events.ts';
 import type { Core } from '../../../actors/pipeline/core.ts';

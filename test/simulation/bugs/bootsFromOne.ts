@@ -1,12 +1,12 @@
 /**
- * A node on an empty disk counts its boots from 1 (R31). Its writes then have the tags of those that its predecessor made, and when
- * it copies these, it takes them for its own: "done", with the id of another message.
+ * A node with an empty disk counts its boots from 1 (R31), so its writes get the same tags as its predecessor's. When it
+ * replicates the old writes, it mistakes them for its own, and answers "done" with the id of a different message.
  */
 import * as real from '../../../actors/log/startup.ts';
 
 export * from '../../../actors/log/startup.ts';
 
-/** The disk's name takes four, and the fifth is for the boots. */
+/** The first four random numbers name the disk. The fifth starts the boot counter. */
 const namedBy = 4;
 
 export function recoverNode(...[input, done]: Parameters<typeof real.recoverNode>): void {

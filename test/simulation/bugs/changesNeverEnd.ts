@@ -1,6 +1,6 @@
 /**
- * A leader does not end what it or another one has begun (R28): both sets go on to decide, and a failure in either of them may stop
- * all writes.
+ * A leader never completes a membership change (R28). The cluster stays in joint consensus, where losing the majority of either
+ * set stops all writes.
  */
 
 import * as real from '../../../actors/pipeline/changes.ts';

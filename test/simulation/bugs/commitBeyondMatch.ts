@@ -1,6 +1,6 @@
 /**
- * A follower commits up to the leader's commit, as far as its own log reaches, and not as far as it has acknowledged in
- * this epoch (R8): it commits a tail that the leader has not got to replace yet.
+ * A follower commits up to the leader's commit index wherever it has entries, not just as far as it has acknowledged in this
+ * epoch (R8). It then commits a stale tail that the leader has not overwritten yet.
  */
 
 import type { Core } from '../../../actors/pipeline/core.ts';

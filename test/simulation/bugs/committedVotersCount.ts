@@ -1,6 +1,6 @@
 /**
- * Who votes changes only when the entry that says so is committed (R26). Then each node changes over at another time, and the
- * old set alone may commit, or elect, beside the new one.
+ * A configuration takes effect when it is committed, not when it is appended (R26). The nodes then switch at different times,
+ * and the old voters can commit or elect independently of the new ones.
  */
 import * as real from '../../../actors/protocol/logicalLog.ts';
 

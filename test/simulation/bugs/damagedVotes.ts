@@ -1,6 +1,6 @@
 /**
- * A node that has lost a part of its log goes on to vote (R-D3): with a node that slept it elects a leader, and nobody of
- * that majority knows what the lost part held.
+ * A node that has lost part of its log keeps voting (R-D3). Together with a node that was down it elects a leader, and no node
+ * in that majority has the lost entries.
  */
 import * as real from '../../../actors/protocol/ballot.ts';
 

@@ -1,14 +1,14 @@
-/** Short stories of leaders that are deposed, and of logs that must not win, as those of directed.ts. */
+/** Scripted scenarios, like those in directed.ts, about deposed leaders and logs that must not win an election. */
 import type { ReadPoint, Trouble } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../../actors/protocol/timing.ts';
 import { Scenario } from '../../support/scenario.ts';
 import { end } from './directed.ts';
 
-/** Nobody hands the lead over while a story is told. */
+/** Timing that prevents leadership transfers during a scenario. */
 const calm = { ...defaultTiming, stableMs: 60_000 };
 
-/** Asks this node for the newest; what is wrong if it answers with less than was known before. */
+/** Starts a linearizable read. The returned function records a violation if the read ended before the id `known`. */
 function readsNewest({ cluster }: Scenario, at: NodeId, known: number): () => void {
   let answer: ReadPoint | Trouble | null = null;
   cluster.readPoint(at, { linearizable: true, timeoutMs: 300 }, (given) => {
@@ -26,8 +26,8 @@ const idOf = (scenario: Scenario, at: NodeId): number => {
 };
 
 /**
- * Leader 3 is cut off, and 2 is elected. 3 does not know yet, and is asked for the newest message; what 1 said before it voted
- * arrives only then.
+ * Leader 3 is partitioned and 2 is elected. Node 3 does not know that yet, and gets a linearizable read. Only then does it
+ * receive the frames that 1 sent before the election.
  */
 export const deposedReads = (seed: number): readonly string[] => {
   const scenario = Scenario.up({ timing: calm, seed });
@@ -45,7 +45,7 @@ export const deposedReads = (seed: number): readonly string[] => {
   return end(scenario);
 };
 
-/** Follower 2 is told ahead what is committed, and shows it. The leader does not know that yet when 1 asks for the newest. */
+/** Follower 2 commits a write before the leader does (R8a), and acknowledges it. Then 1 makes a linearizable read. */
 export const toldAhead = (seed: number): readonly string[] => {
   const scenario = Scenario.up({ timing: calm, seed });
   const { cluster } = scenario;
@@ -66,7 +66,7 @@ export const toldAhead = (seed: number): readonly string[] => {
   return end(scenario);
 };
 
-/** Leader 3 is cut off with entries on their way. They reach 1 when that has promised to follow 2, which has not written yet. */
+/** Leader 3 is partitioned with entries in flight. They reach 1 after it has promised 2, but before 2 has appended anything. */
 export const lateAppends = (seed: number): readonly string[] => {
   let hasPromised = false;
   const spoke = (id: NodeId, _: NodeId, what: string): void => {
@@ -87,7 +87,7 @@ export const lateAppends = (seed: number): readonly string[] => {
   return end(scenario);
 };
 
-/** Leader 3 has a long tail that nobody else has, and was cut off when 2 committed a few entries. Then 2 dies, and 3 comes back. */
+/** Leader 3 appends a long tail in isolation, while 2 commits a few entries. Then 2 dies and 3 returns. */
 export const longTail = (seed: number): readonly string[] => {
   const scenario = Scenario.up({ timing: calm, seed });
   const { cluster } = scenario;
@@ -111,7 +111,7 @@ export const longTail = (seed: number): readonly string[] => {
   return end(scenario);
 };
 
-/** Node 1 slept while 2 and 3 wrote. Both stop, a bit turns in an old file of 2, and it starts again with 1 alone. */
+/** Node 1 is down while 2 and 3 write. Both stop, a bit flips in an old segment of 2, and only 1 and 2 restart. */
 export const rottenVoter = (seed: number): readonly string[] => {
   const scenario = Scenario.up({ timing: calm, seed, segmentBytes: 16 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;

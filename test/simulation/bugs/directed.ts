@@ -1,6 +1,6 @@
 /**
- * Short stories that lead straight to the weak moment of one rule, which random faults hardly ever meet. Each is played on the
- * real node too, which must come through it. The seed varies times.
+ * Scripted scenarios that lead straight to the critical moment for one rule, which random faults rarely hit. Each also runs
+ * against the real code, which must pass. The seed varies the timing.
  */
 import type { AppendRequest } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
@@ -9,7 +9,7 @@ import { Scenario } from '../../support/scenario.ts';
 
 type Story = (seed: number) => readonly string[];
 
-/** Nobody hands the lead over while a story is told. */
+/** Timing that prevents leadership transfers during a scenario. */
 const calm = { ...defaultTiming, stableMs: 60_000 };
 
 export function end(scenario: Scenario): readonly string[] {
@@ -21,8 +21,8 @@ const lastIndexOf = ({ cluster }: Scenario, id: NodeId): number => cluster.node(
 const commitOf = ({ cluster }: Scenario, id: NodeId): number => cluster.node(id).facade.status().commitIndex;
 
 /**
- * Figure 8 of Raft with three nodes. x is on 3's disk alone when 3 dies; 2 is elected and dies with its barrier on its own
- * disk alone; 3 comes back and copies x to 1, which makes a majority; both die; 1 and 2 go on without x.
+ * Figure 8 of the Raft paper, with three nodes. Leader 3 dies with x only on its own disk. Node 2 is elected, and dies with its
+ * barrier only on its own disk. Node 3 returns and replicates x to 1, which makes a majority. Both die, and 2 returns without x.
  */
 export const figure8: Story = (seed) => {
   const scenario = Scenario.up({ timing: calm, seed, segmentBytes: 4 * 1024 * 1024 });
@@ -30,7 +30,7 @@ export const figure8: Story = (seed) => {
   const { network } = cluster;
   scenario.run(200 + seed);
   for (const id of [1, 2]) network.cut(3, id);
-  // It fills a window: what comes behind it is not sent before it is acknowledged.
+  // x fills a send window, so nothing after it is sent until it is acknowledged.
   scenario.writeText(3, [`x ${'x'.repeat(1_200_000)}`], { timeoutMs: 60_000 });
   scenario.run(30);
   const x = lastIndexOf(scenario, 3);
@@ -40,9 +40,9 @@ export const figure8: Story = (seed) => {
   network.cut(2, 1, { oneWay: true });
   scenario.run(10);
   cluster.crash(2);
-  // What 2 has sent stays on its way.
+  // The frames that 2 has sent remain blocked.
   network.heal(1, 3);
-  // Both begin anew, so that the better one is elected.
+  // Restart both nodes, so that the higher one is elected.
   cluster.kill(1);
   cluster.start(1, 3);
   const hasCommitted = (id: NodeId): boolean => cluster.isUp(id) && cluster.serves(id) && commitOf(scenario, id) >= x;
@@ -57,8 +57,8 @@ export const figure8: Story = (seed) => {
 };
 
 /**
- * A client never hears that its write was done. While it waits others write with keys, as fast as they may; it tries again within
- * the time for which its key is promised to be known, at another leader. Then again when that is long over, and says so.
+ * A client misses the response to its write, while other clients write with keys as fast as they are allowed to. It retries at a
+ * new leader within the guaranteed deduplication window. Long after that window it retries again, this time with `keySince`.
  */
 export const keyAgain: Story = (seed) => {
   const keyMemory = { volumes: 5, marks: 16, lastMs: 2000 };
@@ -86,7 +86,7 @@ export const keyAgain: Story = (seed) => {
   return end(scenario);
 };
 
-/** A write comes again when its message is gone, to nodes that have only what is left of the log. */
+/** A write is retried after its message was trimmed, at nodes that have restarted from the retained log. */
 export const keyOfGone: Story = (seed) => {
   const scenario = Scenario.up({ timing: calm, seed, segmentBytes: 16 * 1024, tailBytes: 4096 });
   const keyed = { key: { key: 'k', bodyHash: Buffer.alloc(16) } };
@@ -103,8 +103,8 @@ export const keyOfGone: Story = (seed) => {
 };
 
 /**
- * Leader 5 of five reaches 1 alone, whose ACKs stay on their way. 4 is elected, 5 follows it, 4 dies, and 5 leads again, with
- * an entry that only 2 has as well. Now the old ACKs arrive, of more entries than the log has now.
+ * Leader 5 of five reaches only node 1, whose ACKs are delayed. Node 4 is elected, 5 follows it, and 4 dies. Node 5 leads again
+ * and appends an entry that only 2 receives. Now the old ACKs arrive, with indexes beyond the current end of the log.
  */
 export const lateAcks: Story = (seed) => {
   const scenario = Scenario.up({ timing: calm, seed, voters: [1, 2, 3, 4, 5] });
@@ -114,7 +114,7 @@ export const lateAcks: Story = (seed) => {
   for (const id of [2, 3, 4]) for (const alone of [1, 5]) network.cut(id, alone);
   network.cut(1, 5, { oneWay: true });
   for (let i = 0; i < 12 + (seed % 4); i++) {
-    scenario.write(5, { timeoutMs: 60 }); // Not to be sent again.
+    scenario.write(5, { timeoutMs: 60 }); // A short timeout, so that the write is not resent.
     scenario.run(3);
   }
   network.cut(5, 1, { oneWay: true });

@@ -1,6 +1,6 @@
 /**
- * Files go as soon as the entry that moves the start is in the log, committed or not (R35): a later leader need not have that entry,
- * and somebody may need what is gone.
+ * Segments are deleted as soon as the trim entry is appended, before it is committed (R35). A later leader may not have that
+ * entry, so the deleted data may still be needed.
  */
 import * as real from '../../../actors/pipeline/core.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';

@@ -1,7 +1,7 @@
-/** For bugs that do not wait for the disk. */
+/** A helper for bugs that do not wait for the disk. */
 import type { Core } from '../../../actors/pipeline/core.ts';
 
-/** Lets `act` believe that everything which was given to the log store is durable. */
+/** Runs `act` as if everything passed to the log store were already durable. */
 export function early(core: Core, act: () => void): void {
   const { durableTicket } = core;
   core.durableTicket = core.lastTicket;

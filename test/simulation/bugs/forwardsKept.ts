@@ -1,6 +1,6 @@
 /**
- * A leader keeps what a closed connection brought and nobody appended (R24). Greeted anew with "nothing came after n", the
- * origin sends it again, and both copies are appended.
+ * A leader keeps the queued writes of a closed connection (R24). The next handshake tells the origin that they were not
+ * appended, so it resends them, and both copies are appended.
  */
 import * as real from '../../../actors/pipeline/submissions.ts';
 

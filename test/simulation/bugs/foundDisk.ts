@@ -1,9 +1,9 @@
 /**
- * The machine of node 3 is taken for lost, and another disk is to vote under its id. It is found again in the middle of that change,
- * when nobody leads: both disks open the same epoch, which is the next one for either, and neither hears of the other.
+ * Node 3's machine is presumed lost, and a new disk is to vote under its id. The old disk returns in the middle of that change,
+ * while there is no leader. Both disks campaign in the same epoch, the next one for each, and neither hears of the other.
  *
- *   the first disk    stands with 1, which lacks the change: they are two of three
- *   the second disk   stands with 2, and needs 1 as well: its promise to itself is slow, so it asks 1 when that has promised
+ *   the first disk    is backed by 1, which lacks the change, so they are two of three.
+ *   the second disk   is backed by 2 and also needs 1. Its own promise is slow to persist, so it asks after 1 has promised.
  */
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../../actors/protocol/timing.ts';
@@ -30,7 +30,7 @@ export function foundDisk(seed: number): readonly string[] {
   cluster.start(3);
   scenario.run(3000);
 
-  // The change reaches 2 and the second disk alone.
+  // The change reaches only node 2 and the second disk.
   const { faults } = cluster.disk(3);
   faults.slowFsyncMs = 3000;
   for (const id of [2, 3]) network.cut(id, 1);
@@ -50,7 +50,7 @@ export function foundDisk(seed: number): readonly string[] {
   scenario.run(1);
   network.partition([1], [2], [3]);
 
-  // The first disk wins, and its barrier stays on its way.
+  // The first disk wins, but its barrier is delayed.
   network.heal(first, 1);
   hasPromised = false;
   cluster.runUntil(() => hasPromised, 4000);

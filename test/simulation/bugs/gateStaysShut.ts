@@ -1,11 +1,11 @@
-/** A node that has lost its leader once refuses writes for good, as if too much were waiting (R10). */
+/** After losing its leader once, a node refuses writes for ever, as if it were shedding load (R10). */
 import type { Gate } from '../../../actors/events.ts';
 import * as real from '../../../actors/gateway.ts';
 import { tell } from '../../../actors/system.ts';
 
 export * from '../../../actors/gateway.ts';
 
-/** How often each node had no leader: before the first one, and then. */
+/** How often each node has been without a leader. The first time is before the first election. */
 const waits = new WeakMap<object, number>();
 
 export const gateway = real.gateway.provide({

@@ -1,6 +1,6 @@
 /**
- * GREETED does not say what the leader has appended for this origin (R24): each write that was under way when the
- * connection broke is sent and appended twice.
+ * GREETED does not report which of the origin's writes the leader has appended (R24). Every write that was in flight when the
+ * connection broke is resent and appended twice.
  */
 import * as real from '../../../actors/pipeline/leader.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Half of the voters count as a majority. Two such halves need not share a node: each elects a leader and commits.
+ * Half of the voters count as a majority. Two halves need not overlap, so each can elect a leader and commit (split brain).
  */
 export * from '../../../actors/protocol/epoch.ts';
 

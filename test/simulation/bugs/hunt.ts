@@ -1,4 +1,4 @@
-/** Looks for a seeded bug in a process of its own: there the bug takes the place of a module, and nowhere else. */
+/** Searches for a seeded bug in a child process, so that the module is replaced only there. */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Found } from './run.ts';
@@ -7,12 +7,12 @@ import type { SeededBug } from './table.ts';
 const hook = new URL('./hook.js', import.meta.url).href;
 const run = fileURLToPath(new URL('./run.js', import.meta.url));
 
-/** Whatever is violated, but for the rules of progress: those are watched by the simulator's own tests, and bugs against them. */
+/** Matches all violations except those of liveness, which the simulator's own tests and the liveness bugs cover. */
 const safety = /^(?!§10|A1:|I1[6-9]|I2[01])/;
 
-/** Plays seeds until the bug shows. */
+/** Runs seeds until the bug causes a violation. */
 export const hunt = (bug: SeededBug): Promise<Found> => start(bug, bug.name, [1, bug.seeds], bug.shows);
-/** Plays the seed that found it with the real modules. */
+/** Runs the seed that found the bug again, with the real modules. */
 export const control = (bug: SeededBug, seed: number): Promise<Found> =>
   start(bug, '', [seed, seed], new RegExp(`${safety.source}|${bug.shows.source}`));
 

@@ -1,6 +1,6 @@
 /**
- * A node whose log began anew counts ids from the first message that it has (R34): when it leads, it gives ids that others got
- * before.
+ * A node whose log was reset counts ids from the first message that it has (R34). As leader, it assigns ids that earlier
+ * messages already had.
  */
 import type { Batch } from '../../../actors/protocol/batch.ts';
 import type { Position } from '../../../actors/protocol/epoch.ts';
@@ -9,7 +9,7 @@ import * as real from '../../../actors/protocol/logicalLog.ts';
 export * from '../../../actors/protocol/logicalLog.ts';
 
 export class LogicalLog extends real.LogicalLog {
-  /** Ids of messages that it never had. */
+  /** The number of messages that this node never had. */
   #unseen = 0;
 
   override get nextId(): number {
@@ -19,7 +19,7 @@ export class LogicalLog extends real.LogicalLog {
     super.beginAnew(previous, batch);
     this.#unseen = batch.firstId - 1;
   }
-  /** What others have appended is taken as it is. */
+  /** Accepts batches from other leaders unchanged. */
   override append(batch: Batch): void {
     const isOwn = batch.firstId !== super.nextId;
     const unseen = this.#unseen;

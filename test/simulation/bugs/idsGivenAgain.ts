@@ -1,6 +1,6 @@
 /**
- * Behind a rescue ids go on nearly where the log ended that is left (R42): messages that are lost had them, and clients have seen
- * those.
+ * After a rescue, ids continue right after the end of the surviving log (R42). Lost messages had those ids, and clients have
+ * seen them.
  */
 export * from '../../../actors/protocol/rescue.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The table of idempotency keys is not filled from the recovered log (PROTOCOL §8, K1 of keyTable.ts): who tries again after the leader
- * was restarted gets its message a second time.
+ * The deduplication table is not rebuilt from the recovered log (R10b, PROTOCOL §8). A client that retries after the leader has
+ * restarted gets its message appended twice.
  */
 import * as real from '../../../actors/log/startup.ts';
 import { KeyTable } from '../../../actors/protocol/keyTable.ts';

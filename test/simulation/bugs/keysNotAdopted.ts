@@ -1,6 +1,6 @@
 /**
- * A new leader knows the keys of what is committed, but not of what it took over uncommitted (PROTOCOL §8): the resend of a
- * write that stands there, and is committed with the barrier, is appended again.
+ * A new leader knows the keys of committed entries, but not those of the uncommitted entries that it adopted (PROTOCOL §8). Such
+ * a write is committed with the barrier, and its retry is appended again.
  */
 import type { Core } from '../../../actors/pipeline/core.ts';
 import * as real from '../../../actors/pipeline/keyDesk.ts';

@@ -1,6 +1,6 @@
 /**
- * Idempotency keys go with their messages (R33): a leader that has only what is left of the log takes a write that comes again for
- * a new one.
+ * No key checkpoint is written, so idempotency keys are trimmed with their messages (R33). A leader that has only the retained
+ * log treats a retry as a new write.
  */
 import * as real from '../../../actors/protocol/telling.ts';
 

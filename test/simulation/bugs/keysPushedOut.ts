@@ -1,6 +1,6 @@
 /**
- * A leader takes every new key, however young those are that it pushes out of the table (R10c): who tries again within the time
- * for which keys are promised to be known gets its message a second time.
+ * A leader accepts every new key, even if that evicts recent keys from the table (R10c). A client that retries within the
+ * guaranteed deduplication window gets its message appended twice.
  */
 import * as real from '../../../actors/protocol/keyRoom.ts';
 

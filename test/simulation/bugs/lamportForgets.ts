@@ -1,6 +1,6 @@
 /**
- * The Lamport clock does not follow the log: it begins at zero after a restart, and stamps a batch by itself alone
- * (PROTOCOL §9). When all nodes were down, a message that came later gets the lower time.
+ * The Lamport clock ignores the log: it restarts at zero, and stamps batches without regard to the last entry (PROTOCOL §9).
+ * After all nodes were down, a later message gets a lower time.
  */
 import * as real from '../../../actors/clock.ts';
 import type { ClockEvent } from '../../../actors/events.ts';

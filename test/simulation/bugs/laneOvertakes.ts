@@ -1,6 +1,6 @@
 /**
- * A write of a stream goes at once, whatever became of those before it: while an earlier one waits to be sent again, the
- * later one is appended, and the stream is out of order.
+ * A write of a stream is sent immediately, regardless of the writes before it. While an earlier write waits to be resent, a
+ * later one is appended, so the stream is reordered.
  */
 import * as real from '../../../actors/ingress/lane.ts';
 

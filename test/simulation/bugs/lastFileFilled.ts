@@ -1,5 +1,5 @@
 /**
- * Nobody says that its disk is full (R38): clients fill the last file, and the entries that would make room have none.
+ * No node reports that its disk is full (R-D2). Clients fill the last segment, which leaves no room for the entries of a trim.
  */
 import * as real from '../../../actors/protocol/ballot.ts';
 

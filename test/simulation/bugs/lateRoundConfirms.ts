@@ -1,6 +1,6 @@
 /**
- * A confirmation of any earlier round is taken for one of this round (PROTOCOL §6): answers that were under way when the
- * leader was deposed let it serve a stale read. So it was in etcd, where a retry used its old number again.
+ * A response to an earlier read index round counts for the current round (PROTOCOL §6). Responses that were in flight when the
+ * leader was deposed let it serve a stale read. etcd had this bug, because a retry reused its old request id.
  */
 import * as real from '../../../actors/pipeline/readRounds.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';

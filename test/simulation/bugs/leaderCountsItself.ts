@@ -1,6 +1,6 @@
 /**
- * A leader counts its own copy before its disk has confirmed it (R9): one voter alone acknowledges what a power cut takes
- * away, and of three nodes only one holds it (etcd issue 14370).
+ * A leader counts its own copy before it is durable (R9). A single-node cluster then acknowledges a write that a power cut can
+ * lose, and in a cluster of three only one disk may hold it (etcd issue 14370).
  */
 
 import type { Core } from '../../../actors/pipeline/core.ts';

@@ -1,6 +1,6 @@
 /**
- * A leader counts what a peer has by its id, and does not ask for the disk (R31). A lost disk's successor copies the log and has no
- * vote: it will have forgotten nothing, but whoever is elected next need not have asked it.
+ * A leader counts replicas by node id and ignores which disk they are on (R31). The replacement for a lost disk is a learner
+ * without a vote. It keeps the entries, but the next leader can be elected without asking it.
  */
 import type { Core } from '../../../actors/pipeline/core.ts';
 import * as real from '../../../actors/pipeline/followers.ts';

@@ -1,6 +1,6 @@
 /**
- * The longest log is taken for the most complete one (R4): the long tail of an old leader, which nobody ever got, wins
- * against fewer entries of a newer epoch, which are committed.
+ * The longest log counts as the most complete one (R4). An old leader's long, unreplicated tail then wins against a shorter log
+ * with committed entries from a newer epoch.
  */
 import * as real from '../../../actors/protocol/ballot.ts';
 import type { NodeId, Position } from '../../../actors/protocol/epoch.ts';

@@ -1,4 +1,4 @@
-/** The other half of lowerEpochTaken.ts: the log store writes what an older office brings after a promise (R3). */
+/** The other half of lowerEpochTaken.ts: the write queue accepts batches from an older epoch after a promise (R3). */
 import * as real from '../../../actors/log/desk.ts';
 import type { LogItem } from '../../../actors/log/segments.ts';
 import type { Epoch } from '../../../actors/protocol/epoch.ts';

@@ -1,6 +1,6 @@
 /**
- * A follower that has promised a higher epoch goes on taking the old leader's entries until the new leader writes to it (R3,
- * R7): both leaders count it. (Its log store does not look either: lowerEpochTaken.desk.ts.)
+ * A follower that has promised a higher epoch keeps accepting the old leader's entries until the new leader contacts it (R3, R7),
+ * so both leaders count it. lowerEpochTaken.desk.ts removes the same check from the write queue.
  */
 
 import type { PipelineEvent } from '../../../actors/events.ts';

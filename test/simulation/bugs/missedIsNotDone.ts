@@ -1,6 +1,6 @@
 /**
- * A node whose log began anew takes a write of its own for one that was never done, since it is not in there (R36): it sends it
- * again, and the message is there twice.
+ * A node whose log was reset concludes that its own write was never appended, because the write is not in its log (R36). It
+ * resends the write, and the message is duplicated.
  */
 import * as real from '../../../actors/ingress/sends.ts';
 

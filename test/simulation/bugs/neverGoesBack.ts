@@ -1,4 +1,4 @@
-/** A leader goes on where it thinks that a follower is, whatever that says (R7, R9): who lacks something stays behind. */
+/** A leader never moves a follower's next index back after a rejection (R7, R9), so a follower with a gap never catches up. */
 import type { Index } from '../../../actors/protocol/epoch.ts';
 import * as real from '../../../actors/protocol/progress.ts';
 

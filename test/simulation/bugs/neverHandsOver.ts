@@ -1,4 +1,4 @@
-/** Who leads keeps the lead (R17): the highest node comes back, and nobody gives it to it. */
+/** A leader never transfers leadership to a higher node that has returned (R17). */
 
 import * as real from '../../../actors/protocol/ballot.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';

@@ -1,4 +1,4 @@
-/** Nobody begins an election (R13, R15): each waits for another, and the cluster stays without a leader. */
+/** No node ever starts a pre-vote (R13, R15), so the cluster stays without a leader. */
 import * as real from '../../../actors/protocol/ballot.ts';
 
 export * from '../../../actors/protocol/ballot.ts';

@@ -1,6 +1,6 @@
 /**
- * While voters change the new set decides alone (R27). The old one has not heard of that yet, and decides as well: two majorities
- * that need not share a node.
+ * A membership change skips joint consensus: the new voters decide alone (R27). The old voters have not heard of the change and
+ * also decide, and the two majorities need not overlap.
  */
 import * as real from '../../../actors/protocol/configuration.ts';
 import { reachedByMajority } from '../../../actors/protocol/epoch.ts';

@@ -1,6 +1,6 @@
 /**
- * A follower takes a batch behind any entry with the right index, whatever its epoch (R7). Logs that share an entry then
- * differ before it, and everything that rests on "same entry, same past" falls (L2).
+ * A follower checks only the index of the preceding entry, not its epoch (R7). Logs that share an entry can then differ before
+ * it, which breaks the log matching property (L2) and everything that depends on it.
  */
 
 import type { Position } from '../../../actors/protocol/epoch.ts';

@@ -1,6 +1,6 @@
 /**
- * A leader commits whatever a majority holds, also entries of older epochs (R9). Those may still be overwritten by a log
- * that ends in a newer epoch: figure 8 of Raft (Ongaro and Ousterhout 2014).
+ * A leader commits any entry that a majority holds, even from an older epoch (R9). A log that ends in a newer epoch can still
+ * overwrite such an entry. See figure 8 of the Raft paper (Ongaro and Ousterhout 2014).
  */
 
 import type { FrameReceived } from '../../../actors/events.ts';

@@ -1,6 +1,6 @@
 /**
- * An ACK counts in whatever epoch it was given (R9): the same index then meant another entry, which its sender has to
- * replace yet.
+ * A leader counts ACKs from any epoch (R9). In an older epoch the same index referred to a different entry, which the sender has
+ * not overwritten yet.
  */
 import type { FrameReceived } from '../../../actors/events.ts';
 import * as real from '../../../actors/pipeline/leader.ts';

@@ -1,6 +1,6 @@
 /**
- * The winner leads with the log that it has, as in Garcia-Molina's Bully (1982): the highest node that slept for a week
- * overwrites what the others committed meanwhile (R4, R5).
+ * The winner of an election keeps its own log, as in Garcia-Molina's Bully algorithm (1982). If the highest node was down for a
+ * week, it overwrites what the others committed in the meantime (R4, R5).
  */
 import * as real from '../../../actors/protocol/ballot.ts';
 import type { NodeId, Position } from '../../../actors/protocol/epoch.ts';

@@ -1,4 +1,4 @@
-/** The parts of a divided run wait behind all others (R10e): the next run of their stream is appended before them. */
+/** The parts of a split run go to the back of the queue (R10e), so the next run of the same stream overtakes them. */
 import * as real from '../../../actors/pipeline/submissions.ts';
 
 export * from '../../../actors/pipeline/submissions.ts';

@@ -1,6 +1,6 @@
 /**
- * PROMISE leaves while its promise is still on the way to the disk (R1). After a power cut the voter has forgotten whom it
- * promised, and takes the old leader's entries again: two leaders find a majority each.
+ * PROMISE is sent before the promise is durable (R1). After a power cut the voter has forgotten its promise and accepts the old
+ * leader's entries again, so two leaders each have a majority.
  */
 import * as real from '../../../actors/log/identityFile.ts';
 import type { Identity } from '../../../actors/protocol/identityRecord.ts';

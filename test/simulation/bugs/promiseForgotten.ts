@@ -1,6 +1,6 @@
 /**
- * The slots of the identity do not hold the promise: after any restart a voter knows only the epoch of its last entry (R1,
- * R-D1a). It then takes the entries of a leader against which it has voted.
+ * The identity slots do not store the promise, so a restarted voter knows only the epoch of its last entry (R1, R-D1a). It then
+ * accepts entries from a leader that it had voted to replace.
  */
 import * as real from '../../../actors/protocol/identityRecord.ts';
 

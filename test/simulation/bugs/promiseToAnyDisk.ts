@@ -1,6 +1,6 @@
 /**
- * A promise is given to an id, not to the disk that asked for it (R31): a lost disk that is found again and its successor can both
- * win the same epoch.
+ * A promise is given to a node id, not to the disk that asked for it (R31). A lost disk that returns and its replacement can
+ * then both win the same epoch.
  */
 import * as real from '../../../actors/protocol/ballot.ts';
 

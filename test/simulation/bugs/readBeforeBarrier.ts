@@ -1,6 +1,6 @@
 /**
- * A new leader serves linearizable reads before its barrier is committed (R6, PROTOCOL §6): it may not know yet how far the
- * leader before it had committed, and shows less than a client has seen.
+ * A new leader serves linearizable reads before its barrier (no-op entry) is committed (R6, PROTOCOL §6). It may not know the
+ * previous leader's commit index yet, and so returns less than a client has already seen.
  */
 import * as real from '../../../actors/pipeline/leader.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';

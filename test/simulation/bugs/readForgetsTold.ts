@@ -1,6 +1,6 @@
 /**
- * A linearizable read is served at the leader's own commit, and not at what a follower was told ahead (R6a): a client of that
- * follower has seen more already.
+ * The read index is the leader's own commit index, and ignores what followers were allowed to commit ahead of it (R6a). A client
+ * of such a follower has already seen more.
  */
 import * as real from '../../../actors/pipeline/leader.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';

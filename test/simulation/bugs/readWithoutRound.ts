@@ -1,12 +1,12 @@
 /**
- * A leader answers a linearizable read without asking anybody whether it still leads (PROTOCOL §6): cut off from the
- * others, it shows what was true before they elected another.
+ * A leader serves a linearizable read without a read index round to confirm that it still leads (PROTOCOL §6). If it is
+ * partitioned, it returns the state from before the others elected a new leader.
  */
 import * as real from '../../../actors/pipeline/readRounds.ts';
 
 export * from '../../../actors/pipeline/readRounds.ts';
 
-/** Its own word is a majority. */
+/** The leader's own confirmation counts as a majority. */
 export class ReadRounds extends real.ReadRounds {
   constructor({ self, configuration }: ConstructorParameters<typeof real.ReadRounds>[0]) {
     super({ self, configuration, isVoter: () => true });

@@ -1,4 +1,4 @@
-/** Gives the modules below actors/ the bug that BUG names in place of the module that it replaces; everybody else the real one. */
+/** A resolve hook. Modules under actors/ import the bug that BUG names instead of the real module. Others are unaffected. */
 import { seededBugs } from './table.ts';
 
 interface Resolved {
@@ -20,7 +20,7 @@ if (bug) {
   }
 }
 
-/** Fits both kinds of hooks: it hands on what the next one gives, be that a promise or not. */
+/** Works as both a synchronous and an asynchronous hook, because it passes on the result of `next` unchanged. */
 export function resolve<Next>(
   specifier: string,
   context: Context,

@@ -1,7 +1,7 @@
 /**
- * Looks for a bug: `BUG=name node --import hook.js run.js NAME FIRST LAST PATTERN` plays one seed after the other of what
- * the table says of NAME, until something is violated that fits, and says so in one line of JSON. Without BUG the same is
- * played with the real modules.
+ * Searches for a seeded bug. `BUG=name node --import hook.js run.js NAME FIRST LAST PATTERN` runs the world that the table lists
+ * for NAME with one seed after another, until a violation matches PATTERN. It prints the result as one line of JSON. Without BUG,
+ * it runs the same world with the real modules.
  */
 import { seededBugs } from './table.ts';
 import { play } from './worlds.ts';
@@ -18,7 +18,7 @@ if (!bug) throw new Error(`no bug ${name}`);
 const shows = new RegExp(pattern);
 let found: Found = { seed: null, violations: [] };
 for (let seed = Number(first); seed <= Number(last) && found.seed === null; seed++) {
-  // The first line of each says enough; stacks follow.
+  // Keep only the first line of each violation. The rest is a stack trace.
   const violations = play(bug, seed).map((one) => one.replace(/\n.*/s, '').slice(0, 200));
   const fitting = [...new Set(violations)].filter((one) => shows.test(one));
   if (fitting.length > 0) found = { seed, violations: fitting.slice(0, 5) };

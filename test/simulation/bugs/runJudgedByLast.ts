@@ -1,6 +1,6 @@
 /**
- * A leader looks up only the last key of each part of a run (R10e): a stream that goes on a little before where it broke gets those
- * messages a second time.
+ * A leader looks up only the last key of each part of a run (R10e). A stream that resumes slightly before the point where it
+ * broke gets the overlapping messages appended twice.
  */
 import type { Span } from '../../../actors/protocol/keys.ts';
 import * as real from '../../../actors/protocol/keyTable.ts';

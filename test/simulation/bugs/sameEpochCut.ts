@@ -1,6 +1,6 @@
 /**
- * An APPEND that comes late replaces everything behind it, although the follower holds the same entry of the same epoch (R7,
- * "same index and epoch: keep"): what this follower has acknowledged since is gone from its log.
+ * A late APPEND truncates everything after it, although the follower already has an entry with the same index and epoch and must
+ * keep it (R7). The follower loses the entries that it has acknowledged since.
  */
 
 import type { FrameReceived } from '../../../actors/events.ts';

@@ -1,6 +1,6 @@
 /**
- * A leader does not ask since when a write may have been tried (R10d): one that comes again after its key was forgotten is taken
- * for a new one.
+ * A leader ignores when a write was first attempted (R10d). A retry that arrives after its key was evicted is treated as a new
+ * write.
  */
 import * as real from '../../../actors/protocol/keyTable.ts';
 

@@ -1,31 +1,32 @@
 /**
- * The seeded bugs: each breaks one rule of the protocol by taking the place of one module. What it breaks, and why that is
- * dangerous, is said in its own file, `<name>.ts` beside this one.
+ * The seeded bugs (mutation testing for the simulator). Each breaks one rule of the protocol by replacing one module. Its own
+ * file, `<name>.ts` in this folder, explains what it breaks and why that is dangerous.
  *
- * `measured`: after so many seeds, from 1 on, the simulator found it; a simulator that needs many more has become worse.
- * Where few kinds of faults are named, these find it sooner than all kinds do. Others have a story (directed.ts, deposed.ts,
- * trimmed.ts, foundDisk.ts): random faults meet their moment so seldom that it takes minutes, if they do at all.
+ * `measured` is the number of seeds, starting from 1, that the simulator needed to find the bug. If it needs many more, the
+ * simulator has become weaker. Where a row lists a few kinds of faults, those find the bug sooner than all kinds together. Other
+ * rows name a scripted scenario (directed.ts, deposed.ts, trimmed.ts, foundDisk.ts), because random faults would need minutes to
+ * hit the critical moment, if they ever did.
  *
- * Not in the list, since other rules cover them. The first two were played for a hundred seeds and more, and nothing showed:
- * - The match of an older connection or boot counts (R9): it was fsynced, so it is true as long as that disk is whole; and
- *   a node whose disk is not whole has no vote (R-D3, R-D4), so no majority can miss what it has lost.
- * - A node gives out messages above its commit (R11) when asked for a range: readers ask only up to their read point.
+ * Two bugs are not listed, because other rules mask them. Each ran for over a hundred seeds without a violation:
+ * - The match index of an older connection or boot counts (R9). Those entries were synced, so it is valid while that disk is
+ *   intact. A node with a damaged disk has no vote (R-D3, R-D4), so no majority can miss the entries that it lost.
+ * - A node returns messages above its commit index when asked for a range (R11). Readers only ask up to their read point.
  */
 import type { World } from './worlds.ts';
 
 export interface SeededBug {
   readonly name: string;
   readonly rule: string;
-  /** Below actors/, without extension: the module whose place is taken, and further ones (`<name>.<module>.ts`). */
+  /** The replaced module, relative to actors/ and without extension. Further modules are replaced by `<name>.<module>.ts`. */
   readonly replaces: string;
   readonly alsoReplaces: readonly string[];
   readonly world: World;
-  /** How many are tried at most: the simulator changes, and with it what a seed means. */
+  /** The maximum number of seeds to try. It leaves a margin, because changes to the simulator change what a seed does. */
   readonly seeds: number;
   readonly measured: number;
-  /** What at least one of the violations found says. */
+  /** At least one violation must match this pattern. */
   readonly shows: RegExp;
-  /** For the quick tier. */
+  /** Whether the bug is part of the quick tier. */
   readonly quick: boolean;
 }
 type Row = readonly [name: string, rule: string, replaces: string, world: World, measured: number, shows: RegExp];
@@ -45,7 +46,7 @@ const bug = (
   quick: false,
   ...more,
 });
-/** Those that take the least, and of each kind one; so that the tier stays quick. */
+/** Marks the fastest bug of each kind. Only these few run in the quick tier, to keep it quick. */
 const quick = { quick: true };
 
 export const seededBugs: readonly SeededBug[] = [
@@ -70,7 +71,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['sameEpochCut', 'R7', 'pipeline/follower', ['one-way cut', 'slow disk'], 10, /R7|R8/]),
   bug(['tornTailTaken', 'R-D3', 'protocol/record', ['power', 'slow disk'], 12, /^I[3-9]/]),
   bug(['lamportForgets', 'PROTOCOL §9', 'clock', ['blackout'], 1, /^I10/], quick),
-  // Changes of voters
+  // Membership changes
   bug(['committedVotersCount', 'R26', 'protocol/logicalLog', ['change', 'slow disk', 'clog'], 3, /^I[345]/]),
   bug(['newVotersDecide', 'R27', 'protocol/configuration', ['change', 'slow disk', 'clog'], 1, /^I[345]/]),
   bug(['learnersCount', 'R31', 'pipeline/followers', ['wipe', 'isolate', 'kill'], 7, /^I5/]),
@@ -107,7 +108,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['partsGoLast', 'R10e', 'pipeline/submissions', ['slow disk'], 21, /^H21/]),
   bug(['sinceIgnored', 'R10d', 'protocol/keyTable', 'keyAgain', 1, /^R10a: "again" stands 2/]),
   bug(['keysNotTold', 'R33', 'protocol/telling', 'keyOfGone', 1, /^R10a: "again" stands 2/]),
-  // Progress: nothing is ever wrong, and nothing goes on
+  // Liveness: these bugs are safe, but prevent progress
   bug(['neverProbes', 'R13, R15', 'protocol/ballot', ['wall clock'], 1, /^I16/]),
   bug(['neverHandsOver', 'R17', 'protocol/ballot', ['kill'], 4, /^I17/]),
   bug(['gateStaysShut', 'R10', 'gateway', ['isolate'], 1, /^I18/]),

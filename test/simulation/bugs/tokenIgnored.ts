@@ -1,6 +1,6 @@
 /**
- * A node shows what it has, whatever its client has seen elsewhere (PROTOCOL §6, §8, session token): at the next node a
- * client misses its own write.
+ * A node ignores the client's Lamport token and returns whatever it has (PROTOCOL §6, §8). A client that switches nodes can miss
+ * its own write.
  */
 
 import type { SessionsEvent } from '../../../actors/events.ts';

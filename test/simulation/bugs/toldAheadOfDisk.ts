@@ -1,6 +1,6 @@
 /**
- * A leader tells a follower to commit what is not on its own disk yet (R8a): one disk of three has it, and may be the only one
- * that ever does.
+ * A leader tells a follower to commit entries that are not yet on the leader's own disk (R8a). Only one disk of three has them,
+ * and no other disk may ever get them.
  */
 import type { Core } from '../../../actors/pipeline/core.ts';
 import * as real from '../../../actors/pipeline/followers.ts';

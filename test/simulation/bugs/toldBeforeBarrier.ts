@@ -1,6 +1,6 @@
 /**
- * A leader tells a follower what is committed once that one has it, and has not committed its own barrier yet (R8a). So the
- * follower commits entries of older epochs, which a log that ends in a newer one may still overwrite, as in oldEpochCommits.ts.
+ * A leader lets a follower commit ahead of it before its own barrier is committed (R8a). The follower then commits entries from
+ * older epochs, which a log that ends in a newer epoch can still overwrite, as in oldEpochCommits.ts.
  */
 import type { Core } from '../../../actors/pipeline/core.ts';
 import * as real from '../../../actors/pipeline/followers.ts';

@@ -1,6 +1,6 @@
 /**
- * A new leader takes writes at once, though it has not committed yet what tells keys again (R33): if its log began behind their
- * messages, a write that comes again is appended again.
+ * A new leader accepts writes immediately, although its log has uncommitted key checkpoints (R33). If its log starts after the
+ * messages with those keys, a retried write is appended again.
  */
 import type { Batch } from '../../../actors/protocol/batch.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';
@@ -9,7 +9,7 @@ import * as real from '../../../actors/protocol/logicalLog.ts';
 export * from '../../../actors/protocol/logicalLog.ts';
 
 export class LogicalLog extends real.LogicalLog {
-  /** Only a new leader asks for all. */
+  /** Hides key checkpoints from a new leader, which is the only caller without a byte limit. */
   override batchesAfter(index: Index, maxBytes: number): readonly Batch[] | 'cold' {
     const batches = super.batchesAfter(index, maxBytes);
     const isAll = maxBytes === Number.POSITIVE_INFINITY && batches !== 'cold';

@@ -1,6 +1,6 @@
 /**
- * Recovery takes a frame by its header and does not sum up its content (R-D3): the half of a write that a power cut tore
- * is taken for a whole one.
+ * Recovery trusts a record's header and does not verify the checksum of its content (R-D3). A write torn by a power cut is
+ * accepted as complete.
  */
 
 import { Batch } from '../../../actors/protocol/batch.ts';

@@ -1,15 +1,15 @@
-/** Short stories of logs that lose their first messages, as those of directed.ts. */
+/** Scripted scenarios, like those in directed.ts, about trimmed logs. */
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../../actors/protocol/timing.ts';
 import { Scenario } from '../../support/scenario.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { end } from './directed.ts';
 
-/** Nobody hands the lead over while a story is told. */
+/** Timing that prevents leadership transfers during a scenario. */
 const calm = { ...defaultTiming, stableMs: 60_000 };
 const keyed = { key: { key: 'k', bodyHash: Buffer.alloc(16) } };
 
-/** Small files, in a format that lets them go. */
+/** Starts a cluster with small segments and a format that supports trimming. */
 function up(seed: number, more: ClusterOptions = {}): Scenario {
   const scenario = Scenario.up({ timing: calm, seed, segmentBytes: 16 * 1024, tailBytes: 4096, ...more });
   for (const format of [2, 3]) scenario.ordered(1, { format });
@@ -17,8 +17,8 @@ function up(seed: number, more: ClusterOptions = {}): Scenario {
 }
 
 /**
- * Node 3 follows 2, and is cut off before it hears what became of its write. Meanwhile most messages go, that one too; it
- * takes a while until that is committed.
+ * Node 3 follows 2, and is partitioned before it learns the outcome of its write. Meanwhile most messages are trimmed, including
+ * that write. A slow disk delays the commit of the trim.
  */
 function leftBehind(seed: number): Scenario {
   const scenario = up(seed);
@@ -38,12 +38,12 @@ function leftBehind(seed: number): Scenario {
   cluster.disk(1).faults.slowFsyncMs = 300;
   scenario.ordered(1, { first_id: 1800 + (seed % 100) });
   cluster.disk(1).faults.slowFsyncMs = 0;
-  // Until all see that the connections are dead: nothing that they carried arrives.
+  // Wait until all nodes have closed the dead connections, so that the frames in flight on them are lost.
   scenario.run(7000);
   return scenario;
 }
 
-/** It comes back, begins anew, and leads. */
+/** Node 3 returns, resets its log, and becomes leader. */
 export const beginsAnew = (seed: number): readonly string[] => {
   const scenario = leftBehind(seed);
   const { cluster } = scenario;
@@ -56,7 +56,7 @@ export const beginsAnew = (seed: number): readonly string[] => {
   return end(scenario);
 };
 
-/** Node 1 slept, and its log ends where the others' begins now. */
+/** Node 1 was down, and its log ends exactly where the other logs now start. */
 export const endsAtStart = (seed: number): readonly string[] => {
   const scenario = up(seed);
   const { cluster } = scenario;
@@ -69,7 +69,7 @@ export const endsAtStart = (seed: number): readonly string[] => {
   return end(scenario);
 };
 
-/** It comes back when nobody leads, and takes over what 1 has. 1 is slow to commit that, and a write comes again meanwhile. */
+/** Node 3 returns while there is no leader, and adopts 1's log. A write is retried while 1's slow disk delays the barrier. */
 export const leadsAnew = (seed: number): readonly string[] => {
   const scenario = leftBehind(seed);
   const { cluster } = scenario;
@@ -84,7 +84,7 @@ export const leadsAnew = (seed: number): readonly string[] => {
 const isInOffice = ({ cluster }: Scenario, id: NodeId): boolean =>
   cluster.node(id).root.system.get('election').getSnapshot().matches('inOffice');
 
-/** Messages are kept for a minute and some, and the clock on the wall of one node jumps by a day. */
+/** Retention is a little over a minute, and one node's wall clock jumps by a day. */
 export const keptForAWhile = (seed: number): readonly string[] => {
   const scenario = up(seed);
   scenario.ordered(2, { keep: { bytes: 0, seconds: 64 + (seed % 10) } });
@@ -95,7 +95,7 @@ export const keptForAWhile = (seed: number): readonly string[] => {
   return end(scenario);
 };
 
-/** All disks are full, and somebody makes room. */
+/** All disks are full, and an operator trims the log to free space. */
 export const fullDisks = (seed: number): readonly string[] => {
   const scenario = up(seed, { totalBytes: 200 * 1024 });
   const { cluster } = scenario;

@@ -1,4 +1,4 @@
-/** A reader is never told that its read cannot be answered (PROTOCOL §6): it waits, and nobody works for it. */
+/** A read that fails never gets its error (PROTOCOL §6), so the client waits for ever. */
 import type { SessionsEvent } from '../../../actors/events.ts';
 import * as real from '../../../actors/sessions.ts';
 import { service } from '../../../actors/system.ts';

@@ -1,6 +1,6 @@
 /**
- * A write whose time ran out is called "not done" although a leader may have appended it (R10): the client repeats it
- * somewhere else, and it is there twice.
+ * A write that timed out is reported as "not done", although a leader may have appended it (R10). The client retries at another
+ * node, and the message is duplicated.
  */
 
 import type { IngressEvent } from '../../../actors/events.ts';

@@ -1,6 +1,6 @@
 /**
- * Files go while the record that says so is still on its way to the disk (R35): after a power cut the log has no beginning, and is
- * taken for damaged.
+ * Segments are deleted before the record of the log's new start is durable (R35). After a power cut the log has no beginning, and
+ * is considered damaged.
  */
 import * as real from '../../../actors/log/segments.ts';
 import type { Disk, DiskCallback, DiskFile } from '../../../actors/ports.ts';
@@ -8,7 +8,7 @@ import type { Index } from '../../../actors/protocol/epoch.ts';
 
 export * from '../../../actors/log/segments.ts';
 
-/** The next write is called done at once. */
+/** Wraps a disk. When switched on, it reports the next write as complete without waiting for it. */
 class Haste {
   isOn = false;
 

@@ -1,6 +1,6 @@
 /**
- * Votes are counted by id, not by disk (R31). A voter whose disk was wiped has forgotten its promises and its log, and makes a
- * majority with a node that never had what was committed.
+ * Votes are counted by node id, not by disk (R31). A wiped voter has forgotten its promises and its log, and can form a majority
+ * with a node that never had the committed entries.
  */
 
 import type { Incarnation } from '../../../actors/protocol/configuration.ts';

@@ -1,4 +1,4 @@
-/** What is played for a bug, with the bug or without: a seed of the simulator, or a story of its own. */
+/** A world is what runs to expose a bug, and again as the control: either a random simulation or a scripted scenario. */
 import type { FaultName } from '../faults.ts';
 import { runSimulation } from '../run.ts';
 import { deposedReads, lateAppends, longTail, rottenVoter, toldAhead } from './deposed.ts';
@@ -25,13 +25,13 @@ const stories = {
   toldAhead,
 };
 export type StoryName = keyof typeof stories;
-/** Which faults happen: all kinds, as each seed draws them, or these. */
+/** A random simulation with the faults that each seed chooses ('all') or with the listed ones, or the name of a scenario. */
 export type World = 'all' | readonly FaultName[] | StoryName;
 
-/** Three nodes and a few seconds of it, to try more seeds. */
+/** Short runs with three nodes, so that more seeds can be tried. */
 const small = { nodes: 3, safetyMs: 6000 };
 
-/** Gives what was violated. */
+/** Runs the bug's world with this seed, and returns the violations. */
 export function play({ world }: SeededBug, seed: number): readonly string[] {
   if (typeof world === 'string' && world !== 'all') return stories[world](seed);
   const options = world === 'all' ? small : { ...small, faults: world, faultEveryMs: 300 };

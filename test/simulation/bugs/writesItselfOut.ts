@@ -1,6 +1,6 @@
 /**
- * A leader that is to vote no more ends the change itself, and does not hand over first (R30): it goes on to lead a cluster to
- * which it does not belong.
+ * A leader that is being removed completes the change itself, instead of transferring leadership first (R30). It keeps leading a
+ * cluster in which it is no longer a voter.
  */
 import * as real from '../../../actors/pipeline/changes.ts';
 import type { Core } from '../../../actors/pipeline/core.ts';
