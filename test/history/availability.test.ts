@@ -1,4 +1,4 @@
-/** The longest times without an acknowledgement. */
+/** Tests the measurement of the longest time without an acknowledgement. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { longestGap, unavailability } from './checkers.ts';
@@ -23,13 +23,13 @@ Availability('is the longest time without an acknowledgement', () => {
   assert.equal(longestGap([append(1, [0, 50], 'x', {})], 0, 100), { ms: 100, at: 0 }, 'unknown is no acknowledgement');
 });
 
-Availability('is cut at the borders of fault windows', () => {
+Availability('is split at the boundaries of fault windows', () => {
   const events = acknowledgedAt(10, 40, 90);
   assert.is(gaps(events, [fault(45, 60)]), 'inside 15 at 45, outside 30 at 10');
   assert.is(gaps(events, [fault(30, 95)]), 'inside 50 at 40, outside 20 at 10');
 });
 
-Availability('counts the time to recover to the window', () => {
+Availability('counts the recovery time as part of the window', () => {
   const events = acknowledgedAt(10, 40, 90);
   assert.is(gaps(events, [fault(45, 60)], 20), 'inside 35 at 45, outside 30 at 10');
   assert.is(gaps(events, [fault(45, 60), fault(50, 55), fault(75, 80)], 20), 'inside 45 at 45, outside 30 at 10');

@@ -1,16 +1,16 @@
 /**
- * For how long nobody's append was acknowledged, while something was broken and while nothing was.
+ * Measures the longest time without an acknowledged append, separately for the periods with and without faults.
  *
- * The time between two acknowledgements is cut at the borders of the fault windows, and each piece counts for its side: an
- * outage that begins in a window and lasts beyond it counts outside from that border on. A window lasts `graceMs` longer than
- * it says, the time to recover; windows that touch are one.
+ * The time between two acknowledgements is split at the boundaries of the fault windows, and each piece counts for its own side.
+ * An outage that outlasts a window therefore counts as outside from the end of the window on. Each window is extended by
+ * `graceMs`, the time allowed for recovery, and windows that touch are merged.
  */
 import { isDone } from './facts.ts';
 import type { Event, FaultWindow, History } from './history.ts';
 
 export interface Gap {
   readonly ms: number;
-  /** When it began: an acknowledgement, the border of a window, or the beginning of what was asked for. */
+  /** When the gap began: at an acknowledgement, at a window boundary, or at the start of the measured range. */
   readonly at: number;
 }
 
@@ -27,7 +27,7 @@ interface Stretch {
 const longer = (gap: Gap, { beganAt, endedAt }: Stretch): Gap =>
   endedAt - beganAt > gap.ms ? { ms: endedAt - beganAt, at: beganAt } : gap;
 
-/** From `from` to the first acknowledgement, from each to the next, and from the last to `to`. */
+/** Yields the intervals from `from` to the first acknowledgement, between acknowledgements, and from the last one to `to`. */
 function* silences(events: readonly Event[], from: number, to: number): Generator<Stretch> {
   const times = events
     .flatMap((event) => (event.kind === 'append' && isDone(event) ? [event.endedAt] : []))
@@ -40,7 +40,7 @@ function* silences(events: readonly Event[], from: number, to: number): Generato
   }
 }
 
-/** In order, without overlaps. */
+/** Sorts the windows, extends them by `graceMs`, and merges those that overlap. */
 function merged(faults: readonly FaultWindow[], graceMs: number): readonly Stretch[] {
   const windows: Stretch[] = [];
   for (const { beganAt, endedAt } of [...faults].sort((a, b) => a.beganAt - b.beganAt)) {
@@ -74,7 +74,7 @@ export function unavailability(history: History, from: number, to: number, grace
   return { inside: inside, outside: outside };
 }
 
-/** The longest time in [from, to] without an acknowledgement, whatever was broken. */
+/** The longest time in [from, to] without an acknowledgement, regardless of faults. */
 export function longestGap(events: readonly Event[], from: number, to: number): Gap {
   let longest: Gap = { ms: 0, at: from };
   for (const silence of silences(events, from, to)) longest = longer(longest, silence);

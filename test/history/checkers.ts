@@ -1,29 +1,29 @@
 /**
- * The checkers: what must hold between the calls that clients made and the logs that the nodes show in the end.
+ * The history checkers, in the style of Jepsen. They compare the calls that clients made with the final logs of the nodes.
  *
- * Pure, and they share no code with the log. The table, which printouts and the documents cite by number:
+ * They are pure, and share no code with the log. The output and the docs cite them by these numbers:
  *
- * | H1  | lost messages         | what was acknowledged is in the final log
- * | H2  | duplicates            | no text stands there twice, and a key has one answer
- * | H3  | aborted reads         | nothing is shown that was refused as not done or is not in the final log
- * | H4  | phantoms              | nothing stands there or is shown that nobody wrote, or before it was written
- * | H5  | inconsistent ids      | whoever says anything of an id says the same, and a text has one id
- * | H6  | differing logs        | all nodes show the same log in the end
- * | H7  | gaps in ids           | ids are 1, 2, 3, …
- * | H8  | torn batches          | the texts of one append are all there, side by side, in order, or none is
- * | H9  | Lamport disorder      | Lamport times rise along the log and along every list
- * | H10 | wrong answers         | what was answered is what the log says
- * | H11 | real-time disorder    | an append stands behind all that was acknowledged or shown to anybody before it began
- * | H12 | stale reads           | a linearizable read shows all that was acknowledged or shown to anybody before it began
- * | H13 | non-monotonic reads   | a read with a token shows what its client has been shown
- * | H14 | unread writes         | a read with a token shows what its client has written
- * | H15 | causal disorder       | a read with a token shows what others knew who told its client
- * | H16 | writes before reads   | an append with a token stands behind what its client knew, its origin had seen that, and not itself
- * | H17 | holes                 | a list shows afterId + 1, afterId + 2, …
- * | H18 | dishonest outcomes    | what was refused as not done is not in the final log
- * | H19 | dishonest tokens      | a token covers the one that was sent and what the answer has, and is no higher than what exists
- * | H20 | broken tokens         | a read with a token shows, and an append with one had seen, all up to that Lamport time
- * | H21 | disorder in streams   | writes of one lane stand in their order, up to the first that was not acknowledged
+ * | H1  | lost messages         | Every acknowledged message is in the final log.
+ * | H2  | duplicates            | No text is in the log twice, and all attempts with one key get the same response.
+ * | H3  | aborted reads         | No read returns a message that was refused as not done or is missing from the final log.
+ * | H4  | phantoms              | No log or read has a message that was never written, or not written yet.
+ * | H5  | inconsistent ids      | All observations of an id agree, and each text has one id.
+ * | H6  | differing logs        | All nodes have the same final log.
+ * | H7  | gaps in ids           | The ids are 1, 2, 3, …
+ * | H8  | torn batches          | An append is atomic: its texts are all present, adjacent and in order, or all absent.
+ * | H9  | Lamport disorder      | Lamport times increase along the log, and along every read and live tail.
+ * | H10 | wrong answers         | Acknowledgements match the log.
+ * | H11 | real-time disorder    | An append comes after everything that was acknowledged or read before it began.
+ * | H12 | stale reads           | A linearizable read returns everything that was acknowledged or read before it began.
+ * | H13 | non-monotonic reads   | A read with a token returns what its client has already read (monotonic reads).
+ * | H14 | unread writes         | A read with a token returns what its client has written (read your writes).
+ * | H15 | causal disorder       | A read with a token returns what was known to the clients that passed the token on.
+ * | H16 | writes before reads   | An append with a token follows what its client knew, and `seen` covers that but not the append.
+ * | H17 | holes                 | A read or live tail returns afterId + 1, afterId + 2, …
+ * | H18 | dishonest outcomes    | A write that was refused as not done is not in the final log.
+ * | H19 | dishonest tokens      | A returned token covers the token sent and the response's messages, but nothing unwritten.
+ * | H20 | broken tokens         | A read with a token returns, and an append with one has seen, everything up to that time.
+ * | H21 | disorder in streams   | The writes of a lane keep their order, up to the first one that was not acknowledged.
  */
 import { type Facts, factsOf } from './facts.ts';
 import type { FinalLogs, History, Violation } from './history.ts';
@@ -56,7 +56,7 @@ export * from './logCheckers.ts';
 export * from './orderCheckers.ts';
 export * from './sessionCheckers.ts';
 
-/** What is wrong, in words. */
+/** Returns a description of each violation. */
 export type Checker = (facts: Facts) => readonly string[];
 
 export interface Invariant {
@@ -124,7 +124,7 @@ export const invariants: readonly Invariant[] = numbered(
 
 const mostOfAKind = 3;
 
-/** Everything that is wrong, a few of each kind, and how many more there are. */
+/** Runs all checkers. Returns the first few violations of each invariant, and a count of the rest. */
 export function judge(history: History, logs: FinalLogs): readonly Violation[] {
   const facts = factsOf(history, logs);
   return invariants.flatMap(({ id, check }) => {

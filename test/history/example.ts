@@ -1,4 +1,4 @@
-/** One right history with all kinds of events, builders for more of them, and a way to change one thing in it. */
+/** A valid example history with all kinds of events, builders for more events, and a way to change one thing in it. */
 import type { Test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { judge } from './checkers.ts';
@@ -58,7 +58,7 @@ export const [a, b, c, d, f] = [
 ] as const;
 export const log = [a, b, c, d, f];
 
-/** Right in all respects, with all kinds of events; texts a to f, and each other event by a name of its own. */
+/** A valid history. The appends are named after their texts, a to f, and the other events have descriptive names. */
 export const calls = {
   a: append(1, [0, 5], 'a', { outcome: done(1), tokenAfter: 10 }),
   refused: append(2, [7, 8], 'refused', { outcome: notDone }),
@@ -88,12 +88,12 @@ export const calls = {
 export type Calls = typeof calls;
 
 export interface Change {
-  /** Instead of the event of that name. */
+  /** Overrides fields of the event with that name. */
   readonly calls?: { readonly [Name in keyof Calls]?: Partial<Calls[Name]> };
   readonly more?: readonly Event[];
   readonly without?: readonly (keyof Calls)[];
   readonly log?: readonly ShownMessage[];
-  /** Of the third node. */
+  /** The final log of the third node, if it differs. */
   readonly otherLog?: readonly ShownMessage[];
 }
 
@@ -113,13 +113,13 @@ export const found = (change: Change): string[] => [...new Set(violationsIn(chan
 export const replaced = (id: number, more: Partial<ShownMessage>): ShownMessage[] =>
   log.map((each) => (each.id === id ? { ...each, ...more } : each));
 
-/** Of texts that are not in the right history, but for e, whose outcome is unknown. */
+/** Messages that are not in the example log. Only e has an append in the example, with an unknown outcome. */
 export const e = message(6, 'e', { lamport: 60 });
 export const g6 = message(6, 'g', { lamport: 60, seen: 0 });
 export const h7 = message(7, 'h', { lamport: 70, seen: 0 });
 export const pair = append(6, [40, 41], 'g h', {});
 
-/** Tests of a suite: a change, and which invariants it breaks, or none. */
+/** Helpers that add tests to a suite. Each test applies a change, and expects either the listed violations or none. */
 export const about = (
   checkers: Test,
 ): {
@@ -132,7 +132,7 @@ export const about = (
     });
   },
   letsBe: (what, change) => {
-    checkers(`let be ${what}`, () => {
+    checkers(`accept ${what}`, () => {
       assert.equal(violationsIn(change), []);
     });
   },

@@ -1,23 +1,23 @@
-/** What all checkers look up: the final log by id and by text, who wrote a text, and what was shown that is not in the log. */
+/** Indexes that all checkers share: the final log by id and by text, the writer of each text, and observations that differ. */
 import type { Append, Event, FinalLogs, History, List, ShownMessage } from './history.ts';
 
-/** A message that a list or the final log of a node (its number) has otherwise than the final log. */
+/** A message that differs from the reference log. `by` is the read or live tail that returned it, or the node that has it. */
 export interface Strange {
   readonly message: ShownMessage;
   readonly by: List | number;
 }
 
 export interface Facts {
-  /** In the order of their ends. */
+  /** Sorted by end time. */
   readonly events: readonly Event[];
   readonly appends: readonly Append[];
   readonly lists: readonly List[];
   readonly logs: FinalLogs;
-  /** Whose log the others are held against: the longest, so that one that lacks something is the one that differs. */
+  /** The node whose log is the reference. It is the longest log, so that a node with missing messages is the one reported. */
   readonly logOf: number | undefined;
   readonly log: readonly ShownMessage[];
   readonly byId: ReadonlyMap<number, ShownMessage>;
-  /** Where a text stands first. */
+  /** The first occurrence of each text. */
   readonly byText: ReadonlyMap<string, ShownMessage>;
   readonly writerOf: ReadonlyMap<string, Append>;
   readonly strange: readonly Strange[];
@@ -28,7 +28,7 @@ export const isDone = (append: Append): append is Append & { readonly outcome: {
 
 const endOf = (event: Event): number => (event.kind === 'told' ? event.at : event.endedAt);
 
-/** Events of the same time keep their order: a client's own calls are in it. */
+/** Sorts by end time. The sort is stable, which preserves the order of a client's own calls. */
 const inOrder = (events: readonly Event[]): readonly Event[] =>
   events.every((event, i) => i === 0 || endOf(events[i - 1] as Event) <= endOf(event))
     ? events
@@ -43,7 +43,7 @@ const same = (a: ShownMessage, b: ShownMessage | undefined): boolean =>
     a.origin === b.origin &&
     a.seen === b.seen);
 
-/** Throws when two appends write the same text: then whoever recorded it made a mistake, and nothing can be judged. */
+/** Maps each text to its append. Throws if two appends share a text, because such a faulty recording cannot be checked. */
 function writersIn(appends: readonly Append[]): Map<string, Append> {
   const writers = new Map<string, Append>();
   for (const append of appends)
@@ -71,7 +71,7 @@ export function factsOf(history: History, logs: FinalLogs): Facts {
   const strange: Strange[] = [];
   const sift = (messages: readonly ShownMessage[], by: Strange['by']): void => {
     for (const message of messages) {
-      // Its place, unless the log has gaps.
+      // A message is at position id - 1, unless the log has gaps.
       const { id } = message;
       if (!same(message, log[id - 1]) && !same(message, byId.get(id))) strange.push({ message, by });
     }
@@ -81,18 +81,18 @@ export function factsOf(history: History, logs: FinalLogs): Facts {
   return { events, appends, lists, logs, logOf, log, byId, byText, writerOf: writersIn(appends), strange };
 }
 
-/** Where the first text of an append stands: in the log, or if it is not there as it was answered. */
+/** The id of an append's first text: from the log or, if the text is not there, from the acknowledgement. */
 export function firstIdOf({ byText }: Facts, append: Append): number | undefined {
   const { texts, outcome } = append;
   return byText.get(texts[0] ?? '')?.id ?? (outcome.kind === 'done' ? outcome.firstId : undefined);
 }
 
-/** The newest id that a list shows or that its asker said to know. */
+/** The highest id that a read or live tail covers: its last message, or `afterId` if that is higher. */
 export const reachOf = ({ afterId, shown }: List): number => Math.max(afterId, shown.at(-1)?.id ?? 0);
 
 const times = ({ beganAt, endedAt }: Append | List): string => `${beganAt.toFixed(1)} to ${endedAt.toFixed(1)} ms`;
 
-/** A call in words. */
+/** Describes a call for error messages. */
 export function named(call: Append | List): string {
   if (call.kind === 'append') {
     const [first] = call.texts;
@@ -103,16 +103,16 @@ export function named(call: Append | List): string {
   return `a ${what} after ${call.afterId} (client ${call.client} at node ${call.node}, ${times(call)})`;
 }
 
-/** One that knows most, of ids that became known with some key, a time or a token. */
+/** An id that became known at `key`, which is a time or a token, and the call that revealed it. */
 export interface Known<By> {
   readonly key: number;
   readonly id: number;
   readonly by: By;
 }
 
-/** The newest id known up to any key. */
+/** Tracks the highest id that is known up to any given key. */
 export class Newest<By> {
-  /** Keys and ids both rise: what has a later key and no newer id adds nothing. */
+  /** Sorted so that both keys and ids increase. An entry with a later key but no higher id would add nothing. */
   readonly #stairs: Known<By>[] = [];
 
   learn(key: number, id: number, by: By): void {
@@ -135,7 +135,7 @@ export class Newest<By> {
   #countUpTo(key: number): number {
     let low = 0;
     let high = this.#stairs.length;
-    // Mostly the newest is asked for.
+    // Fast path: most lookups are for the latest key.
     if (high > 0 && (this.#stairs[high - 1]?.key as number) <= key) return high;
     while (low < high) {
       const middle = (low + high) >> 1;

@@ -1,10 +1,11 @@
 /**
- * What clients saw: one record for every call that they made, whoever recorded it, a simulator or clients of real nodes.
+ * A history is what clients observed, with one record per call. Both the simulator and clients of real nodes record them.
  *
- * A client is a number; it makes one call at a time, so its records follow each other, and the array is in the order in
- * which the calls ended. Every text is written by one append only (with a key: by all its tries), so a text names its append.
+ * A client is identified by a number and makes one call at a time, so its records never overlap. The array is sorted by end time.
+ * Each text is written by only one append (including its retries, if it has a key), so a text identifies its append.
  *
- * Times are milliseconds of one clock that all recorders share: before the first byte of a call, after the last of its answer.
+ * Times are in milliseconds on a clock that all recorders share. They are taken before a request's first byte and after the
+ * response's last.
  */
 
 export type Outcome =
@@ -16,32 +17,32 @@ export type Outcome =
     }
   /** The node said that the write is certainly not in the log. */
   | { readonly kind: 'not_done'; readonly code: string }
-  /** The node said so, or there was no answer. */
+  /** The node reported an unknown outcome, or did not respond. */
   | { readonly kind: 'unknown'; readonly code: string };
 
 export interface Call {
   readonly client: number;
-  /** The node that was asked, for the last time where it was tried again. */
+  /** The node that received the call, or its last attempt if it was retried. */
   readonly node: number;
   readonly beganAt: number;
   readonly endedAt: number;
   /** The session token that was sent (`Lamport-Time`). */
   readonly token?: number;
-  /** The session token of the answer; of a tail, that with which it began. */
+  /** The session token in the response. For a live tail, it is the token returned when the tail opened. */
   readonly tokenAfter?: number;
 }
 
-/** One write, with its tries: contiguous, all or none. */
+/** One write, including its retries. Its texts are appended contiguously and atomically. */
 export interface Append extends Call {
   readonly kind: 'append';
   readonly texts: readonly string[];
-  /** It is the `place`-th of a stream of writes, each sent before the one before it was answered. */
+  /** Set for pipelined writes: the name of the stream, and the position of this write in it. */
   readonly lane?: { readonly name: string; readonly place: number };
-  /** The Idempotency-Key; only then may it have been tried again. */
+  /** The Idempotency-Key. Only a write with a key may be retried. */
   readonly key?: string;
   /**
-   * Of all tries together: done when one was, unknown when one may be, not done when all are certainly not. Each further
-   * answer "done" is in `repeats`.
+   * The combined outcome of all attempts: done if any was done, otherwise unknown if any may have been, otherwise not done.
+   * Further "done" responses are in `repeats`.
    */
   readonly outcome: Outcome;
   readonly repeats?: readonly Extract<Outcome, { kind: 'done' }>[];
@@ -51,31 +52,31 @@ export interface ShownMessage {
   readonly id: number;
   readonly text: string;
   readonly lamport: number;
-  /** The node that took it from its client. */
+  /** The node that received the message from its client. */
   readonly origin: number;
   readonly seen: number;
 }
 
-/** One list of messages that was answered; one that was refused showed nothing and is not recorded. */
+/** A successful read. A refused read returns nothing and is not recorded. */
 export interface Read extends Call {
   readonly kind: 'read';
   readonly linearizable: boolean;
-  /** Asked for what is behind this id. */
+  /** The read asked for the messages after this id. */
   readonly afterId: number;
   readonly shown: readonly ShownMessage[];
-  /** False when a limit may have cut it: it then says nothing about what is behind the last one. */
+  /** False if a limit may have truncated the result. The read then says nothing about later messages. */
   readonly complete: boolean;
 }
 
-/** A live tail, from its opening until it was closed or broke; one that is taken up again is another record. */
+/** A live tail, from when it opened until it was closed or broke. A resumed tail is a separate record. */
 export interface Tail extends Call {
   readonly kind: 'tail';
-  /** Shows what is behind this id. */
+  /** The tail starts after this id. */
   readonly afterId: number;
   readonly shown: readonly ShownMessage[];
 }
 
-/** One client tells another its session token: from now on that one has seen what the teller has seen. */
+/** Client `by` passes its session token to `client`, which from then on counts as having seen what `by` has seen. */
 export interface Told {
   readonly kind: 'told';
   readonly client: number;
@@ -84,12 +85,12 @@ export interface Told {
   readonly token: number;
 }
 
-/** Shows messages. */
+/** A call that returns messages. */
 export type List = Read | Tail;
 
 export type Event = Append | List | Told;
 
-/** While it lasts, calls may fail. Its end is when everything was mended. */
+/** A period in which calls may fail. It ends when the fault has been fully repaired. */
 export interface FaultWindow {
   readonly name: string;
   readonly beganAt: number;
@@ -97,15 +98,15 @@ export interface FaultWindow {
 }
 
 export interface History {
-  /** In the order of their ends. */
+  /** Sorted by end time. */
   readonly events: readonly Event[];
   readonly faults: readonly FaultWindow[];
 }
 
-/** What each node shows in the end, when all is mended and quiet. */
+/** The log of each node at the end, after all faults are repaired and the cluster is idle. */
 export type FinalLogs = ReadonlyMap<number, readonly ShownMessage[]>;
 
-/** Something that must not be. */
+/** A violation of an invariant. */
 export interface Violation {
   /** H1, H2, …: see checkers.ts. */
   readonly invariant: string;

@@ -1,4 +1,4 @@
-/** Checkers over the final logs, the answers to appends, and the messages that were shown. Numbers: see checkers.ts. */
+/** Checks the final logs, the responses to appends, and the messages that reads returned. checkers.ts lists the H numbers. */
 import { type Facts, isDone, named, type Strange } from './facts.ts';
 import type { Append, List, ShownMessage } from './history.ts';
 
@@ -6,7 +6,7 @@ const inWords = (message: ShownMessage): string =>
   `message ${message.id} (${message.text}, Lamport time ${message.lamport}, origin ${message.origin}, seen ${message.seen})`;
 const whose = (by: Strange['by']): string => (typeof by === 'number' ? `the log of node ${by}` : named(by));
 
-/** H1 */
+/** H1: every acknowledged message is in the final log. */
 export function lost({ appends, byText }: Facts): string[] {
   return appends
     .filter(isDone)
@@ -17,7 +17,7 @@ export function lost({ appends, byText }: Facts): string[] {
     );
 }
 
-/** H2 */
+/** H2: no text is in the log twice, and all attempts with one key get the same id. */
 export function duplicates({ appends, log, byText }: Facts): string[] {
   const wrong: string[] = [];
   for (const { id, text } of log) {
@@ -33,7 +33,7 @@ export function duplicates({ appends, log, byText }: Facts): string[] {
   return wrong;
 }
 
-/** H3 */
+/** H3: no read returns a message that was refused or is missing from the final log. */
 export function abortedReads({ appends, lists, byText, writerOf, strange }: Facts): string[] {
   const wrong: string[] = [];
   for (const { message, by } of strange) {
@@ -49,14 +49,14 @@ export function abortedReads({ appends, lists, byText, writerOf, strange }: Fact
   return wrong;
 }
 
-/** H4 */
+/** H4: no log or read has a message that was never written, or not written yet. */
 export function phantoms({ lists, log, writerOf, strange }: Facts): string[] {
   const wrong = log
     .filter(({ text }) => !writerOf.has(text))
     .map(({ id, text }) => `message ${id} (${text}) is in the log, and nobody wrote it`);
   for (const { message, by } of strange)
     if (!writerOf.has(message.text)) wrong.push(`${whose(by)} has ${inWords(message)}, which nobody wrote`);
-  // The youngest of the log up to each id: few lists end before all of theirs was begun.
+  // For each id, note the latest start time of any write up to it. Most reads ended after that, and need no closer check.
   const bornAt = new Map<number, number>();
   const youngest = new Map<number, number>();
   let latest = 0;
@@ -75,7 +75,7 @@ export function phantoms({ lists, log, writerOf, strange }: Facts): string[] {
   return wrong;
 }
 
-/** Whatever says that a text has an id. */
+/** An observation that a text has an id, from a log, a read or an acknowledgement. */
 interface Sighting {
   readonly id: number;
   readonly text: string;
@@ -97,7 +97,7 @@ function* sightings({ appends, log, logOf, strange }: Facts): Generator<Sighting
   }
 }
 
-/** H5 */
+/** H5: all observations of an id agree, and each text has one id. */
 export function inconsistencies(facts: Facts): string[] {
   const wrong: string[] = [];
   const byId = new Map<number, Sighting>();
@@ -121,7 +121,7 @@ export function inconsistencies(facts: Facts): string[] {
   return wrong;
 }
 
-/** H6 */
+/** H6: all nodes have the same final log. */
 export function differingLogs({ logs, logOf, log, strange }: Facts): string[] {
   if (logOf === undefined) return ['no node showed its log'];
   const wrong: string[] = [];
@@ -140,12 +140,12 @@ export function differingLogs({ logs, logOf, log, strange }: Facts): string[] {
   return wrong;
 }
 
-/** H7 */
+/** H7: the ids of the final log are 1, 2, 3, … */
 export function gapsInIds({ log }: Facts): string[] {
   return log.flatMap(({ id }, i) => (id === i + 1 ? [] : [`place ${i + 1} has id ${id}`]));
 }
 
-/** H8 */
+/** H8: the texts of an append are all present, adjacent and in order, or all absent. */
 export function tornBatches({ appends, byText }: Facts): string[] {
   const wrong: string[] = [];
   for (const append of appends) {
@@ -179,7 +179,7 @@ function disorderIn(messages: readonly ShownMessage[], where: () => string): str
   return wrong;
 }
 
-/** H9 */
+/** H9: Lamport times increase along the log, and along every read and live tail. */
 export function lamportDisorder({ log, lists }: Facts): string[] {
   return [
     ...disorderIn(log, () => 'the log'),
@@ -187,7 +187,7 @@ export function lamportDisorder({ log, lists }: Facts): string[] {
   ];
 }
 
-/** H10 */
+/** H10: the id, Lamport time and node of an acknowledgement match the log. */
 export function wrongAnswers({ appends, byText }: Facts): string[] {
   const wrong: string[] = [];
   for (const append of appends) {
@@ -202,7 +202,7 @@ export function wrongAnswers({ appends, byText }: Facts): string[] {
         );
       }
     }
-    // Without a key there was one try only.
+    // A write without a key has only one attempt, so its origin must be the node that answered.
     const origin = isDone(append) && append.key === undefined ? byText.get(append.texts[0] ?? '')?.origin : undefined;
     if (origin !== undefined && origin !== append.node)
       wrong.push(`the log says that node ${origin} took ${named(append)}`);
@@ -210,7 +210,7 @@ export function wrongAnswers({ appends, byText }: Facts): string[] {
   return wrong;
 }
 
-/** H18 */
+/** H18: a write that was refused as not done is not in the final log. */
 export function dishonestOutcomes({ appends, byText }: Facts): string[] {
   return appends.flatMap((append) => {
     const { outcome, texts } = append;

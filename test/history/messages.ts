@@ -1,4 +1,4 @@
-/** Messages as `GET /messages` shows them. */
+/** Parses messages in the format that `GET /messages` returns. */
 import type { ShownMessage } from './history.ts';
 
 interface JsonMessage {

@@ -1,4 +1,4 @@
-/** Hundreds of right histories: nothing wrong is found in any, and what is made wrong in one is found. */
+/** Generates hundreds of valid histories. The checkers must accept all of them, and must detect every mutation. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SeededDice } from '../support/dice.ts';
@@ -7,8 +7,8 @@ import type { Violation } from './history.ts';
 import { mutations, type World } from './mutations.ts';
 import { rightHistory } from './reference.ts';
 
-const Right = suite('right histories');
-const Wrong = suite('wrong histories');
+const Right = suite('valid histories');
+const Wrong = suite('mutated histories');
 
 const worldOf = (dice: SeededDice): World => {
   const { history, logs } = rightHistory(dice, { steps: 20 + dice.int(250), clients: 2 + dice.int(8) });
@@ -24,13 +24,13 @@ const judged = ({ events, log, otherLog = log }: World): readonly Violation[] =>
     ]),
   );
 
-Right('are found right', () => {
+Right('are accepted', () => {
   for (let seed = 0; seed < 120; seed++) assert.equal(judged(worldOf(new SeededDice(seed))), [], `seed ${seed}`);
 });
 
 for (const { id, name } of invariants)
   for (const [i, mutate] of (mutations[id] ?? []).entries())
-    Wrong(`are found: ${id} ${name}, way ${i + 1}`, () => {
+    Wrong(`are rejected: ${id} ${name}, mutation ${i + 1}`, () => {
       let made = 0;
       for (let seed = 0; seed < 20; seed++) {
         const dice = new SeededDice(`${id} ${i} ${seed}`);
@@ -47,7 +47,7 @@ for (const { id, name } of invariants)
       assert.ok(made >= 5, `${made} of 20 could be made wrong`);
     });
 
-Wrong('are made for each invariant', () => {
+Wrong('exist for every invariant', () => {
   assert.equal(
     invariants.filter(({ id }) => (mutations[id] ?? []).length === 0),
     [],

@@ -1,6 +1,6 @@
 /**
- * Ways to make a right history wrong, one for each thing that a checker must notice. Each finds a place where it applies and
- * where the harm is certain by the plain words of the invariant, or returns undefined.
+ * Mutations that make a valid history invalid, one for each anomaly that a checker must detect. Each picks a place where the
+ * change certainly violates the invariant as stated, or returns undefined if there is none.
  */
 import type { SeededDice } from '../support/dice.ts';
 import type { Append, Event, List, Outcome, Read, ShownMessage, Told } from './history.ts';
@@ -8,10 +8,10 @@ import type { Append, Event, List, Outcome, Read, ShownMessage, Told } from './h
 export interface World {
   readonly events: readonly Event[];
   readonly log: readonly ShownMessage[];
-  /** What the third node shows, where it differs. */
+  /** The final log of the third node, if it differs. */
   readonly otherLog?: readonly ShownMessage[];
 }
-/** A wrong world; undefined where this cannot be done to that world. */
+/** Returns an invalid copy of the world, or undefined if the mutation does not apply to it. */
 export type Mutation = (world: World, dice: SeededDice) => World | undefined;
 
 type Done = Append & { readonly outcome: Extract<Outcome, { kind: 'done' }> };
@@ -36,7 +36,7 @@ const next = ({ log }: World): ShownMessage => {
   return { id: id + 1, text: 'nobody', lamport: lamport + 1, origin: 1, seen: 0 };
 };
 
-/** Something is done to a call of one kind that fits. */
+/** Builds a mutation that changes one random event of this kind for which `fits` holds. */
 const to =
   <T extends Event>(
     kind: (event: Event) => event is T,
@@ -50,7 +50,7 @@ const to =
     );
     return event && changed(world, event, change(event, world, dice));
   };
-/** A message of some list becomes another. */
+/** Builds a mutation that changes one message in a read or live tail. */
 const toShown = (change: (message: ShownMessage) => Partial<ShownMessage>): Mutation =>
   to<List>(
     isList,
@@ -61,7 +61,7 @@ const toShown = (change: (message: ShownMessage) => Partial<ShownMessage>): Muta
     },
   );
 
-/** Cuts a complete read before a message that it owes, as `owed` says. */
+/** Builds a mutation that truncates a complete read just before one of the ids that `owed` says it must return. */
 const cut =
   (owed: (read: Read, world: World) => readonly number[]): Mutation =>
   (world, dice) => {
@@ -73,7 +73,7 @@ const cut =
     if (!choice) return undefined;
     return changed(world, choice.read, { shown: choice.read.shown.filter(({ id }) => id < choice.id) });
   };
-/** The calls of a client that ended before this one in the record, with tokens that this one covers. */
+/** The client's calls that precede `before` in the history, and whose returned tokens are covered by `token`. */
 const coveredBy = (client: number, token: number | undefined, before: Event, { events }: World): (Append | List)[] =>
   token === undefined
     ? []
@@ -92,7 +92,7 @@ const toldBefore = (read: Read, { events }: World): Told[] =>
     .filter(isTold)
     .filter(({ client, token }) => client === read.client && token <= (read.token ?? 0));
 
-/** By invariant. */
+/** The mutations for each invariant. */
 export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
   H1: [
     (world, dice) => {
@@ -219,7 +219,7 @@ export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
     ),
   ],
   H11: [
-    // It began only when a newer one was acknowledged.
+    // Move an append so that it begins after a later message was acknowledged.
     (world, dice) => {
       const one = someOf(dice, world.events.filter(isDone));
       const two =
@@ -230,7 +230,7 @@ export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
         );
       return two && changed(world, one, { beganAt: two.endedAt + 1, endedAt: two.endedAt + 2 });
     },
-    // It began only when a newer one was shown.
+    // Move an append so that it begins after a later message was read.
     (world, dice) => {
       const one = someOf(dice, world.events.filter(isDone));
       const lists = one && world.events.filter(isList).filter(({ shown }) => (shown.at(-1)?.id ?? 0) > lastIdOf(one));
@@ -262,7 +262,7 @@ export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
     cut((read, world) =>
       toldBefore(read, world).flatMap((told) => coveredBy(told.by, told.token, told, world).flatMap(idsIn)),
     ),
-    // Told on: what a teller of the teller knew.
+    // The token was passed on twice, so the read must return what the first client knew.
     cut((read, world) =>
       toldBefore(read, world).flatMap((told) =>
         world.events

@@ -1,14 +1,15 @@
 /**
- * Checkers over what came before what, by the clock that all recorders share. Numbers: see checkers.ts.
+ * Checks the real-time order of calls, by the clock that all recorders share. checkers.ts lists the H numbers.
  *
- * Before means: had ended before the other began. At the same instant nobody can tell, unless one client made both calls.
+ * A call precedes another if it ended before the other began. If the times are equal, the calls count as concurrent, unless the
+ * same client made both.
  */
 import { type Facts, firstIdOf, type Known, Newest, named, newestOf, reachOf } from './facts.ts';
 import type { Append, List } from './history.ts';
 
 type Called = Append | List;
 
-/** Each call, and the newest message that somebody had been answered or shown before it began. */
+/** Yields each call with the newest message that had been acknowledged to or read by any client before the call began. */
 function* withWhatWasKnown(facts: Facts): Generator<{ call: Called; known: Known<Called> | undefined }> {
   const anybody = new Newest<Called>();
   const byClient = new Map<number, Newest<Called>>();
@@ -24,14 +25,14 @@ function* withWhatWasKnown(facts: Facts): Generator<{ call: Called; known: Known
   }
 }
 
-/** The newest id that the caller learnt. */
+/** The highest id that the caller learned from this call. */
 function lastIdOf(facts: Facts, call: Called): number | undefined {
   if (call.kind !== 'append') return call.shown.at(-1)?.id;
   const firstId = call.outcome.kind === 'done' ? firstIdOf(facts, call) : undefined;
   return firstId === undefined ? undefined : firstId + call.texts.length - 1;
 }
 
-/** H11 */
+/** H11: an append comes after everything that was acknowledged or read before it began. */
 export function realTimeDisorder(facts: Facts): string[] {
   const wrong: string[] = [];
   for (const { call, known } of withWhatWasKnown(facts)) {
@@ -42,7 +43,7 @@ export function realTimeDisorder(facts: Facts): string[] {
   return wrong;
 }
 
-/** H12 */
+/** H12: a linearizable read returns everything that was acknowledged or read before it began. */
 export function staleReads(facts: Facts): string[] {
   const wrong: string[] = [];
   for (const { call, known } of withWhatWasKnown(facts)) {
@@ -54,7 +55,7 @@ export function staleReads(facts: Facts): string[] {
   return wrong;
 }
 
-/** H17 */
+/** H17: a read or live tail returns consecutive ids, starting after `afterId`. */
 export function holes({ lists }: Facts): string[] {
   const wrong: string[] = [];
   for (const list of lists) {
@@ -67,7 +68,7 @@ export function holes({ lists }: Facts): string[] {
   return wrong;
 }
 
-/** H21 */
+/** H21: the writes of a lane keep their order, up to the first one that was not acknowledged. */
 export function laneDisorder(facts: Facts): string[] {
   const lanes = new Map<string, Append[]>();
   for (const call of facts.events) {
@@ -78,7 +79,7 @@ export function laneDisorder(facts: Facts): string[] {
   return [...lanes.values()].flatMap((writes) => {
     const inOrder = writes.sort((one, other) => (one.lane?.place ?? 0) - (other.lane?.place ?? 0));
     const failed = inOrder.findIndex(({ outcome }) => outcome.kind !== 'done');
-    // The first that was not acknowledged may be in the log; then it stands behind those before it.
+    // The first unacknowledged write may still be in the log. If so, it must come after the earlier ones.
     const promised = failed < 0 ? inOrder : inOrder.slice(0, failed + 1);
     const stand = promised.flatMap((call) => {
       const firstId = firstIdOf(facts, call);

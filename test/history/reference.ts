@@ -1,8 +1,8 @@
 /**
- * Right histories by the hundred: clients of a log that is one array in memory, with nodes that know the beginning of it.
+ * Generates valid histories from a reference model. The log is one array in memory, and each node knows a prefix of it.
  *
- * Each call takes effect at one instant between its beginning and its end, and instants follow each other; so calls overlap,
- * and what they answer is right by construction. Times are whole numbers: calls often end and begin at the same one.
+ * Each call takes effect at one instant between its start and its end (its linearization point), so calls overlap and their
+ * responses are correct by construction. Times are integers, so that one call often ends exactly when another begins.
  */
 import type { SeededDice } from '../support/dice.ts';
 import type { Append, Event, FinalLogs, History, Outcome, Read, ShownMessage, Tail } from './history.ts';
@@ -23,7 +23,7 @@ class ReferenceLog {
   readonly #clients: readonly Client[];
   /** How much of the log each node knows. */
   readonly #known: number[] = [0, 0, 0];
-  /** Writes of unknown outcome that are still on their way. */
+  /** Writes with an unknown outcome that are still in flight. */
   readonly #late: (() => void)[] = [];
   #now = 0;
   #count = 0;
@@ -48,7 +48,7 @@ class ReferenceLog {
     else this.#tail(client);
   }
 
-  /** At node 1 to 3, which then knows what the token asks for. */
+  /** Starts a call at a random node, which first catches up to the client's token. */
   #call(client: Client): { call: Call; place: number } {
     const dice = this.#dice;
     const beganAt = this.#now - dice.int(this.#now - client.freeAt + 1);
@@ -92,7 +92,7 @@ class ReferenceLog {
       const outcome = write();
       const newest = outcome.firstLamport + texts.length - 1;
       const tokenAfter = Math.max(call.token ?? 0, newest);
-      // With a key, another node may have answered, and more than once.
+      // A write with a key may be answered by another node, and more than once.
       const node = key && dice.chance(0.5) ? 1 + dice.int(3) : call.node;
       const repeats = key && dice.chance(0.5) ? [outcome] : [];
       this.events.push({ ...common, node, outcome, ...(key && { repeats }), tokenAfter });

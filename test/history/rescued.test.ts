@@ -1,4 +1,4 @@
-/** A rescue may lose what was behind the end of the log that was left, and nothing else. */
+/** A rescue may lose the messages after the end of the surviving log, and nothing else. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { judge } from './checkers.ts';
@@ -8,7 +8,7 @@ import { withoutGap } from './rescued.ts';
 
 const Rescued = suite('the history of a rescued log');
 
-/** The log that is left ends with c: d and f were acknowledged and shown, and are gone. */
+/** The surviving log ends with c. Messages d and f were acknowledged and read, but are lost. */
 const gap = { firstId: 4, nextId: 1000 };
 const g = message(1000, 'g', { lamport: 5000, seen: 999 });
 const h = message(1001, 'h', { lamport: 5001, seen: 1000 });
@@ -24,16 +24,16 @@ const wrongIn = (log: readonly ShownMessage[], history: readonly Event[] = event
   return [...new Set(found.map(({ invariant }) => invariant))];
 };
 
-Rescued('is right without what was lost, and with ids that go on behind the gap', () => {
+Rescued('is valid without the lost messages, and with ids that continue after the gap', () => {
   assert.equal(wrongIn([a, b, c, g, h]), []);
 });
-Rescued('is wrong where anything else is lost, before the gap or behind it', () => {
+Rescued('is invalid if any other message is lost, before or after the gap', () => {
   for (const lost of [a, b, c, g, h]) {
     const wrong = wrongIn([a, b, c, g, h].filter((each) => each !== lost));
     assert.ok(wrong.includes('H1'), `${lost.text}: ${wrong}`);
   }
 });
-Rescued('is wrong where an id is given twice', () => {
+Rescued('is invalid if an id is assigned twice', () => {
   assert.ok(wrongIn([a, b, c, message(4, 'd2', { lamport: 30 }), g, h]).length > 0);
 });
 

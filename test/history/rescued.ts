@@ -1,16 +1,16 @@
 /**
- * What clients may expect of a log that was rescued (R42): messages behind the end of the one that was left are lost, and their
- * ids mean nothing any more. All else must hold as ever, so the rest is judged as if ids went on without the gap.
+ * Adapts a history to a rescued log (R42). The messages after the end of the surviving log are lost, and their ids are void. All
+ * other guarantees still hold, so the rest of the history is checked as if the ids continued without the gap.
  */
 import type { Append, Call, Event, FinalLogs, ShownMessage } from './history.ts';
 
-/** Ids from `firstId` up to `nextId` have no message, whatever clients were told of them before. */
+/** The ids from `firstId` up to but excluding `nextId` have no message, even if they were acknowledged before the rescue. */
 export interface Gap {
   readonly firstId: number;
   readonly nextId: number;
 }
 
-/** What is judged. */
+/** The input of the checkers. */
 interface Told {
   readonly events: readonly Event[];
   readonly logs: FinalLogs;
@@ -19,7 +19,7 @@ interface Told {
 export function withoutGap({ events, logs }: Told, { firstId, nextId }: Gap): Told {
   const isLost = (id: number): boolean => id >= firstId && id < nextId;
   const closed = (id: number): number => (id >= nextId ? id - nextId + firstId : Math.min(id, firstId - 1));
-  // Lamport times leap as well: tokens of what is lost are worth what is left.
+  // Lamport times also jump. A token of a lost message is mapped to the time of the last surviving message.
   const all = [...logs.values()].flat();
   const timesOf = (those: readonly ShownMessage[]): readonly number[] => those.map(({ lamport }) => lamport);
   const last = timesOf(all.filter(({ id }) => id < firstId)).reduce((a, b) => Math.max(a, b), 0);

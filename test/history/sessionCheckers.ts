@@ -1,15 +1,15 @@
 /**
- * Checkers over session tokens. Numbers: see checkers.ts.
+ * Checks the session guarantees that Lamport tokens provide. checkers.ts lists the H numbers.
  *
- * A call is bound by a token only if it sends one, and then by what was learnt with tokens no higher than that one: whoever
- * sends an older token asks for less. What a client has learnt follows from its earlier records and from what it was told.
+ * The guarantees apply only to calls that send a token, and cover only what the client learned up to that token: an older token
+ * asks for less. What a client has learned follows from its earlier calls and from the tokens that other clients passed to it.
  */
 import { type Facts, firstIdOf, type Known, Newest, named, newestOf, reachOf } from './facts.ts';
 import type { Append, List, Told } from './history.ts';
 
 type Source = Append | List | Told;
 
-/** The newest ids by the token that stands for them. */
+/** The highest ids that a client has read, written or been told of, by the token that covers them. */
 interface Memory {
   readonly shown: Newest<Source>;
   readonly written: Newest<Source>;
@@ -33,11 +33,11 @@ function learn(facts: Facts, { shown, written }: Memory, call: Append | List): v
   }
   const newest = call.shown.at(-1);
   if (newest === undefined) return;
-  // The token of a tail came before its messages: their own times stand for them.
+  // A live tail's token is issued before its messages arrive, so use the Lamport times of the messages.
   shown.learn(call.kind === 'tail' ? Math.max(tokenAfter, newest.lamport) : tokenAfter, newest.id, call);
 }
 
-/** The calls that sent a token, and what it stood for. */
+/** Yields the calls that sent a token, each with what its client knew up to that token. */
 function* boundCalls(facts: Facts): Generator<BoundCall> {
   const memories = new Map<number, Memory>();
   const memoryOf = (client: number): Memory => {
@@ -67,7 +67,7 @@ function* boundCalls(facts: Facts): Generator<BoundCall> {
 const sourceOf = ({ by }: Known<Source>): string =>
   by.kind === 'told' ? `client ${by.by}, who told it at ${by.at.toFixed(1)} ms` : named(by);
 
-/** Complete reads with a token that end before a message that their client knew from there. */
+/** Finds complete reads with a token that miss a message in this part of their client's memory. */
 function forgetful(facts: Facts, part: Part): string[] {
   const wrong: string[] = [];
   for (const { call, token, knew } of boundCalls(facts)) {
@@ -82,20 +82,20 @@ function forgetful(facts: Facts, part: Part): string[] {
   return wrong;
 }
 
-/** H13 */
+/** H13: monotonic reads. */
 export const nonMonotonicReads = (facts: Facts): string[] => forgetful(facts, 'shown');
-/** H14 */
+/** H14: read your writes. */
 export const unreadWrites = (facts: Facts): string[] => forgetful(facts, 'written');
-/** H15 */
+/** H15: causal consistency between clients that pass tokens to each other. */
 export const causalDisorder = (facts: Facts): string[] => forgetful(facts, 'told');
 
-/** H16 */
+/** H16: writes follow reads. */
 export function writesBeforeReads(facts: Facts): string[] {
   const wrong: string[] = [];
   const { byText, log, writerOf } = facts;
   for (const message of log) {
     const { id, text, seen } = message;
-    // Where it stands for the second time, it is not in its batch.
+    // A second occurrence of a text does not belong to its batch.
     const batch = byText.get(text) === message ? writerOf.get(text) : undefined;
     const firstId = byText.get(batch?.texts[0] ?? '')?.id ?? id;
     if (seen < 0 || seen >= Math.min(id, firstId)) wrong.push(`message ${id} (${text}) had seen ${seen}`);
@@ -121,7 +121,7 @@ function newestLamportIn(call: Append | List): number {
   return call.outcome.kind === 'done' ? call.outcome.firstLamport + call.texts.length - 1 : 0;
 }
 
-/** The highest token that may be answered, where the answer itself tells: the read point of a limited read is not known. */
+/** The highest token that this response may carry. It is unbounded if the read point is unknown, as for a truncated read. */
 function highestToken({ byId }: Facts, call: Append | List): number {
   const token = call.token ?? 0;
   if (call.kind === 'append') return Math.max(token, newestLamportIn(call));
@@ -131,7 +131,7 @@ function highestToken({ byId }: Facts, call: Append | List): number {
   return end === undefined ? Number.POSITIVE_INFINITY : Math.max(token, end.lamport);
 }
 
-/** H19 */
+/** H19: a returned token covers the token sent and the response's messages, but nothing that has not been written. */
 export function dishonestTokens(facts: Facts): string[] {
   const wrong: string[] = [];
   const writtenAt = new Map(facts.log.map(({ lamport, text }) => [lamport, facts.writerOf.get(text)?.beganAt ?? 0]));
@@ -154,7 +154,7 @@ export function dishonestTokens(facts: Facts): string[] {
   return wrong;
 }
 
-/** H20 */
+/** H20: a read with a token returns, and an append with one has seen, all messages up to that Lamport time. */
 export function brokenTokens(facts: Facts): string[] {
   const wrong: string[] = [];
   const { log, byText } = facts;
