@@ -35,7 +35,7 @@ const jugs = (wrong: (jugs: Jugs) => boolean): Model<Jugs> => ({
 
 const Checker = suite('checker');
 
-Checker('finds a shortest way', () => {
+Checker('finds a shortest counterexample', () => {
   const outcome = check(
     jugs(({ big }) => big === 4),
     { states: 100 },
@@ -54,7 +54,7 @@ Checker('finds a shortest way', () => {
   assert.match(describe(outcome), /VIOLATED: four litres\n {3}1\. fill the big one\n/);
 });
 
-Checker('visits every state once, and says that there is no other', () => {
+Checker('visits every state once, and reports that the search was exhaustive', () => {
   const { kind, statistics } = check(
     jugs(() => false),
     { states: 100 },
@@ -65,7 +65,7 @@ Checker('visits every state once, and says that there is no other', () => {
   assert.is(statistics.depth, 7);
 });
 
-Checker('says so when it ran into a bound', () => {
+Checker('reports when it hit a bound', () => {
   const never = jugs(() => false);
   assert.equal(pick(check(never, { states: 10 })), ['bounded', 10]);
   assert.equal(pick(check(never, { states: 100, depth: 0 })), ['bounded', 1]);
@@ -74,7 +74,7 @@ Checker('says so when it ran into a bound', () => {
 });
 const pick = ({ kind, statistics }: ReturnType<typeof check>): readonly unknown[] => [kind, statistics.states];
 
-Checker('looks at the first state too', () => {
+Checker('checks the initial state too', () => {
   const outcome = check(
     jugs(({ big }) => big === 0),
     { states: 100 },
@@ -82,7 +82,7 @@ Checker('looks at the first state too', () => {
   assert.is(outcome.kind === 'violated' && outcome.steps.length, 0);
 });
 
-Checker('tells how far it is', () => {
+Checker('reports its progress', () => {
   const told: number[] = [];
   const counter: Model<number> = {
     initial: 0,
@@ -108,7 +108,7 @@ const written = (...numbers: readonly number[]): StateWriter => {
   return writer;
 };
 
-Store('gives back small and large numbers', () => {
+Store('round-trips small and large numbers', () => {
   const store = new StateStore();
   const numbers = [0, 1, 254, 255, 256, 65_535];
   assert.is(store.add(written(7)), 0);
@@ -121,9 +121,9 @@ Store('gives back small and large numbers', () => {
   );
 });
 
-Store('knows a state again among very many, and none that only begins alike (S1)', () => {
+Store('recognizes a state among very many, and does not confuse it with its prefix', () => {
   const store = new StateStore();
-  const states = 300_000; // Over several pages and tables.
+  const states = 300_000; // Enough for several pages and rehashes.
   for (let n = 0; n < states; n++) assert.is(store.add(written(n >> 8, n & 255, 9, 9, 9, 9, 9, 9, 9, 9, 9, 9)), n);
   assert.is(store.add(written(1, 1, 9)), states);
   for (let n = 0; n < states; n += 999)
@@ -131,9 +131,9 @@ Store('knows a state again among very many, and none that only begins alike (S1)
   assert.is(store.count, states + 1);
 });
 
-const Codecs = suite('states as numbers');
+const Codecs = suite('state encoding');
 
-/** Walks some way into a model and back from numbers: a field that is forgotten there would merge different states. */
+/** Explores part of a model, and checks that each state survives encoding. A forgotten field would merge distinct states. */
 function sameAfterwards<State>(model: Model<State>, statesMax: number): void {
   const writer = new StateWriter();
   const reader = new StateReader();
@@ -152,26 +152,26 @@ function sameAfterwards<State>(model: Model<State>, statesMax: number): void {
   }
 }
 
-Codecs('come back as they were: replication', () => {
+Codecs('round-trips the replication model', () => {
   const troubles = { reads: 1, damages: 1, wipes: 1, rots: 1, slowLog: true, slowPromise: true };
   sameAfterwards(new ReplicationModel({ writes: 2, followersCommit: true, clocks: true, ...troubles }), 3000);
   sameAfterwards(new ReplicationModel({ nodes: 5, writes: 2, elections: 3 }), 1000);
 });
 
-Codecs('come back as they were: forwarding', () => {
+Codecs('round-trips the forwarding model', () => {
   const troubles = { closes: 2, crashes: 1, refusals: 1, drains: 1, resignations: 1 };
   sameAfterwards(new ForwardingModel({ epochs: 3, writes: 2, sends: 3, ...troubles }), 3000);
   sameAfterwards(new ForwardingModel({ epochs: 3, leader: 0, ...troubles }), 1000);
 });
 
-Codecs('come back as they were: lifecycle', () => {
+Codecs('round-trips the lifecycle model', () => {
   sameAfterwards(new LifecycleModel({ writes: 1, losses: 1, toldAhead: true }), 3000);
   sameAfterwards(new LifecycleModel({ upgrades: true, returns: 1 }), 3000);
 });
 
 const Command = suite('npm run model');
 
-Command('takes the replication of a small world when nothing is said', () => {
+Command('defaults to the replication model in a small world', () => {
   const plan = planOf([]);
   if (plan === 'help' || 'faults' in plan) throw new Error('a plan was wanted');
   assert.is(plan.kind, 'replication');
@@ -179,7 +179,7 @@ Command('takes the replication of a small world when nothing is said', () => {
   assert.equal(plan.broken, []);
 });
 
-Command('takes sizes, rules to break and bounds', () => {
+Command('parses sizes, rules to break, and bounds', () => {
   const words =
     'replication --elections 4 --slow-log --break commitsOwnEpoch --break winnerAdopts --states 10 --depth 3';
   const plan = planOf(words.split(' '));
@@ -188,7 +188,7 @@ Command('takes sizes, rules to break and bounds', () => {
   assert.equal(plan.broken, ['commitsOwnEpoch', 'winnerAdopts']);
 });
 
-Command('names everything that is wrong at once', () => {
+Command('reports all invalid arguments at once', () => {
   assert.equal(planOf(['poker']), { faults: ['poker: no such model; there are replication, forwarding, lifecycle'] });
   assert.equal(planOf(['forwarding', '--closes', 'x', '--break', 'winnerAdopts', '--nodes', '--states', '0']), {
     faults: [

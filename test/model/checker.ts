@@ -1,30 +1,30 @@
 /**
- * Explicit-state checker: visits every state that a model can reach, breadth first, and asks of each whether all is well.
+ * An explicit-state model checker. It visits every reachable state of a model, breadth first, and checks the invariants in each.
  *
- * C1. The first violation found is one of the nearest: its steps are a shortest counterexample.
- * C2. Within its bounds nothing depends on time or chance: the same model and bounds give the same figures.
- * C3. A search that ran into a bound says so: only `exhausted` means that there is nothing else.
+ * - The first violation found is at the lowest depth, so its steps are a shortest counterexample.
+ * - The search is deterministic: the same model and bounds give the same counts.
+ * - A search that hits a bound reports that. Only `exhausted` means that all states were visited.
  */
 import { grown, StateReader, StateStore, StateWriter } from './stateStore.ts';
 
-/** `words` are asked for only when the step is part of a counterexample. */
+/** Receives a successor state. `words` describes the step, and is called only if the step is part of a counterexample. */
 export type Take<State> = (next: State, words: () => string) => void;
 
 export interface Model<State> {
   readonly initial: State;
-  /** Calls `take` for all that may happen next, each time in the same order. A state that is not new is no matter. */
+  /** Calls `take` for every successor state, always in the same order. States that were already visited do no harm. */
   steps(state: State, take: Take<State>): void;
-  /** A sentence about what is wrong, or undefined. */
+  /** Describes the invariant that this state violates, or returns undefined. */
   violation(state: State): string | undefined;
-  /** Equal states, and only these, give the same numbers. */
+  /** Two states must have the same encoding if and only if they are equal. */
   encode(state: State, to: StateWriter): void;
   decode(from: StateReader): State;
-  /** For people, a line a node. */
+  /** Formats a state for people, with one line per node. */
   show(state: State): readonly string[];
 }
 
 export interface Bounds {
-  /** States kept at most; 4,000,000 take about half a GiB. */
+  /** The maximum number of states to store. 4,000,000 take about half a GiB. */
   readonly states: number;
   readonly depth?: number;
 }
@@ -32,7 +32,7 @@ export interface Bounds {
 export interface Statistics {
   readonly states: number;
   readonly transitions: number;
-  /** Steps from the beginning to the farthest state that was met. */
+  /** The number of steps from the initial state to the deepest state visited. */
   readonly depth: number;
   readonly seconds: number;
   readonly bytes: number;
@@ -49,7 +49,7 @@ export type Outcome =
     };
 
 export interface Progress extends Statistics {
-  /** States that were met and whose steps have not been looked at. */
+  /** The number of states that have been found but not yet expanded. */
   readonly waiting: number;
 }
 const statesPerReport = 100_000;
@@ -65,7 +65,7 @@ class Search<State> {
   readonly #store = new StateStore();
   readonly #writer = new StateWriter();
   readonly #reader = new StateReader();
-  /** From which state each was first reached, and by which of its steps: with these a path is walked again. */
+  /** For each state, the state from which it was first reached, and the ordinal of that step. Used to rebuild a path. */
   #parents = new Int32Array(1024);
   #ordinals = new Uint16Array(1024);
   readonly #startedAt = performance.now();

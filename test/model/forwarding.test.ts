@@ -14,13 +14,13 @@ const Whole = suite('forwarding with all its rules');
 const wholeWorlds: readonly (readonly [name: string, world: Partial<ForwardingWorld>])[] = [
   ['a connection closes', { epochs: 1, closes: 2, refusals: 1, settles: true }],
   ['the leader changes', { epochs: 2, settles: true }],
-  ['somebody crashes', { epochs: 1, closes: 1, crashes: 1, settles: true }],
+  ['a node crashes', { epochs: 1, closes: 1, crashes: 1, settles: true }],
   ['a leader drains', { epochs: 2, drains: 1, sends: 1, settles: true }],
   ['a connection closes while the leader changes', { epochs: 2, closes: 1, sends: 1 }],
-  ['a write comes again, soon or late', { epochs: 1, writes: 2, repeats: true, others: 1, otherKeys: 1, waits: 1 }],
+  ['a write is retried, early or late', { epochs: 1, writes: 2, repeats: true, others: 1, otherKeys: 1, waits: 1 }],
 ];
 for (const [name, world] of wholeWorlds)
-  Whole(`tells every client the truth in all states of a small world: ${name}`, () => {
+  Whole(`reports correct outcomes in all states of a small world: ${name}`, () => {
     const outcome = check(new ForwardingModel(world), { states: statesMax });
     assert.is(outcome.kind, 'exhausted', describe(outcome));
     assert.ok(outcome.statistics.states > 1000, 'there is something to look at');
@@ -36,7 +36,7 @@ for (const { broken, world, violates, steps } of brokenForwardings)
     assert.is(outcome.steps.length, steps, describe(outcome));
   });
 
-Broken('is tried for every rule', () => {
+Broken('covers every rule', () => {
   const tried = new Set(brokenForwardings.flatMap(({ broken }) => broken));
   assert.equal([...tried].sort(), Object.keys(forwardingRules).sort());
 });

@@ -1,10 +1,11 @@
 /**
- * The forwarding model: a gateway, its clients' writes, the connections to two other nodes, and who leads when; under
- * R10 to R10d and R24.
+ * The forwarding model checks rules R10 to R10d and R24. It has a gateway (the node that clients write to), its clients' writes,
+ * its connections to two other nodes, and leader changes. Violations are reported with these ids:
  *
- * P1. A write that was "not done" is never committed.       P2. No write is committed twice, and no key.
- * P3. A write that is done is committed, with that id.
- * P4. If nothing fails any more, every send is resolved (asked only with `settles`).
+ * P1. A write reported as "not done" is never committed.
+ * P2. No write is committed twice, and neither is a key.
+ * P3. A write reported as done is committed, with the reported id.
+ * P4. Once the faults stop, every send is eventually resolved (checked only with `settles`).
  */
 import { ownerOf } from '../../actors/protocol/epoch.ts';
 import type { Model, Take } from './checker.ts';
@@ -29,7 +30,7 @@ import {
 } from './forwarding/state.ts';
 import type { StateReader, StateWriter } from './stateStore.ts';
 
-/** More than any world of this size can need to come to rest. */
+/** More steps than any world of this size needs to become quiescent. */
 const restingSteps = 500;
 
 export class ForwardingModel implements Model<World> {
@@ -84,7 +85,7 @@ export class ForwardingModel implements Model<World> {
     return this.#setting.idAt(committed, place) === id ? undefined : `P3: write ${w + 1} is done with a wrong id`;
   }
 
-  /** P4, from a state with a leader of the newest epoch, along one of the ways to rest. */
+  /** Checks liveness (P4). If the newest epoch has a leader, follows one fault-free path until no step is left. */
   #unresolved(world: World): string | undefined {
     const isOpen = ({ outcome, sends }: ClientWrite): boolean => outcome === pending && sends.length > 0;
     if (world.node(ownerOf(world.newest) - 1).role === following || !world.writes.some(isOpen)) return undefined;

@@ -1,17 +1,17 @@
 /**
- * The lifecycle model: how a cluster changes its voters, replaces lost disks and agrees on a new format, all by entries in
- * its log. It goes on from the replication model, whose rules it keeps (R1 to R9) but shows in fewer steps.
+ * The lifecycle model checks how a cluster changes its voters, replaces lost disks, trims its log and agrees on a new format, all
+ * through log entries. It follows the rules of the replication model (R1 to R9), but in coarser steps, and adds these:
  *
- * R26. Who votes stands in the log: the newest configuration in a node's own log counts, else those who formed the cluster.
- * R27. While voters change there are two sets, and every decision needs a majority of each.
- * R28. A change is two entries: first both sets, then, when that is committed, the new one alone.
- * R29. A candidate is judged by the configuration of the best log that it was promised.
- * R31. A disk votes, not an id: a node on an empty disk is a learner, which copies the log and decides nothing.
- * R32. Where the log begins is agreed; what must be known of what goes is told again behind that.
- * R34. Who lacks what is gone begins anew.
- * R40. A new format is used when everybody can read it and the log says so.
+ * R26. The log defines the voters. A node uses the newest configuration in its own log, or the roster if there is none.
+ * R27. During a change there are two sets of voters, and every decision needs a majority of each (joint consensus).
+ * R28. A change takes two entries: first the joint configuration and then, once that is committed, the new set alone.
+ * R29. A candidate's votes are counted by the configuration in the best log among its promises.
+ * R31. A vote belongs to a disk, not to an id. A node with an empty disk is a learner, which replicates but decides nothing.
+ * R32. The start of the log is agreed through the log. The keys of trimmed messages are checkpointed after the new start (R33).
+ * R34. A follower behind the trim point resets its log and receives the whole retained log.
+ * R40. A new format is used only when all voters can read it and the log records the agreement.
  *
- * `lifecycle/invariants.ts` says what must hold.
+ * `lifecycle/invariants.ts` lists the invariants.
  */
 import type { Model, Take } from './checker.ts';
 import { changeSteps } from './lifecycle/changes.ts';
@@ -71,7 +71,7 @@ export class LifecycleModel implements Model<World> {
     });
   }
 
-  /** Promises for one who is no longer candidate in that term, and acknowledgements for one who no longer leads in it. */
+  /** Shrinks the state space by dropping the promises to a former candidate and the acknowledgements to a former leader. */
   #forgetUseless(world: World): void {
     for (const [t, { promises, acks, told }] of world.terms.entries()) {
       const empty = this.initial.term(t);

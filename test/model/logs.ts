@@ -1,13 +1,13 @@
 /**
- * All logs that occur in a model, each a `LogicalLog` of the node itself: what a log holds, where it ends and how it is
- * cut and continued is decided by the code that runs in production.
+ * Interns all logs that occur in a model. Each is a real `LogicalLog`, so the production code decides what a log contains, where
+ * it ends, and how it is truncated and extended.
  *
- * A model's state names a log by a small number. Logs never change here: to append gives the number of another log. There
- * are some hundreds of them for millions of states, so what a node would do is worked out once for each.
+ * A model's state refers to a log by a small number. Logs are immutable, so appending returns the number of another log. Millions
+ * of states share a few hundred logs, so each operation is computed only once per log.
  *
- * A1. Two logs have the same number exactly when they have the same entries: epoch, Lamport time and value.
- * A2. What the node's code refuses as impossible (`InvariantViolation`), and a Lamport time that does not rise, are kept
- *     as the fault of the log that came of it; the models report it.
+ * - Two logs have the same number if and only if their entries have the same epochs, Lamport times and values.
+ * - If the production code throws `InvariantViolation`, or a Lamport time does not increase, that is recorded as the fault of the
+ *   resulting log. The models report it as a violation.
  */
 import { type Batch, encodeBatch } from '../../actors/protocol/batch.ts';
 import type { Configuration } from '../../actors/protocol/configuration.ts';
@@ -22,7 +22,7 @@ export const emptyLogId: LogId = 0;
 export interface Entry {
   readonly epoch: Epoch;
   readonly lamport: number;
-  /** 0 = a barrier; else which write. */
+  /** 0 is a barrier. Any other value identifies a write. */
   readonly value: number;
 }
 
@@ -31,7 +31,7 @@ interface Known {
   readonly entry: Entry;
   readonly length: number;
   readonly log: LogicalLog;
-  /** The prefixes of every length, itself last. */
+  /** The log's prefixes, indexed by length. The last one is the log itself. */
   readonly prefixes: readonly LogId[];
   readonly fault: string | undefined;
 }
@@ -41,7 +41,7 @@ const everything = 2 ** 30;
 const fresh = (): LogicalLog =>
   new LogicalLog({ runs: [], floor: logStart, messageLamport: 0, tail: [], commit: 0, configurations: [] }, everything);
 
-/** What a value means: a configuration, the agreement on a format (null), else a message. */
+/** Interprets an entry's value: a configuration, null for the agreement on a format, or undefined for a message. */
 type Meaning = (value: number) => Configuration | null | undefined;
 
 export class Logs {
@@ -50,7 +50,7 @@ export class Logs {
     { parent: 0, entry: nothing, length: 0, log: fresh(), prefixes: [emptyLogId], fault: undefined },
   ];
   readonly #children = new Map<string, LogId>();
-  /** By log, then by the number of entries that were kept and the log that was copied from. */
+  /** Caches `replace`, by target log and then by the source's prefix that ends with the copied entry. */
   readonly #copied: Map<number, LogId>[] = [];
 
   constructor(meaningOf: Meaning = () => undefined) {
@@ -69,14 +69,14 @@ export class Logs {
   lamport(id: LogId): number {
     return this.#at(id).entry.lamport;
   }
-  /** Without the roster: what the entries alone say. */
+  /** The configurations in the log's entries, without the roster. */
   configurations(id: LogId): Configurations {
     return this.#at(id).log.configurations;
   }
   fault(id: LogId): string | undefined {
     return this.#at(id).fault;
   }
-  /** The entry at `index`, which the log has. */
+  /** The entry at `index`, which must exist. */
   entry(id: LogId, index: number): Entry {
     return this.#at(this.prefix(id, index)).entry;
   }
@@ -95,7 +95,7 @@ export class Logs {
   startsWith(id: LogId, prefix: LogId): boolean {
     return this.#at(id).prefixes[this.length(prefix)] === prefix;
   }
-  /** How many first entries two logs share. */
+  /** The length of the common prefix of two logs. */
   common(a: LogId, b: LogId): number {
     let length = Math.min(this.length(a), this.length(b));
     while (this.prefix(a, length) !== this.prefix(b, length)) length--;
@@ -124,7 +124,7 @@ export class Logs {
     return child;
   }
 
-  /** What becomes of log `id` when entry `index` of log `from` replaces all behind entry index - 1 (R7). */
+  /** Truncates log `id` after entry `index - 1`, and appends entry `index` of log `from` (R7). */
   replace(id: LogId, from: LogId, index: number): LogId {
     let copied = this.#copied[id];
     if (copied === undefined) {
@@ -153,7 +153,7 @@ export class Logs {
     return this.#known[id] as Known;
   }
 
-  /** A log of the same entries that may be changed. */
+  /** Returns a mutable copy of the log. */
   #rebuilt(id: LogId): LogicalLog {
     const log = fresh();
     for (const prefix of this.#at(id).prefixes.slice(1))
@@ -183,5 +183,5 @@ function attempt(act: () => void): string | undefined {
   }
 }
 
-/** `round.owner` */
+/** Formats an epoch as `round.owner`. */
 export const showEpoch = (epoch: Epoch): string => `${roundOf(epoch)}.${ownerOf(epoch)}`;

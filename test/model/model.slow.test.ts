@@ -1,7 +1,7 @@
 /**
- * The larger worlds, a minute or two in all: with all rules, nothing is violated. The bounds are states, not time, so that
- * each run looks at the same; the figures are printed. What is too large to be searched to its end ends sooner than the
- * largest that is: as many states more are one step farther from the beginning.
+ * Checks larger worlds with all rules enabled, which takes a minute or two, and prints the statistics. The bounds count states
+ * instead of time, so that every run covers the same ones. Worlds that are too large to exhaust get a smaller limit,
+ * because doubling the states would only add about one step of depth.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -32,20 +32,20 @@ const replications: readonly (readonly [name: string, world: Partial<Replication
   ['reads', { reads: 1 }, 'exhausted'],
   ['slow disks', { rounds: 1, writes: 1, slowLog: true, slowPromise: true }, 'exhausted'],
   ['damage on a slow disk', { elections: 2, slowLog: true, damages: 1 }, 'exhausted'],
-  ['commits told ahead', { rounds: 1, writes: 1, crashes: 0, followersCommit: true, toldAhead: true }, 'exhausted'],
-  // Figure 8 of Raft's paper, with a follower that was told too soon.
+  ['followers commit early', { rounds: 1, writes: 1, crashes: 0, followersCommit: true, toldAhead: true }, 'exhausted'],
+  // Figure 8 of the Raft paper, with a follower that is told to commit too early.
   [
-    'the same in four elections',
+    'followers commit early, in four elections',
     { elections: 4, entries: 2, crashes: 0, followersCommit: true, toldAhead: true },
     'exhausted',
   ],
   [
-    'reads asked anywhere',
+    'reads at any node',
     { rounds: 1, elections: 2, reads: 1, crashes: 0, followersCommit: true, toldAhead: true, followersAsk: true },
     'exhausted',
   ],
   [
-    'all of that on slow disks',
+    'early commits and reads at any node, on slow disks',
     { writes: 1, reads: 1, slowLog: true, followersCommit: true, toldAhead: true, followersAsk: true },
     'bounded',
   ],
@@ -65,10 +65,10 @@ const forwardings: readonly (readonly [name: string, world: Partial<ForwardingWo
   ['two writes at a leader', { writes: 2, resignations: 1, leader: 0, settles: true }, 'bounded'],
   ['a close and a crash', { closes: 1, crashes: 1 }, 'bounded'],
   ['three epochs', { epochs: 3, resignations: 1 }, 'bounded'],
-  ['a key comes again at another leader', { writes: 2, repeats: true, otherKeys: 1, waits: 1 }, 'bounded'],
+  ['a key is retried at another leader', { writes: 2, repeats: true, otherKeys: 1, waits: 1 }, 'bounded'],
 ];
 for (const [name, world, kind] of forwardings)
-  Forwarding(`tells every client the truth: ${name}`, () => holds(new ForwardingModel(world), name, kind));
+  Forwarding(`reports correct outcomes: ${name}`, () => holds(new ForwardingModel(world), name, kind));
 
 const Lifecycle = suite('lifecycle in larger worlds');
 
@@ -79,7 +79,7 @@ const lifecycles: readonly (readonly [name: string, world: Partial<LifecycleWorl
   ['three voters become five', { change: 12345, candidates: 14, losses: 1 }, 'exhausted'],
   ['voters change after an upgrade', { candidates: 23, entries: 5, upgrades: true, returns: 1 }, 'exhausted'],
   ['voters change twice', { secondChange: 234, candidates: 234, entries: 6, writes: 1 }, 'exhausted'],
-  ['commits told ahead', { candidates: 23, entries: 5, toldAhead: true }, 'exhausted'],
+  ['followers commit early', { candidates: 23, entries: 5, toldAhead: true }, 'exhausted'],
   ['epochs of a second round', { rounds: 2, elections: 3 }, 'bounded'],
 ];
 for (const [name, world, kind] of lifecycles)

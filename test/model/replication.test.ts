@@ -43,14 +43,14 @@ for (const { broken, world, violates, steps } of brokenReplications)
     assert.is(outcome.steps.length, steps, describe(outcome));
   });
 
-Broken('is tried for every rule', () => {
+Broken('covers every rule', () => {
   const tried = new Set(brokenReplications.flatMap(({ broken }) => broken));
   assert.equal([...tried].sort(), Object.keys(replicationRules).sort());
 });
 
-const Shared = suite("replication with a mistake in the node's own code");
+const Shared = suite('replication with a bug in the production code');
 
-/** Puts `wrong` in the place of a method of the node for one search. */
+/** Replaces a method of the production code with `wrong` for one search, and returns the violation found. */
 function violatedWith<Owner, Name extends keyof Owner>(
   owner: Owner,
   name: Name,
@@ -67,7 +67,7 @@ function violatedWith<Owner, Name extends keyof Owner>(
   }
 }
 
-Shared('a log that claims to hold every predecessor is found (R7)', () => {
+Shared('finds a log that claims to have every predecessor (R7)', () => {
   const world = { rounds: 1, elections: 2, writes: 1 };
   assert.match(
     violatedWith(LogicalLog.prototype, 'holds', () => true, world),
@@ -75,21 +75,21 @@ Shared('a log that claims to hold every predecessor is found (R7)', () => {
   );
 });
 
-Shared('a ballot that promises a lower epoch is found (R3)', () => {
+Shared('finds a ballot that promises a lower epoch (R3)', () => {
   const judge: Ballot['judgePrepare'] = function (this: Ballot, { epoch }) {
     return epoch === this.promised ? 'again' : 'promise';
   };
   assert.match(violatedWith(Ballot.prototype, 'judgePrepare', judge, { elections: 2 }), /L2: epoch 65537 behind 65538/);
 });
 
-Shared('a ballot that takes its own log for the best is found (R4)', () => {
+Shared('finds a ballot that always considers its own log the best (R4)', () => {
   const best: Ballot['best'] = function (this: Ballot) {
     return { id: this.self, position: this.position };
   };
   assert.match(violatedWith(Ballot.prototype, 'best', best, { elections: 2 }), /^L3/);
 });
 
-Shared('a read round that one node confirms is found', () => {
+Shared('finds a read index round that a single node confirms', () => {
   const settle: ReadRounds['settle'] = () => [{ peer: 1, nonce: 0, index: 0 }];
   assert.match(
     violatedWith(ReadRounds.prototype, 'settle', settle, { elections: 2, reads: 1 }),

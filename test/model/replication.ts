@@ -1,11 +1,11 @@
 /**
- * The replication model: some voters, their disks and all messages between them, under R1-R9 and the rules of reads,
- * damage and identity. It knows no time: anybody may stand for election at any moment, so what it shows does not depend
- * on R12-R23, which only decide *when* somebody stands.
+ * The replication model has a few voters, their disks, and all messages between them. It checks R1-R9 and the rules for reads,
+ * damage and identity. It has no notion of time: any node may campaign at any moment. Its results therefore do not depend on
+ * R12-R23, which only decide *when* a node campaigns.
  *
- * Of the node's own code it uses the arithmetic of epochs, positions and majorities, the ballot (whether a PREPARE is
- * promised, who has won, which log is best), the logical log (does it hold the predecessor, cut and continue) and the
- * read rounds: a mistake there is found here.
+ * The model uses production code, and so finds bugs in it: the arithmetic of epochs, positions and majorities, the ballot
+ * (whether to promise, who has won, which log is best), the logical log (the predecessor check, truncation and appending), and
+ * the read index rounds.
  */
 import { ownerOf } from '../../actors/protocol/epoch.ts';
 import type { Model, Take } from './checker.ts';
@@ -70,8 +70,8 @@ export class ReplicationModel implements Model<World> {
   }
 
   /**
-   * Messages that nobody can use any more: promises for one who is no longer candidate of that epoch, acknowledgements
-   * and confirmations for one who no longer leads it. Without them there are far fewer different states.
+   * Drops messages that can no longer have an effect: promises to a former candidate, and acknowledgements and read confirmations
+   * to a former leader. This greatly reduces the number of distinct states.
    */
   #forgetUseless(world: World): void {
     for (let t = 0; t < world.terms.length; t++) {

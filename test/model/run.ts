@@ -1,13 +1,13 @@
 /**
- * `npm run model`: searches one of the models for a violation, within bounds that the command line gives.
+ * `npm run model` searches one of the models for a violation, within the bounds given on the command line.
  *
- *   npm run model                                       the replication of a small world with all rules
+ *   npm run model                                       the replication model, in a small world with all rules
  *   npm run model -- replication --elections 4 --break commitsOwnEpoch
  *   npm run model -- forwarding --closes 2 --settles
  *   npm run model -- lifecycle --voters 123 --change 145 --losses 1
  *   npm run model -- --help                             all options and rules
  *
- * Ends with 0 when nothing was violated, 1 when something was (its steps are printed), 2 for a command it does not know.
+ * It exits with 0 if nothing was violated, with 1 after printing a counterexample, and with 2 if the arguments are invalid.
  */
 import { isMain } from '../../scripts/main.ts';
 import { check, describe, figures, type Model, type Progress } from './checker.ts';
@@ -25,12 +25,12 @@ interface Kind {
   readonly world: World;
   readonly rules: Readonly<Record<string, string>>;
   readonly limits: Readonly<Record<string, readonly [least: number, most: number]>>;
-  /** Settings that name disks by their digits, and whether so many will do. */
+  /** The settings that list disks as digits, each with a check for the number of disks. */
   readonly sets?: Readonly<Record<string, (count: number) => boolean>>;
   make(world: World, rules: Readonly<Record<string, boolean>>): Model<unknown>;
 }
 
-/** 1, 3, 5 or 7 disks vote. */
+/** A cluster has 1, 3, 5 or 7 voters. */
 const isOdd = (count: number): boolean => count % 2 === 1;
 const isOddOrNone = (count: number): boolean => count === 0 || isOdd(count);
 
@@ -70,7 +70,7 @@ const defaultStates = 2_000_000;
 const numbersMax = 999;
 const dashed = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
-/** The plan, or a sentence about each thing that is wrong with the command. */
+/** Parses the arguments. Returns the plan, or a message for each invalid argument. */
 export function planOf(args: readonly string[]): Plan | 'help' | { readonly faults: readonly string[] } {
   if (args.includes('--help') || args.includes('-h')) return 'help';
   const [first = '', ...others] = args;

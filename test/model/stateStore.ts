@@ -1,15 +1,15 @@
 /**
- * The states that a search has met, as bytes: what is new gets the next number, from 0.
+ * The set of states that a search has visited, stored as bytes. Each new state gets the next number, starting from 0.
  *
- * S1. Two states are the same exactly when their bytes are: hashes only say where to look, so nothing is ever missed.
- * S2. All is in typed arrays outside the heap of objects, some 30 bytes a state beside its own: millions of states cost
- *     the garbage collector nothing.
+ * - States are compared by their bytes. Hashes only locate them, so a collision can never hide a state.
+ * - Everything is stored in typed arrays outside the object heap, with about 30 bytes of overhead per state. Millions of states
+ *   therefore put no load on the garbage collector.
  */
 
-/** Says that two bytes follow. */
+/** The escape byte, which is followed by a two-byte value. */
 const wide = 255;
 
-/** Writes small whole numbers: one byte below 255, three bytes up to 65535. */
+/** Encodes small non-negative integers: one byte below 255, and three bytes up to 65535. */
 export class StateWriter {
   bytes = new Uint8Array(1024);
   length = 0;
@@ -54,11 +54,11 @@ const pagesMax = 2 ** (32 - pageBits);
 export class StateStore {
   count = 0;
   readonly #pages: Uint8Array[] = [];
-  #free = 0; // In the last page.
+  #free = 0; // The offset of the free space in the last page.
   #offsets = new Uint32Array(1024);
   #lengths = new Uint16Array(1024);
   #hashes = new Uint32Array(1024);
-  /** Open addressing; a place holds the number of a state + 1, or 0. At most half full. */
+  /** A hash table with open addressing, at most half full. A slot holds a state's number + 1, or 0 if it is empty. */
   #table = new Uint32Array(2048);
 
   get bytes(): number {
@@ -66,7 +66,7 @@ export class StateStore {
     return this.#pages.length * pageBytes + perState + this.#table.byteLength;
   }
 
-  /** The number of a state that is new, else undefined. */
+  /** Adds a state and returns its number, or undefined if it was already present. */
   add({ bytes, length }: StateWriter): number | undefined {
     const hash = hashOf(bytes, length);
     const mask = this.#table.length - 1;
@@ -128,7 +128,7 @@ export class StateStore {
   }
 }
 
-/** FNV-1a, and a last mixing, since the low bits choose the place. */
+/** FNV-1a with a final mixing step, because the table uses only the low bits. */
 function hashOf(bytes: Uint8Array, length: number): number {
   let hash = 2_166_136_261;
   for (let i = 0; i < length; i++) hash = Math.imul(hash ^ (bytes[i] as number), 16_777_619);

@@ -1,6 +1,6 @@
 /**
- * For each rule of the forwarding model the smallest world that shows what it is for: without the rule something is
- * violated after so many steps, and after no fewer.
+ * For each rule of the forwarding model, the smallest world that shows why it is needed. Without the rule, the shortest
+ * counterexample has exactly `steps` steps.
  */
 import type { ForwardingRule, ForwardingWorld } from './rules.ts';
 
@@ -15,7 +15,7 @@ const lie = /^P1: write 1 was not done, and is committed$/;
 const twice = /^P2: write 1 is committed twice$/;
 const never = /^P3: write \d is done, and is not committed$/;
 
-/** Write 2 is write 1 again. */
+/** Write 2 is a retry of write 1. */
 const again = { epochs: 1, writes: 2, repeats: true } as const;
 
 export const brokenForwardings: readonly BrokenForwarding[] = [
@@ -31,7 +31,7 @@ export const brokenForwardings: readonly BrokenForwarding[] = [
   { broken: ['stampsEpoch'], world: { epochs: 3, sends: 1 }, violates: lie, steps: 11 },
   { broken: ['dropsWithConnection'], world: { epochs: 1, closes: 1 }, violates: lie, steps: 10 },
   { broken: ['dropsBeforeGreeting'], world: { epochs: 1, closes: 1 }, violates: lie, steps: 10 },
-  // Each alone is enough: what was sent on a connection before its greeting is either not there, or not judged.
+  // Either rule alone is enough: one prevents sends before the handshake ends, and the other keeps it from resolving them.
   {
     broken: ['waitsForGreeting', 'greetingJudgesOlder'],
     world: { epochs: 1, closes: 1 },

@@ -1,6 +1,6 @@
 /**
- * What the cluster below the forwarding does, as simple as it may be: an election is one step, whose winner has the best
- * log of a majority (R1-R6 are the other model's business); entries are copied and committed one by one.
+ * The cluster underneath the forwarding model, simplified as far as possible. An election is a single step whose winner gets the
+ * best log of a majority (the replication model covers R1-R6). Entries are replicated and committed one at a time.
  */
 import { comparePositions, nextEpoch, reachedByMajority, roundOf } from '../../../actors/protocol/epoch.ts';
 import type { Take } from '../checker.ts';
@@ -83,7 +83,7 @@ function resign(setting: Setting, world: World, i: number, next: Take<World>): v
   next(after, () => `${name(i)} steps down`);
 }
 
-/** Disks are fast here: only what is in memory goes. */
+/** Disk writes are instantaneous in this model, so a crash loses only volatile state. */
 function crash(world: World, i: number): void {
   const node = world.changeNode(i);
   node.role = following;
@@ -97,7 +97,7 @@ function crash(world: World, i: number): void {
   else world.changeLine(i).far = 0;
 }
 
-/** A write that it never sent anywhere may as well come after the crash. */
+/** Resets the gateway after a crash. Writes that it never sent stay pending, as if they had arrived after the crash. */
 function forgetGateway(world: World): void {
   world.boot++;
   world.n = 0;
@@ -172,7 +172,7 @@ function noteAppended(world: World, i: number, boot: number, n: number): void {
   leader.appendedBoot = boot;
 }
 
-/** R24: the first of the queue is appended, waits while the leader drains, or is refused. */
+/** Takes the first queued write. It is appended, waits while the leader drains, or is refused, as for another epoch (R24). */
 function takeFromQueue(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { role, promised, queue } = world.node(i);
   const first = queue[0] as Submission;

@@ -1,6 +1,6 @@
 /**
- * The gateway: it sends its clients' writes to whom it takes for the leader, again when the last send is certainly not
- * done, and tells the client what became of them (R10, R10a).
+ * The gateway sends its clients' writes to the presumed leader, resends a write only if the last send certainly failed, and
+ * reports the outcome to the client (R10, R10a).
  */
 import { ownerOf } from '../../../actors/protocol/epoch.ts';
 import type { Take } from '../checker.ts';
@@ -22,7 +22,7 @@ export function gatewaySteps(setting: Setting, world: World, next: Take<World>):
 
 function maySend(setting: Setting, world: World, write: ClientWrite): boolean {
   const { sends } = write;
-  // Its client sends it again when the first try has ended.
+  // The client retries only after the first attempt has ended.
   if (setting.size.repeats && write === world.writes[1] && world.writes[0]?.outcome === pending) return false;
   if (world.counts.sends >= setting.size.sends) return false;
   if (sends.length === 0) return true;
@@ -40,7 +40,7 @@ function send(setting: Setting, world: World, w: number, next: Take<World>): voi
     node.queue = [...node.queue, { epoch: promised, connection: 0, boot: world.boot, n, write: w }];
     next(after, () => `the gateway, leading, takes write ${w + 1} as send ${n}`);
   }
-  // It may take any leader for the present one that is not older than its own promise.
+  // The gateway may take any leader for the current one, unless its epoch is below the gateway's own promise.
   for (const epoch of world.epochs) {
     const to = ownerOf(epoch) - 1;
     if (to === gateway || epoch < promised) continue;
@@ -60,7 +60,7 @@ function noteSend(setting: Setting, world: World, w: number, about: Pick<Send, '
   const again = lastN > 0 && !rules.freshNumber;
   const n = again ? lastN : nextNumber(setting, world, about.to);
   world.count('sends');
-  // Who repeats a write within ten minutes need not say when it was first tried.
+  // A client that retries within ten minutes need not say when it first tried.
   if (setting.size.repeats && lastN === 0 && (w === 0 || (w === 1 && world.counts.waits === 0)))
     world.firstTry = world.node(gateway).commit;
   world.changeWrite(w, { lastN: n, sends: [...sends, { ...about, n, provenAt: 0 }] });
@@ -72,7 +72,7 @@ function nextNumber(setting: Setting, world: World, to: number): number {
   return ++world.changeLine(to).n;
 }
 
-/** By the own committed log: the tag is there, or a barrier or an end of the log proves that it never will be. */
+/** Resolves a send from the gateway's committed log: it has the tag, or a barrier or handshake proves that it never will. */
 function resolve(setting: Setting, world: World, w: number, next: Take<World>): void {
   const { sends } = world.writes[w] as ClientWrite;
   const { commit } = world.node(gateway);
@@ -90,7 +90,7 @@ function resolve(setting: Setting, world: World, w: number, next: Take<World>): 
   next(after, () => `the gateway sees that write ${w + 1} is in no log`);
 }
 
-/** Where the own log has the tag of this send, up to `end`; 0 = nowhere. */
+/** Returns the index of this send's tag in the gateway's log, searching up to `end`, or 0 if it is absent. */
 function findOwn(setting: Setting, world: World, n: number, end: number): number {
   const { log } = world.node(gateway);
   for (let index = 1; index <= end; index++)

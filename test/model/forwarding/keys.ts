@@ -1,18 +1,18 @@
 /**
- * Idempotency keys in the forwarding model (R10b-R10d): write 2 may be write 1 again. A node remembers one key, the newest: a
- * table of one is forgotten as soon as one of millions.
+ * Deduplication in the forwarding model (R10b-R10d), where write 2 may be a retry of write 1. A node remembers only the newest
+ * key, because a table of one shows the same eviction cases as a table of millions.
  */
 import type { Take } from '../checker.ts';
 import { gateway, name, type Setting } from './setting.ts';
 import { done, leading, pending, type Submission, taggedValue, unknown, type World, writeOf } from './state.ts';
 
-/** Entries that no write of the gateway made: a message of others, and one with a key of its own. */
+/** The values of entries that other clients wrote: a message without a key, and one with its own key. */
 export const otherMessage = 5;
 const otherKey = 6;
 
 const hasTheKey = (value: number): boolean => value > 0 && writeOf(value) <= 1;
 
-/** What a leader that may append makes of a write first: nothing if it has no key, or one that nobody knows. */
+/** Deduplicates a write before the leader appends it. Returns false if the write has no key or a new one, and may be appended. */
 export function judgeKey(setting: Setting, world: World, i: number, first: Submission, next: Take<World>): boolean {
   const { logs, rules, size } = setting;
   if (!size.repeats || first.write > 1) return false;
@@ -26,7 +26,7 @@ export function judgeKey(setting: Setting, world: World, i: number, first: Submi
     forgotten = newest;
     newest = index;
   }
-  if (known > commit) return true; // It has joined that one, and waits for its commit.
+  if (known > commit) return true; // The retry waits for the original to commit.
   if (known > forgotten) {
     const id = setting.idAt(log, known);
     answer(setting, world, i, first, 'ok', id, next, () => `${name(i)} knows the key: it is message ${id}`);
@@ -56,7 +56,7 @@ function answer(
   next(after, words);
 }
 
-/** Others write at any leader; what they want to know is not asked here. */
+/** Other clients write at any leader. The model does not check their responses. */
 export function othersWrite(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { counts } = world;
   const { others, otherKeys } = setting.size;
@@ -85,7 +85,7 @@ function append(setting: Setting, world: World, i: number, what: 'others' | 'oth
   next(after, () => `${name(i)} appends a message of others${what === 'others' ? '' : ', with a key'}`);
 }
 
-/** No try of a write lasts so long: nothing is on its way any more. */
+/** Lets ten minutes pass. No attempt lasts that long, so this requires that no write is in flight. */
 export function timePasses({ size }: Setting, world: World, next: Take<World>): void {
   if (world.counts.waits >= size.waits) return;
   if (world.writes.some(({ outcome, lastN }) => outcome === pending && lastN > 0)) return;

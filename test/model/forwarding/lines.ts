@@ -1,6 +1,6 @@
 /**
- * Connections between the gateway and the others: they close at one end first, frames of an old one may be read before
- * the HELLO of the next, and each end learns of it when it does (R24).
+ * The connections between the gateway and the other nodes. A connection closes at one end first, and the other end notices at
+ * some later time. Frames of an old connection may be read before the HELLO of the next one (R24).
  */
 import { ownerOf } from '../../../actors/protocol/epoch.ts';
 import type { Take } from '../checker.ts';
@@ -19,7 +19,7 @@ function close(setting: Setting, world: World, i: number, next: Take<World>): vo
   const isStale = near !== far;
   const mayFail = !setting.calm && world.counts.closes < setting.size.closes;
   const greets = toLeader.some(({ kind, connection }) => kind === 'hello' && connection === near);
-  // Its other end is gone, and nothing of it is on its way: the gateway notices in the end.
+  // If the other end is closed and no frame is in flight, the gateway eventually notices.
   const notices = near !== 0 && isStale && !toLeader.some(({ connection }) => connection === near);
   if (near !== 0 && (mayFail || (setting.calm ? isStale && !greets : notices))) {
     const after = world.copy();
@@ -39,7 +39,7 @@ function close(setting: Setting, world: World, i: number, next: Take<World>): vo
   next(after, () => `${name(i)}'s end of the connection closes`);
 }
 
-/** What came over older connections, and is in no log. */
+/** Drops the queued writes that arrived on connections older than `newest`. */
 function dropQueued(world: World, i: number, newest: number): void {
   const node = world.changeNode(i);
   node.queue = node.queue.filter(({ connection }) => connection === 0 || connection >= newest);
@@ -61,7 +61,7 @@ function open(setting: Setting, world: World, i: number, next: Take<World>): voi
   next(after, () => `the gateway opens connection ${connection} to ${name(i)}`);
 }
 
-/** Each connection keeps its order; two connections have none between them. */
+/** Frames are ordered within a connection, but not across connections. */
 function readAtLeader(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { toLeader } = world.line(i);
   for (const frame of toLeader) {
@@ -116,7 +116,7 @@ function resolveAs(world: World, { n, id }: ToGateway, as: number): void {
     if (outcome === pending && sends.some((send) => send.n === n)) world.changeWrite(w, { outcome: as, id, sends: [] });
 }
 
-/** R10a (c). */
+/** R10a (c): GREETED says which sends on older connections were appended. The others never will be, and may be resent. */
 function judgeByGreeting(setting: Setting, world: World, i: number, greeted: ToGateway): void {
   const { connection: newest, epoch: its, appended, last } = greeted;
   for (const [w, { sends }] of world.writes.entries()) {

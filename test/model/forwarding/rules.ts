@@ -1,8 +1,8 @@
 /**
- * The rules that the forwarding model follows, each of which a test can break on purpose, and how big a world it has.
+ * The rules of the forwarding model, each of which a test can disable, and the parameters that set the size of its world.
  */
 
-/** What each rule says; a key is the name for `--break`. The numbers are those of docs/how-it-works.md. */
+/** The description of each rule, keyed by its name for `--break`. The numbers refer to docs/how-it-works.md. */
 export const forwardingRules = {
   answersWhenCommitted: 'R10: a write is answered when it is committed, not when it is appended',
   oneUnresolvedSend: 'R10a: a write is not sent again while its last send is unresolved',
@@ -32,31 +32,31 @@ export const allForwardingRules = Object.fromEntries(
 ) as ForwardingRules;
 
 export interface ForwardingWorld {
-  /** Epochs in all, the one at the beginning included. */
+  /** The total number of epochs, including the initial one. */
   readonly epochs: number;
   /** Client writes at the gateway, which is n1. */
   readonly writes: number;
-  /** Sends in all, first ones and others. */
+  /** The total number of sends, including resends. */
   readonly sends: number;
-  /** Connections that close for no reason. */
+  /** How many connections may close spontaneously. */
   readonly closes: number;
   readonly crashes: number;
   /** Writes that a leader refuses although it could append them. */
   readonly refusals: number;
-  /** Leaders that stop to append for a while (R17). */
+  /** How often a leader may pause appending, as it does for a leadership transfer (R17). */
   readonly drains: number;
-  /** Leaders that step down by themselves (R16). */
+  /** How often a leader may step down by itself (check quorum, R16). */
   readonly resignations: number;
-  /** Write 2 is write 1 again, with the same key: its client does not know what became of that. */
+  /** Whether write 2 is a retry of write 1, with the same key, by a client that does not know the outcome. */
   readonly repeats: boolean;
-  /** Messages of others that a leader appends: without a key, and each with one of its own. */
+  /** How many messages of other clients a leader appends: `others` without a key, `otherKeys` each with its own. */
   readonly others: number;
   readonly otherKeys: number;
-  /** How often ten minutes pass: once is enough. */
+  /** How often ten minutes may pass. Once is enough. */
   readonly waits: number;
-  /** Who leads at the beginning: 0 = the gateway itself. */
+  /** The index of the initial leader. 0 is the gateway itself. */
   readonly leader: number;
-  /** Also asks of every state whether all sends would be resolved if nothing failed any more. */
+  /** Whether to check liveness too: from every state, all sends must be resolved once the faults stop. */
   readonly settles: boolean;
 }
 

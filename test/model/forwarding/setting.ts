@@ -1,5 +1,5 @@
 /**
- * What all steps of the forwarding model share: its size, its rules, all logs, and how answers go back.
+ * What all steps of the forwarding model share: its size, its rules, the interned logs, and helpers that send responses.
  */
 import { type LogId, Logs } from '../logs.ts';
 import { allForwardingRules, type ForwardingRules, type ForwardingWorld, smallForwardingWorld } from './rules.ts';
@@ -14,7 +14,7 @@ export class Setting {
   readonly size: ForwardingWorld;
   readonly rules: ForwardingRules;
   readonly logs = new Logs();
-  /** Nothing fails and nobody sends any more: what is under way comes to rest. */
+  /** If true, there are no new faults or sends, so whatever is in progress runs to completion. */
   readonly calm: boolean;
 
   constructor(size: Partial<ForwardingWorld>, rules: Partial<ForwardingRules>, calm = false, logs = new Logs()) {
@@ -24,7 +24,7 @@ export class Setting {
     this.logs = logs;
   }
 
-  /** The id of the message at `index`: barriers do not count. */
+  /** The id of the message at `index`. Barriers get no id. */
   idAt(log: LogId, index: number): number {
     let id = 0;
     for (let i = 1; i <= index; i++) if (this.logs.entry(log, i).value > 0) id++;
@@ -34,27 +34,27 @@ export class Setting {
     return value > 0 && nOf(value) === n && (bootOf(value) === boot || !this.rules.tagNamesBoot);
   }
 
-  /** `world` is a copy. A closed connection takes nothing. */
+  /** Sends a response to the gateway, unless the connection is closed. Mutates `world`, which must be a copy. */
   reply(world: World, from: number, reply: Partial<ToGateway>): void {
     const line = world.changeLine(from);
     if (line.far !== 0) line.toGateway = [...line.toGateway, { ...noReply, connection: line.far, ...reply }];
   }
 
-  /** "Certainly not": the write may be sent again. */
+  /** Reports that a send was certainly not appended, so that the write may be resent. */
   refuse(world: World, node: number, connection: number, n: number): void {
     if (node === gateway) forget(world, (send) => send.n === n);
     else if (world.line(node).far === connection) this.reply(world, node, { kind: 'no', n });
   }
 }
 
-/** These sends are certainly in no log. */
+/** Removes sends that are certainly not in any log. */
 export function forget(world: World, which: (send: World['writes'][number]['sends'][number]) => boolean): void {
   for (const [w, write] of world.writes.entries())
     if (write.outcome === pending && write.sends.some(which))
       world.changeWrite(w, { sends: write.sends.filter((send) => !which(send)) });
 }
 
-/** What a connection brings after it is gone at the receiving end is never read; frames of one stay in order. */
+/** Drops the frames that can never be read, because their connection is closed at the receiving end. */
 export function dropUnreadable(world: World): void {
   for (let i = 1; i < world.nodes.length; i++) {
     const { far, near, toLeader, toGateway } = world.line(i);

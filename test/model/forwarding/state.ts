@@ -1,6 +1,6 @@
 /**
- * What the forwarding model remembers at one moment, and as numbers for the checker. A step takes a copy of a world, and
- * of that copy it changes only parts that it has copied too; lists are replaced, never changed.
+ * The state of the forwarding model, and its encoding for the checker. State is copy-on-write: a step copies the world, and then
+ * copies each part before changing it. Lists are replaced, never mutated.
  */
 import { type Epoch, epochOf, nextEpoch, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
 import { emptyLogId, type LogId, type Logs, showEpoch } from '../logs.ts';
@@ -11,7 +11,7 @@ export const leading = 1;
 export const draining = 2;
 const roleNames = ['follows', 'leads', 'drains'];
 
-/** A write on its way into a leader's log. Connection 0 = from the leader's own clients. */
+/** A write on its way into a leader's log. Connection 0 means that it comes from the leader's own clients. */
 export interface Submission {
   readonly epoch: Epoch;
   readonly connection: number;
@@ -27,7 +27,7 @@ export class NodeState {
   commit = 0;
   match: readonly number[] = [0, 0, 0];
   queue: readonly Submission[] = [];
-  /** The highest n that it appended in its epoch for the gateway, and in which boot of the gateway. */
+  /** The highest send number that this node has appended for the gateway in its epoch, and the gateway's boot for that send. */
   appended = 0;
   appendedBoot = 0;
 
@@ -49,7 +49,7 @@ export class NodeState {
 export interface ToLeader extends Submission {
   readonly kind: 'hello' | 'forward';
 }
-/** GREETED, FORWARD_OK, FORWARD_NO that is certain, or that the key has expired. */
+/** GREETED, FORWARD_OK, or a FORWARD_NO that reports either a definite refusal or an expired key. */
 export interface ToGateway {
   readonly kind: 'greeted' | 'ok' | 'no' | 'expired';
   readonly connection: number;
@@ -60,16 +60,16 @@ export interface ToGateway {
   readonly id: number;
 }
 
-/** All connections between the gateway and one other node, which follow one another. */
+/** The successive connections between the gateway and one other node. */
 export class Line {
-  /** The connection that the gateway takes for open, or 0; and whether it was greeted. */
+  /** The connection that the gateway considers open, or 0, and whether its handshake is complete. */
   near = 1;
   greeted = true;
-  /** The same at the other end, and the boot of the gateway that it was told. */
+  /** The connection that the other end considers open, and the gateway's boot number from its HELLO. */
   far = 1;
   farBoot = 1;
   opened = 1;
-  /** Only for a gateway that counts its sends anew on each connection. */
+  /** The per-connection send counter. It is used only if the rule `numbersSpanPeers` is disabled. */
   n = 0;
   toLeader: readonly ToLeader[] = [];
   toGateway: readonly ToGateway[] = [];
@@ -92,17 +92,17 @@ export const pending = 0;
 export const done = 1;
 export const notDone = 2;
 export const unknown = 3;
-/** Its gateway crashed: nobody waits for an answer. */
+/** The gateway crashed, so no client is waiting for a response. */
 export const forgotten = 4;
 const outcomes = ['pending', 'done', 'not done', 'unknown', 'forgotten'];
 
 export interface Send {
   readonly n: number;
   readonly epoch: Epoch;
-  /** 0 = to itself. */
+  /** The index of the recipient. 0 is the gateway itself. */
   readonly to: number;
   readonly connection: number;
-  /** Where the leader's log ended when it greeted anew; 0 = it has not. */
+  /** The end of the leader's log according to a later handshake, or 0 if there has been none. */
   readonly provenAt: number;
 }
 
@@ -110,7 +110,7 @@ export interface ClientWrite {
   readonly outcome: number;
   readonly id: number;
   readonly lastN: number;
-  /** Unresolved; never more than one, if all rules hold. */
+  /** The unresolved sends. If all rules are enabled, there is at most one. */
   readonly sends: readonly Send[];
 }
 
@@ -139,16 +139,16 @@ const nothingCounted: Counts = {
 const countNames = Object.keys(nothingCounted) as (keyof Counts)[];
 
 export class World {
-  /** Of the rounds in their order, who led: there is one election a round here. */
+  /** The epochs so far, in order. This model has one election per round. */
   epochs: readonly Epoch[] = [];
   nodes: NodeState[] = [];
-  /** To n2 and n3; the gateway is n1. */
+  /** The connections to n2 and n3. The gateway is n1. */
   lines: Line[] = [];
   writes: readonly ClientWrite[] = [];
-  /** Of the gateway. */
+  /** The gateway's boot number and its last send number. */
   boot = 1;
   n = 0;
-  /** What the gateway knew to be committed when the write that may be repeated was first tried. */
+  /** The gateway's commit index when the write that may be retried was first attempted. */
   firstTry = 0;
   committed: LogId = emptyLogId;
   counts = nothingCounted;
@@ -215,15 +215,15 @@ export function firstWorld(logs: Logs, leader: number, writes: number): World {
   return world;
 }
 
-// ------------------------------------------------------------------------------------------- the tag as a log's value
+// -------------------------------------------------------------------------------------------------- tags as log values
 
-/** What an entry of a write remembers of its send: boot and n of the gateway, and, for the invariants, which write. */
+/** Packs a send's tag (the gateway's boot and send number) into an entry's value, with the write's index for the invariants. */
 export const taggedValue = (boot: number, n: number, write: number): number => (boot * 16 + n) * 8 + write + 1;
 export const bootOf = (value: number): number => value >> 7;
 export const nOf = (value: number): number => (value >> 3) & 15;
 export const writeOf = (value: number): number => (value & 7) - 1;
 
-// -------------------------------------------------------------------------------------------------------- as numbers
+// ----------------------------------------------------------------------------------------------------------- encoding
 
 const packed = (epoch: Epoch): number => roundOf(epoch) * 4 + ownerOf(epoch);
 const unpacked = (number: number): Epoch => (number === 0 ? 0 : epochOf(number >> 2, number & 3));
@@ -351,7 +351,7 @@ function decodeLine(from: StateReader): Line {
   return line;
 }
 
-// --------------------------------------------------------------------------------------------------------- for people
+// --------------------------------------------------------------------------------------------------------- formatting
 
 export function showWorld(world: World, logs: Logs): string[] {
   const value = (v: number): string => `w${writeOf(v) + 1}/boot${bootOf(v)}/n${nOf(v)}`;

@@ -1,6 +1,6 @@
 /**
- * For each rule of the lifecycle model the smallest world that shows what it is for: without the rule something is
- * violated after so many steps, and after no fewer.
+ * For each rule of the lifecycle model, the smallest world that shows why it is needed. Without the rule, the shortest
+ * counterexample has exactly `steps` steps.
  */
 import type { LifecycleRule, LifecycleWorld } from './rules.ts';
 
@@ -14,7 +14,7 @@ export interface BrokenLifecycle {
 const lost = /^L3: .* lacks what was committed in /;
 const nobody = /^P1: nobody could lead/;
 
-/** Disk 4 takes the place of disk 3, which may still believe that it votes. */
+/** Disk 4 replaces disk 3, which may still believe that it is a voter. */
 const exchange = { voters: 123, change: 124, candidates: 23 } as const;
 const upgrade = { change: 123, upgrades: true, returns: 1 } as const;
 
@@ -31,14 +31,14 @@ export const brokenLifecycles: readonly BrokenLifecycle[] = [
   { broken: ['toldInItsSets'], world: { ...exchange, toldAhead: true }, violates: lost, steps: 13 },
   { broken: ['oneEntryAtATime'], world: exchange, violates: lost, steps: 13 },
   { broken: ['bestLogSaysWhoVotes'], world: exchange, violates: lost, steps: 16 },
-  // The only one who has heard of the change votes in the old set.
+  // The only disk that knows of the change is a voter only in the old set.
   { broken: ['leaversMayLead'], world: { change: 345, candidates: 3, losses: 1 }, violates: nobody, steps: 10 },
-  // Disk 3 votes no more, but is the only one left who has heard that the change is done.
+  // Disk 3 is no longer a voter, but is the only survivor that knows that the change is complete.
   { broken: ['oneSetCalls'], world: { change: 145, candidates: 1, losses: 2 }, violates: nobody, steps: 15 },
-  // Both newcomers are lost before the old voters have heard of the change. Without the leader's log these can go on.
+  // Both new voters are lost before the other old voters learn of the change. Those can continue without the leader's log.
   { broken: ['anyQuorumWins'], world: { change: 145, candidates: 1, losses: 2 }, violates: nobody, steps: 10 },
   { broken: ['emptyDiskIsNew'], world: { change: 0, losses: 1 }, violates: lost, steps: 9 },
-  // Disk 3 was not lost, and stands beside the disk that has taken its place.
+  // Disk 3 was not lost after all, and campaigns against the disk that replaced it.
   {
     broken: ['promiseNamesDisk'],
     world: { ...exchange, candidates: 234, sameId: true, elections: 3 },
@@ -54,10 +54,10 @@ export const brokenLifecycles: readonly BrokenLifecycle[] = [
     violates: doubled,
     steps: 15,
   },
-  // Disk 3 has begun anew when it wins, and knows the key by that one entry, which is not committed for it yet.
+  // Disk 3 wins after resetting its log. It knows the key only from a checkpoint that it has not committed yet.
   { broken: ['toldCountsAtOnce'], world: { ...trimmed, elections: 3, entries: 6 }, violates: doubled, steps: 20 },
   { broken: ['beginsAnew'], world: { ...trimmed, candidates: 23 }, violates: /^P2: /, steps: 11 },
   { broken: ['heldIsKept'], world: { ...trimmed, candidates: 23 }, violates: lost, steps: 15 },
-  // The entry that told the key is cut off, and the message is gone.
+  // The key checkpoint is truncated after the message has already been deleted.
   { broken: ['filesGoLast'], world: { ...trimmed, elections: 3 }, violates: doubled, steps: 19 },
 ];

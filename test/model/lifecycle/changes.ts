@@ -1,6 +1,6 @@
 /**
- * What a person asks for, and the two entries that make a change of voters: R28. A leader that shall not vote any more
- * writes neither of them (R30): somebody else does, since here anybody may stand at any moment.
+ * Admin requests, and the two entries of a membership change by joint consensus (R28). A leader that is being removed writes
+ * neither entry (R30). Another leader does, because in this model any voter may campaign at any moment.
  */
 import type { Take } from '../checker.ts';
 import { type Disk, digitsOf } from './rules.ts';
@@ -11,7 +11,7 @@ export function changeSteps(setting: Setting, world: World, i: Disk, next: Take<
   const { role, log, promised, isOld } = world.disk(i);
   if (role !== leading || isOld || !setting.hasRoom(log)) return;
   const { commit } = world.term(promised);
-  // Its own barrier is committed, and with it all that it found in its log (R6).
+  // Wait until the leader's barrier is committed, and with it all the entries that it inherited (R6).
   if (commit === 0) return;
   const entries = setting.logs.configurations(log);
   if (setting.size.upgrades) {
@@ -26,7 +26,7 @@ export function changeSteps(setting: Setting, world: World, i: Disk, next: Take<
   else end(setting, world, i, voters, next);
 }
 
-/** R40: an entry that the release before can keep, when every voter runs the new one and is connected. */
+/** R40: once every voter is connected and runs the new release, appends an agreement that the previous release can store. */
 function agreeOnFormat(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { promised, log } = world.disk(i);
   const { acks } = world.term(promised);
@@ -37,7 +37,7 @@ function agreeOnFormat(setting: Setting, world: World, i: Disk, next: Take<World
   next(after, () => `${name(i)} asks all to agree on the new format`);
 }
 
-/** The first entry holds both sets. Who joins has followed this leader. */
+/** Appends the first entry, with both sets. Each new voter must already have acknowledged an entry from this leader. */
 function begin(setting: Setting, world: World, i: Disk, voters: readonly Disk[], next: Take<World>): void {
   const now = setting.changes[world.counts.changes];
   if (!now?.includes(i)) return;
@@ -53,7 +53,7 @@ function begin(setting: Setting, world: World, i: Disk, voters: readonly Disk[],
   next(after, () => `${name(i)} begins to change the voters to ${digitsOf(now)}`);
 }
 
-/** The second one holds the new set alone; also where another leader had begun. */
+/** Appends the second entry, with only the new set, even if another leader began the change. */
 function end(setting: Setting, world: World, i: Disk, voters: readonly Disk[], next: Take<World>): void {
   if (!voters.includes(i)) return;
   const after = world.copy();

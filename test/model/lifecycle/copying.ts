@@ -1,6 +1,6 @@
 /**
- * Replication to voters and learners alike: R7 to R9, R8a. What a leader ever sent may arrive at any moment, also long
- * after.
+ * Replication to both voters and learners (R7 to R9, R8a). Anything that a leader has ever sent may arrive at any moment, however
+ * late.
  */
 import type { Take } from '../checker.ts';
 import { type LogId, showEpoch } from '../logs.ts';
@@ -19,7 +19,7 @@ export function copyingSteps(setting: Setting, world: World, i: Disk, next: Take
   } else if (role === following && promised !== none && setting.size.toldAhead) learnCommit(world, i, next);
 }
 
-/** R7: the first entry that it lacks. One that it has already would change nothing. */
+/** R7: the disk receives the first entry that it lacks. Receiving an entry that it already has would change nothing. */
 function hearAppend(setting: Setting, world: World, i: Disk, t: number, next: Take<World>): void {
   const { isOld } = world.disk(i);
   const source = world.term(t).log;
@@ -51,7 +51,7 @@ function write(setting: Setting, world: World, i: Disk, next: Take<World>): void
   next(after, () => `${name(i)} appends a message`);
 }
 
-/** R9, R27. */
+/** Commits what a majority has (R9). During a membership change, that takes a majority of both sets (R27). */
 function advanceCommit(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { promised, log } = world.disk(i);
   const { acks, commit, shown } = world.term(promised);
@@ -71,8 +71,8 @@ const isOfTerm = (setting: Setting, log: LogId, index: number, t: number): boole
   setting.logs.epochAt(log, index) === setting.epochOf(t);
 
 /**
- * R8a: with its barrier committed, what will be committed once disk j has it. While voters change, j is counted in the sets
- * that it votes in.
+ * R8a: once its barrier is committed, the leader tells disk j what will be committed as soon as j has it. During a membership
+ * change, j counts only in the sets in which it is a voter.
  */
 function tellAhead(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { promised, log } = world.disk(i);
@@ -91,7 +91,7 @@ function tellAhead(setting: Setting, world: World, i: Disk, next: Take<World>): 
   }
 }
 
-/** R8: no further than it has acknowledged in this epoch. */
+/** R8: a follower commits no further than it has acknowledged in this epoch. */
 function learnCommit(world: World, i: Disk, next: Take<World>): void {
   const { promised } = world.disk(i);
   const { acks, told, shown } = world.term(promised);

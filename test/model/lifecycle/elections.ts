@@ -1,6 +1,6 @@
 /**
- * Elections among voters that change: R2 to R5 and R29. Anybody who votes may stand at any moment. To adopt the best log is
- * one step here; the replication model has it entry by entry.
+ * Elections during membership changes (R2 to R5, R29). Any voter may campaign at any moment. Adopting the best log is a single
+ * step here, whereas the replication model does it entry by entry.
  */
 import type { Take } from '../checker.ts';
 import { type LogId, showEpoch } from '../logs.ts';
@@ -14,7 +14,7 @@ export function electionSteps(setting: Setting, world: World, i: Disk, next: Tak
   if (world.disk(i).role === candidate) win(setting, world, i, next);
 }
 
-/** R13: the newest configuration in its own log says that it votes, and enough of those whom it names would vote for it. */
+/** Pre-vote (R13): the newest configuration in the disk's log makes it a voter, and enough of those voters would vote for it. */
 export function mayStand(setting: Setting, log: LogId, i: Disk, wouldVote: (disk: Disk) => boolean): boolean {
   const configuration = setting.configurationIn(log, i);
   if (!setting.mayLead(configuration, i)) return false;
@@ -23,7 +23,7 @@ export function mayStand(setting: Setting, log: LogId, i: Disk, wouldVote: (disk
   return asked.some((voters) => setting.decides(voters, wouldVote));
 }
 
-/** R2: above its promise, and above others that it may have seen. Nobody is asked before: R13 is no rule of safety. */
+/** R2: opens any epoch above the disk's promise. The model sends no pre-vote messages, because R13 is not needed for safety. */
 function stand(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { promised, log } = world.disk(i);
   if (world.counts.elections >= setting.size.elections) return;
@@ -42,8 +42,8 @@ function stand(setting: Setting, world: World, i: Disk, next: Take<World>): void
 }
 
 /**
- * R3. Anybody promises; who is counted is for the candidate to say. (A PREPARE that comes when its candidate has given up
- * changes nothing but a promise, as if its receiver had stood still.)
+ * R3: any disk may promise, and the candidate decides which promises count. A PREPARE whose candidate has given up is not
+ * modelled. It would only raise a promise, which has the same effect as pausing the receiver.
  */
 function hearPrepare(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { log } = world.disk(i);
@@ -62,8 +62,8 @@ function hearPrepare(setting: Setting, world: World, i: Disk, next: Take<World>)
 }
 
 /**
- * R4, R29: the log with which disk i has won when it has heard these promises, by the node's own ballot. Each promise names
- * the configuration of its log.
+ * R4, R29: returns the log with which disk i wins, given these promises, or undefined if it does not win. The production `Ballot`
+ * decides that. Each promise carries the configuration of its log.
  */
 export function winningLog(setting: Setting, i: Disk, promises: readonly LogId[]): LogId | undefined {
   const own = promises[i] as LogId;
@@ -86,7 +86,7 @@ export function winningLog(setting: Setting, i: Disk, promises: readonly LogId[]
   return isLeftOut && !setting.rules.anyQuorumWins ? undefined : log;
 }
 
-/** R34: whoever has nothing in common with what is left of the donor's log begins anew. */
+/** Returns `gone` after the adoption. A disk whose log diverges before the donor's trim point resets its log (R34). */
 function goneAfter({ logs, disks }: Setting, world: World, i: Disk, best: LogId): number {
   const { log, gone } = world.disk(i);
   if (log === best) return gone;
@@ -95,7 +95,7 @@ function goneAfter({ logs, disks }: Setting, world: World, i: Disk, best: LogId)
   return logs.common(log, best) >= sent ? gone : sent;
 }
 
-/** R4 to R6. */
+/** The candidate wins with any sufficient subset of its promises, adopts the best log, and appends its barrier (R4 to R6). */
 function win(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { promised, isOld } = world.disk(i);
   const { promises } = world.term(promised);

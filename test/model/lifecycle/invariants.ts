@@ -1,13 +1,13 @@
 /**
- * What must hold in every state of the lifecycle model; L1 and L3 are those of the proof in docs/how-it-works.md.
+ * The invariants of the lifecycle model, with the ids that violations report. L1 and L3 are proved in docs/how-it-works.md.
  *
- * L1. An epoch has one leader.
- * L3. Whoever leads later has what was committed earlier.
- * K1. A key brings one message.
- * F1. No release finds anything that it cannot read and on which nobody has agreed.
- * P1. If nothing failed any more, somebody could lead, as long as one of the logs that are left names voters of whom
- *     enough are left, too. Then all get the same log, so each voter can lead, and a change that is under way ends.
- * P2. A leader can bring everybody to its own log.
+ * L1. An epoch has at most one leader (election safety).
+ * L3. Every later leader has all earlier committed entries (leader completeness).
+ * K1. A key produces at most one message.
+ * F1. No release encounters a format that it cannot read, unless that format was agreed on.
+ * P1. Once the faults stop, a leader can be elected, provided that enough of the voters named by one surviving log have survived
+ *     too. All disks then get the same log, so every voter can lead, and a membership change in progress completes.
+ * P2. A leader can bring every disk up to date with its own log.
  */
 import { type Entry, type LogId, showEpoch } from '../logs.ts';
 import { mayStand, winningLog } from './elections.ts';
@@ -69,7 +69,7 @@ function unreadable(setting: Setting, { disks }: World): string | undefined {
   return i < 0 ? undefined : `F1: ${name(i)} finds a format on which nobody has agreed`;
 }
 
-/** Of two disks with one id only one is heard (R31): whichever it is. */
+/** Checks P1. Of two disks with the same id, the other nodes talk to only one (R31), so both cases are tried. */
 function stuck(setting: Setting, { disks }: World): string | undefined {
   const logs = disks.map(({ role, log }) => (role === lost ? none : log));
   const left = setting.size.sameId ? [logs.with(-1, none), logs.with(-2, none)] : [logs];
@@ -78,7 +78,7 @@ function stuck(setting: Setting, { disks }: World): string | undefined {
     : undefined;
 }
 
-/** All who are there hear each other, run the new release, and promise whoever stands. */
+/** Assumes that all surviving disks can communicate, run the new release, and promise any candidate. */
 function areStuck(setting: Setting, logs: readonly LogId[]): boolean {
   const key = logs.join();
   const known = setting.stuck.get(key);

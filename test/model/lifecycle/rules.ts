@@ -1,8 +1,8 @@
 /**
- * The rules that the lifecycle model follows, each of which a test can break on purpose, and how big a world it has.
+ * The rules of the lifecycle model, each of which a test can disable, and the parameters that set the size of its world.
  */
 
-/** What each rule says; a key is the name for `--break`. */
+/** The description of each rule, keyed by its name for `--break`. */
 export const lifecycleRules = {
   countsAtOnce: 'R26: the newest configuration in a log counts, committed or not',
   rosterCounts: 'R26: before the first configuration those vote who formed the cluster',
@@ -37,31 +37,31 @@ export const allLifecycleRules = Object.fromEntries(
 
 /** Sets are written as the digits of their disks: 124 is disks 1, 2 and 4. */
 export interface LifecycleWorld {
-  /** Who votes at first: the roster of the cluster's formation. */
+  /** The initial voters, which are the roster from the cluster's formation. */
   readonly voters: number;
-  /** Who shall vote later, in one or two changes; 0 = no such change. */
+  /** The voters after the first and after the second membership change. 0 means no such change. */
   readonly change: number;
   readonly secondChange: number;
-  /** Who may stand for election; 0 = every voter. */
+  /** The disks that may campaign. 0 means every voter. */
   readonly candidates: number;
-  /** The last disk runs under the id of the one before it. */
+  /** Whether the last disk has the same node id as the one before it. */
   readonly sameId: boolean;
-  /** Highest round of an epoch. */
+  /** The highest round that an epoch may have. */
   readonly rounds: number;
   readonly elections: number;
-  /** Client writes in all, beside what the leaders write. */
+  /** The total number of client writes, not counting the leaders' own entries. */
   readonly writes: number;
-  /** Entries in a log. */
+  /** The maximum length of a log. */
   readonly entries: number;
   /** How many disks are lost for good. */
   readonly losses: number;
-  /** Followers are told commits ahead, and may know them before their leader does (R8a). */
+  /** Whether followers may commit an entry before their leader does (R8a). */
   readonly toldAhead: boolean;
-  /** All begin with the release before, which knows no configurations. */
+  /** Whether all nodes start with the previous release, which does not support configuration entries. */
   readonly upgrades: boolean;
-  /** How often a node goes back to it. */
+  /** How often a node may be downgraded to the previous release. */
   readonly returns: number;
-  /** How often the start moves. All messages then have the same key: one is enough. */
+  /** How often the log may be trimmed. With trims, all messages have the same key, which is enough to find duplicates. */
   readonly trims: number;
 }
 
@@ -82,7 +82,7 @@ export const smallLifecycleWorld: LifecycleWorld = {
   trims: 0,
 };
 
-/** A node with one disk; the same node on an empty one is another (R31). From 0. */
+/** A node with a particular disk, numbered from 0. The same node with an empty disk is a different `Disk` (R31). */
 export type Disk = number;
 
 export const digitsOf = (disks: readonly Disk[]): string => disks.map((disk) => disk + 1).join('');

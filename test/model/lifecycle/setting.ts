@@ -1,8 +1,8 @@
 /**
- * What all steps of the lifecycle model share: its size, its rules, all logs, and what these say about voters.
+ * What all steps of the lifecycle model share: its size, its rules, the interned logs, and the voters that those logs define.
  *
- * Configurations are those of the node, and so is what they decide; here stands only which disk is meant, and what is
- * counted instead when a rule is broken.
+ * Quorums are decided by the production `Configuration` class. This file only maps disks to voters, and defines what is counted
+ * instead when a rule is disabled.
  */
 import { Ballot } from '../../../actors/protocol/ballot.ts';
 import { Configuration, formedWith, nobodyVotes } from '../../../actors/protocol/configuration.ts';
@@ -23,14 +23,14 @@ import { startOf } from './trimming.ts';
 
 export const name = (i: Disk): string => `disk ${i + 1}`;
 
-/** Values of entries in a log; above them come configurations. */
+/** The values of log entries. Higher values stand for configurations. */
 export const barrier = 0;
 export const message = 1;
-/** The agreement on a new format, which the release before can keep, too (R40). */
+/** The agreement on a new format, which the previous release can also store (R40). */
 export const newFormat = 2;
 const firstConfiguration = 3;
 
-/** As many as are a majority of the voters, whoever they are: what R27 forbids. */
+/** Counts any disks towards a majority, whether or not they are voters. R27 forbids this. */
 const byAnybody = (voters: number, reached: readonly number[]): number =>
   reached.toSorted((a, b) => b - a)[majorityOf(voters) - 1] as number;
 
@@ -38,14 +38,14 @@ export class Setting {
   readonly size: LifecycleWorld;
   readonly rules: LifecycleRules;
   readonly disks: readonly Disk[];
-  /** In the order of their epochs. Two disks with one id have epochs in common. */
+  /** All possible terms, sorted by epoch. Two disks with the same id share their epochs. */
   readonly terms: readonly { readonly owner: Disk; readonly epoch: Epoch }[];
   readonly changes: readonly (readonly Disk[])[];
   readonly #formed: readonly Disk[];
   readonly #roster: Configuration;
   readonly #configurations: Configuration[] = [];
   readonly #ballots: Ballot[] = [];
-  /** Whether nobody could lead, by the logs that are left: there are few of them, in very many states. */
+  /** Caches whether no leader can be elected, by the surviving logs. Very many states share a few combinations of logs. */
   readonly stuck = new Map<string, boolean>();
   readonly logs = new Logs((value) => (value === newFormat ? null : this.#configurations[value - firstConfiguration]));
 
@@ -73,22 +73,22 @@ export class Setting {
     return this.terms[t]?.owner ?? none;
   }
 
-  // --------------------------------------------------------------------------------------------------- what logs say
+  // ------------------------------------------------------------------------------------------------------ log queries
 
-  /** R26: the newest one in this log, for a disk that reads it. */
+  /** R26: the configuration that `reader` uses with this log, which is the newest one in it. */
   configurationIn(log: LogId, reader: Disk, committed = 0): Configuration {
     const entries = this.logs.configurations(log);
     const counted = this.rules.countsAtOnce ? entries.newest : entries.committedAt(committed);
     return counted.voters.length > 0 ? counted : this.#rosterOf(reader);
   }
-  /** Everybody has it on disk beside the log: who formed the cluster, and who is told on joining it (R25). */
+  /** Every node stores the roster next to its log. Founders have it from the start, and others get it when they join (R25). */
   #rosterOf(reader: Disk): Configuration {
     const isTold = this.rules.peersAreNoVoters || this.#formed.includes(reader);
     if (!isTold) return this.electorate(this.changes[0] ?? []);
     return this.rules.rosterCounts ? this.#roster : nobodyVotes;
   }
 
-  /** What this log says to somebody who knows the roster, all rules kept. */
+  /** The configuration that this log defines, for a node that knows the roster and with all rules enabled. */
   agreedIn(log: LogId): Configuration {
     const { newest } = this.logs.configurations(log);
     return newest.voters.length > 0 ? newest : this.#roster;
@@ -97,7 +97,7 @@ export class Setting {
   isBetter(log: LogId, than: LogId): boolean {
     return comparePositions(this.logs.last(log), this.logs.last(than)) > 0;
   }
-  /** Whether the release before can read it (R40). */
+  /** Whether the previous release can read this log (R40). */
   isOfOldFormat(log: LogId): boolean {
     return this.logs.configurations(log).newest.voters.length === 0;
   }
@@ -105,7 +105,7 @@ export class Setting {
     return this.logs.length(log) < this.size.entries;
   }
 
-  // ---------------------------------------------------------------------------------------------- what voters decide
+  // ---------------------------------------------------------------------------------------------------------- quorums
 
   electorate(now: readonly Disk[], before: readonly Disk[] = now): Configuration {
     const voters = this.disks
@@ -120,14 +120,14 @@ export class Setting {
     return new Configuration({ format: 2, revision: 0, voters });
   }
 
-  /** R29. */
+  /** R29: a voter of either set may lead. */
   mayLead(configuration: Configuration, i: Disk): boolean {
     return this.rules.leaversMayLead
       ? configuration.hasVoter(this.idOf(i), String(i))
       : nowIn(configuration).includes(i);
   }
 
-  /** R27. */
+  /** R27: whether a majority of each set agrees. */
   decides(configuration: Configuration, agrees: (disk: Disk) => boolean): boolean {
     if (!this.rules.votersPromise) return this.#byAllDisks(configuration, (disk) => (agrees(disk) ? 1 : 0)) === 1;
     return this.#needed(configuration).decides(({ disk }) => agrees(Number(disk)));
@@ -136,7 +136,7 @@ export class Setting {
     if (!this.rules.votersAcknowledge) return this.#byAllDisks(configuration, match);
     return this.#needed(configuration).reached(({ disk }) => match(Number(disk)));
   }
-  /** R8a: what is committed once disk j has what `match` says that it will have. */
+  /** R8a: the index that is committed once disk j has reached the index that `match` gives for it. */
   reachedWith(configuration: Configuration, j: Disk, match: (disk: Disk) => number): number {
     if (this.rules.toldInItsSets) return this.reached(configuration, match);
     const reached = (set: readonly Disk[]): number => byAnybody(set.length, [...new Set([...set, j])].map(match));
@@ -149,13 +149,13 @@ export class Setting {
     return byAnybody(nowIn(configuration).length, this.disks.map(reached));
   }
 
-  /** What a promise says about voters, as the candidate judges it. */
+  /** The configuration by which the candidate counts promises, given the one that a promise carries. */
   judged(configuration: Configuration, promisers: readonly Disk[]): Configuration {
     if (this.rules.votersPromise) return this.#needed(configuration);
     const others = nowIn(configuration).filter((disk) => !promisers.includes(disk));
     return this.electorate([...promisers, ...others].slice(0, nowIn(configuration).length));
   }
-  /** It remembers nothing but promises. */
+  /** Returns a cached ballot for this disk. Its only state is the promises that the caller notes. */
   ballotOf(i: Disk): Ballot {
     let ballot = this.#ballots[i];
     if (ballot === undefined) {
@@ -172,7 +172,7 @@ export class Setting {
     }
     return ballot;
   }
-  /** Each promise but its own may still be on its way. A node hears one disk of an id (R31). */
+  /** Lists the sets of promises that disk i may have received so far. Each has its own, and at most one per node id (R31). */
   subsetsWith(i: Disk, promises: readonly LogId[]): (readonly LogId[])[] {
     const others = this.disks.filter((disk) => disk !== i && promises[disk] !== none);
     const subsets: (readonly LogId[])[] = [];
@@ -184,9 +184,9 @@ export class Setting {
     return subsets;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ acts
+  // ---------------------------------------------------------------------------------------------------------- actions
 
-  /** R3, R7: whether a disk takes what the owner of that term sends. */
+  /** R3, R7: whether a disk accepts messages from the owner of term `t`. */
   obeys({ promised, role }: DiskState, t: number): boolean {
     if (role === lost) return false;
     if (t === promised || this.epochOf(t) > this.epochOf(promised)) return true;
@@ -194,14 +194,14 @@ export class Setting {
     return isSameEpoch && role === following && !this.rules.promiseNamesDisk;
   }
 
-  /** `world` is a copy. */
+  /** Appends an entry at leader i. Mutates `world`, which must be a copy. */
   append(world: World, i: Disk, value: number): void {
     const disk = world.changeDisk(i);
     const epoch = this.epochOf(disk.promised);
     disk.log = this.logs.append(disk.log, { epoch, lamport: this.logs.lamport(disk.log) + 1, value });
     world.changeTerm(disk.promised).log = disk.log;
   }
-  /** The value of its entry. */
+  /** Returns the entry value that stands for this configuration. */
   valueOf(configuration: Configuration): number {
     const words = showVoters(configuration);
     const there = this.#configurations.findIndex((known) => showVoters(known) === words);

@@ -1,5 +1,5 @@
 /**
- * What the lifecycle model remembers at one moment, as values that are never changed, and as numbers for the checker.
+ * The state of the lifecycle model, which is copy-on-write, and its encoding for the checker.
  */
 import { emptyLogId, type LogId } from '../logs.ts';
 import type { StateReader, StateWriter } from '../stateStore.ts';
@@ -9,17 +9,17 @@ export const none = -1;
 export const following = 0;
 export const candidate = 1;
 export const leading = 2;
-/** Gone for good, with all that was on it. */
+/** The disk and all its data are permanently lost. */
 export const lost = 3;
 
 export class DiskState {
-  /** The number of a term: with its epoch it names the disk that it was promised to. */
+  /** The index of the promised term, which identifies both the epoch and the disk that received the promise. */
   promised = none;
   role = following;
   log: LogId = emptyLogId;
-  /** So many of its first entries are gone. */
+  /** How many entries have been trimmed from the start of the log. */
   gone = 0;
-  /** Runs the release before. */
+  /** Whether the node runs the previous release. */
   isOld = false;
 
   copy(): DiskState {
@@ -34,18 +34,18 @@ export class DiskState {
 }
 
 /**
- * One disk's term of office, and all messages of its epoch: each may still arrive, once, twice or never, in any order.
- * What nobody could use any more is forgotten.
+ * One disk's term as candidate and leader, with all messages of that epoch. Each message may arrive once, twice or never, in any
+ * order. Messages that can no longer have an effect are dropped.
  */
 export class Term {
-  /** That of its leader, hence every APPEND; -1 = nobody has won it. */
+  /** The leader's log, which stands for every APPEND that it has sent. -1 if the term has no leader. */
   log: LogId = none;
-  /** What the leader knows as committed, and what anybody does. */
+  /** The leader's commit index, and the highest commit index at any node. */
   commit = 0;
   shown = 0;
-  /** By disk: the log that its PROMISE named; -1 = it sent none. */
+  /** For each disk, the log that its PROMISE reported, or -1 if it sent none. */
   promises: readonly LogId[];
-  /** By disk: how far it has acknowledged, and the highest commit that it was told ahead. */
+  /** For each disk, the highest index that it has acknowledged, and the highest commit index that it was sent in advance. */
   acks: readonly number[];
   told: readonly number[];
 
@@ -63,7 +63,7 @@ export class Term {
   }
 }
 
-/** Of each thing that may happen only so often, how often it did. */
+/** How often each bounded action has happened. */
 export interface Counts {
   readonly elections: number;
   readonly writes: number;
@@ -73,7 +73,7 @@ export interface Counts {
   readonly trims: number;
 }
 
-/** A step takes a copy, and of that copy it changes only parts that it has copied too: worlds share the rest. */
+/** Copy-on-write: a step copies the world, and then copies each part before changing it. Worlds share the other parts. */
 export class World {
   disks: DiskState[];
   terms: Term[];
@@ -120,7 +120,7 @@ export function emptyWorld(disks: number, terms: number, isOld: boolean): World 
   );
 }
 
-// -------------------------------------------------------------------------------------------------------- as numbers
+// ----------------------------------------------------------------------------------------------------------- encoding
 
 export function encodeWorld({ disks, terms, counts }: World, to: StateWriter): void {
   for (const { promised, role, isOld, log, gone } of disks) {
@@ -145,7 +145,7 @@ export function encodeWorld({ disks, terms, counts }: World, to: StateWriter): v
   to.put(counts.trims);
 }
 
-/** Most rows say nothing. */
+/** Most rows are empty, and those take only one byte. */
 function encodeRow(row: readonly number[], nothing: number, to: StateWriter): void {
   const isEmpty = row.every((value) => value === nothing);
   to.put(isEmpty ? 0 : 1);

@@ -1,9 +1,9 @@
 /**
- * How the log's start moves, and what becomes of the entries before it: R32 to R35. A log is still named whole here; `gone` says
- * how many of its first entries a disk no longer has.
+ * Trimming: how the start of the log moves, and what happens to the entries before it (R32 to R35). The model still refers to the
+ * whole log, and `gone` says how many of its first entries a disk has deleted.
  *
- * All messages have the same key, so the log must never hold two. The keys of what goes stand in the very entry that moves the
- * start, where the node has entries of their own before it.
+ * All messages have the same key, so the log must never hold two. The key checkpoint is part of the entry that moves the start,
+ * whereas a real node writes separate entries before it.
  */
 import type { Take } from '../checker.ts';
 import type { LogId } from '../logs.ts';
@@ -21,7 +21,7 @@ const startValue = ({ index, tellsKey }: Start): number => firstStart + index * 
 export const startOf = (value: number): Start | undefined =>
   value < firstStart ? undefined : { index: (value - firstStart) >> 1, tellsKey: value % 2 === 1 };
 
-/** Where the newest entry up to `end` says that the log begins. */
+/** The start of the log, according to the newest trim entry up to `end`. */
 function startIn({ logs }: Setting, log: LogId, end: number): number {
   for (let index = end; index > 0; index--) {
     const start = startOf(logs.entry(log, index).value);
@@ -30,7 +30,7 @@ function startIn({ logs }: Setting, log: LogId, end: number): number {
   return 1;
 }
 
-/** Whether entries from `first` up to `end` bring the key or tell it. */
+/** Whether the entries from `first` to `end` contain the key, in a message or (if `told`) in a checkpoint. */
 function knowsKey({ logs }: Setting, log: LogId, first: number, end: number, told = true): boolean {
   for (let index = first; index <= end; index++) {
     const { value } = logs.entry(log, index);
@@ -39,7 +39,7 @@ function knowsKey({ logs }: Setting, log: LogId, first: number, end: number, tol
   return false;
 }
 
-/** What a leader knows of the key, by the entries that its disk still has. */
+/** A leader appends a message only if it does not find the key in the entries that its disk still has. */
 export function mayAppendMessage(setting: Setting, world: World, i: Disk): boolean {
   if (setting.size.trims === 0) return true;
   const { log, gone, promised } = world.disk(i);
@@ -54,7 +54,7 @@ export function trimmingSteps(setting: Setting, world: World, i: Disk, next: Tak
   dropFiles(setting, world, i, next);
 }
 
-/** R32: only forward, and not above the commit. One such entry at a time. */
+/** R32: the start moves only forward, and not beyond the commit index. Only one trim entry may be uncommitted at a time. */
 function moveStart(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { log, promised } = world.disk(i);
   const { commit } = world.term(promised);
@@ -71,7 +71,7 @@ function moveStart(setting: Setting, world: World, i: Disk, next: Take<World>): 
   }
 }
 
-/** R35: by the leader's word, which names only what is committed; and what this disk itself has not committed stays. */
+/** R35: a disk deletes entries only for a trim that is committed, and keeps those that it has not committed itself. */
 function dropFiles(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { log, gone, promised, role } = world.disk(i);
   if (promised === none) return;
@@ -86,7 +86,7 @@ function dropFiles(setting: Setting, world: World, i: Disk, next: Take<World>): 
   next(after, () => `${name(i)} drops what stands before entry ${start}`);
 }
 
-/** What disk i has when it takes the next entry that it lacks of a log whose first `sent` entries are gone at its sender. */
+/** Returns a disk's state after it receives its next missing entry from `source`, whose first `sent` entries are trimmed. */
 export function takeNext(
   setting: Setting,
   { log, gone }: Pick<DiskState, 'log' | 'gone'>,
@@ -97,7 +97,7 @@ export function takeNext(
   const common = logs.common(log, source);
   const length = logs.length(source);
   const holds = common >= sent;
-  // R34: a frame that begins the log anew may come late, when this disk has its place long since.
+  // R34: a frame that resets the log may arrive late, when the disk already has the preceding entry and must keep its log.
   if (!holds || (!rules.heldIsKept && sent > 0)) {
     if (!rules.beginsAnew || sent >= length) return undefined;
     return { log: logs.prefix(source, sent + 1), gone: sent, index: sent + 1 };

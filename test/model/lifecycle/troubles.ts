@@ -1,6 +1,6 @@
 /**
- * What happens to one disk from outside: it is lost (R31), or its node is started with another release (R40, R41). A crash
- * alone is no step: it is as if the node stood still.
+ * External events for one disk: it is lost (R31), or its node restarts with another release (R40, R41). A plain crash is not a
+ * step, because here it has the same effect as a pause.
  */
 import type { Take } from '../checker.ts';
 import { emptyLogId, type LogId } from '../logs.ts';
@@ -22,13 +22,13 @@ function lose(setting: Setting, world: World, i: Disk, next: Take<World>): void 
   const disk = new DiskState();
   disk.role = setting.rules.emptyDiskIsNew ? lost : following;
   after.disks[i] = disk;
-  // R9: what it acknowledged counts no more.
+  // R9: its earlier acknowledgements no longer count.
   for (const [t, { acks }] of world.terms.entries()) if (acks[i] !== 0) after.changeTerm(t).acks = acks.with(i, 0);
   after.count('losses');
   next(after, () => `${name(i)} is lost${setting.rules.emptyDiskIsNew ? '' : ', and an empty one votes in its place'}`);
 }
 
-/** R41: no node starts on what its release cannot read; else it would cut that off. */
+/** R41: a node refuses to start on data that its release cannot read. Otherwise it would truncate that data. */
 function restart(setting: Setting, world: World, i: Disk, isOld: boolean, next: Take<World>): void {
   const { log } = world.disk(i);
   const isReadable = !isOld || setting.isOfOldFormat(log);

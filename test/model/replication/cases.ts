@@ -1,6 +1,6 @@
 /**
- * For each rule of the replication model the smallest world that shows what it is for: without the rule something is
- * violated after so many steps, and after no fewer. Nobody crashes where that is not needed.
+ * For each rule of the replication model, the smallest world that shows why it is needed. Without the rule, the shortest
+ * counterexample has exactly `steps` steps. Crashes are enabled only where they are needed.
  */
 import type { ReplicationRule, ReplicationWorld } from './rules.ts';
 
@@ -47,7 +47,7 @@ export const brokenReplications: readonly BrokenReplication[] = [
     steps: 11,
   },
   { broken: ['tellsAfterBarrier'], world: { ...ahead, elections: 4, entries: 2 }, violates: lost, steps: 15 },
-  // R8 is what makes it safe to be told ahead.
+  // R8 is what makes it safe to send a follower the commit index in advance.
   {
     broken: ['commitsWhatItAcknowledged'],
     world: { ...ahead, elections: 1, writes: 1, slowLog: true },
@@ -77,7 +77,7 @@ export const brokenReplications: readonly BrokenReplication[] = [
   { broken: ['healsByAgreement'], world: { elections: 2, damages: 1 }, violates: lost, steps: 10 },
   { broken: ['healsUpToFirstEnd'], world: { elections: 2, damages: 1, writes: 1 }, violates: lost, steps: 13 },
   { broken: ['healsOnDisk'], world: { elections: 2, damages: 1, slowLog: true }, violates: lost, steps: 13 },
-  // To heal as a damaged node would is not enough for a node that has forgotten its promises.
+  // Healing like a damaged node is not enough for a node that has forgotten its promises.
   { broken: ['wipedIsRefused'], world: { elections: 2, wipes: 1, writes: 1 }, violates: lost, steps: 14 },
   { broken: ['wipedIsRefused', 'healsAfterBarrier'], world: { elections: 2, wipes: 1 }, violates: lost, steps: 11 },
   {

@@ -1,5 +1,5 @@
 /**
- * Replication: R7-R9. Every APPEND that a leader ever sent may arrive at any moment, also long after.
+ * Replication (R7-R9). Every APPEND that a leader has ever sent may arrive at any moment, however late.
  */
 import { type Epoch, ownerOf, reachedByMajority } from '../../../actors/protocol/epoch.ts';
 import type { Take } from '../checker.ts';
@@ -31,7 +31,7 @@ function hearAppends(setting: Setting, world: World, i: number, next: Take<World
   }
 }
 
-/** R7. */
+/** R7: the node may receive any entry whose predecessor it has. */
 function hearEntries(setting: Setting, world: World, i: number, t: number, next: Take<World>): void {
   const { log } = world.node(i);
   const source = world.term(t).log;
@@ -65,7 +65,7 @@ function take(setting: Setting, world: World, i: number, t: number, index: numbe
   if (!setting.size.slowLog || !setting.rules.ackAfterFsync) setting.acknowledge(world, i, t, index);
 }
 
-/** The disk confirms all that was written; R3a. */
+/** The pending disk writes complete. They are acknowledged only if their epoch is still the promised one (R3a). */
 function finishWrite(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { log, disk, ackEpoch, ackIndex, promised } = world.node(i);
   if (disk === log && ackEpoch === 0) return;
@@ -90,7 +90,7 @@ function write(setting: Setting, world: World, i: number, next: Take<World>): vo
   next(after, () => `${name(i)} appends write ${after.writes}`);
 }
 
-/** R9. */
+/** R9: the leader commits what a majority has on disk, if that entry is from its own epoch. */
 function advanceCommit(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised, log, disk, commit: before } = world.node(i);
   const t = setting.termOf(promised);
@@ -103,7 +103,7 @@ function advanceCommit(setting: Setting, world: World, i: number, next: Take<Wor
   next(after, () => `${name(i)} commits up to ${index}`);
 }
 
-/** `world` is a copy. */
+/** Advances node i's commit index. Mutates `world`, which must be a copy. */
 function commit(setting: Setting, world: World, i: number, index: number): void {
   const node = world.changeNode(i);
   node.commit = index;
@@ -114,7 +114,7 @@ function commit(setting: Setting, world: World, i: number, index: number): void 
   else if (!setting.logs.startsWith(world.committed, its)) world.broken = 'L4: two different entries are committed';
 }
 
-/** R8a: to each follower what is committed once that one has it. */
+/** R8a: the leader tells each follower what will be committed as soon as that follower has it. */
 function tellAhead(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised, log, disk, commit: plain } = world.node(i);
   if (setting.logs.epochAt(log, plain) !== promised && setting.rules.tellsAfterBarrier) return;
@@ -132,7 +132,7 @@ function tellAhead(setting: Setting, world: World, i: number, next: Take<World>)
   }
 }
 
-/** R8: by an APPEND or a ping of its leader; what it may know is the greater of both commits. */
+/** R8: from an APPEND or a ping, a follower learns the higher of the leader's commit index and the one sent in advance. */
 function learnCommit(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised, log, commit: before, acknowledged } = world.node(i);
   if (promised === 0 || ownerOf(promised) === i + 1) return;

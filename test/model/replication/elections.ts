@@ -1,5 +1,5 @@
 /**
- * Elections: R1-R6. Anybody may stand at any moment.
+ * Elections (R1-R6). Any node may campaign at any moment.
  */
 import { nextEpoch, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
 import type { Take } from '../checker.ts';
@@ -7,7 +7,7 @@ import { emptyLogId, type LogId, showEpoch } from '../logs.ts';
 import { name, type Setting } from './setting.ts';
 import { adopting, candidate, leading, none, type World } from './state.ts';
 
-/** Nobody hears a leader or leads, so stickiness (R12) refuses nothing. */
+/** The ballot never leads or hears a leader, so leader stickiness (R12) refuses nothing. */
 const noOffice = { leads: false, drainingFor: null } as const;
 
 export function electionSteps(setting: Setting, world: World, i: number, next: Take<World>): void {
@@ -19,7 +19,7 @@ export function electionSteps(setting: Setting, world: World, i: number, next: T
   if (role === adopting) adopt(setting, world, i, next);
 }
 
-/** R2: above any epoch that it may have seen. */
+/** R2: the node opens an epoch above its own promise, or above any other epoch that it may have seen. */
 function stand(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised, log } = world.node(i);
   const { elections, entries, rounds, slowPromise } = setting.size;
@@ -40,7 +40,7 @@ function stand(setting: Setting, world: World, i: number, next: Take<World>): vo
   }
 }
 
-/** R3. */
+/** R3: the node promises a higher epoch when it receives that epoch's PREPARE. */
 function hearPrepare(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised } = world.node(i);
   if (!setting.mayVote(world.node(i))) return;
@@ -57,7 +57,7 @@ function hearPrepare(setting: Setting, world: World, i: number, next: Take<World
   }
 }
 
-/** A slot is written; the last one lets PREPARE or PROMISE go. */
+/** Writes the promise to one slot. PREPARE or PROMISE is sent only after the last slot is written. */
 function savePromise(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised, saved } = world.node(i);
   if (setting.promiseIsSaved(world.node(i))) return;
@@ -73,7 +73,7 @@ function savePromise(setting: Setting, world: World, i: number, next: Take<World
   next(after, () => `${name(i)} has saved its promise, and sends it`);
 }
 
-/** R4: by any promises that make a majority. */
+/** R4: the candidate may win with any subset of its promises that forms a majority. */
 function win(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised, log } = world.node(i);
   if (!setting.promiseIsSaved(world.node(i))) return;
@@ -112,7 +112,7 @@ function longest(
   return promisers.reduce((best, q) => (lengthOf(q) > lengthOf(best) ? q : best), i);
 }
 
-/** R5, entry by entry. */
+/** R5: the winner adopts the best log, one entry per step. */
 function adopt(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised, log, disk, target: named, donor } = world.node(i);
   if (!setting.rules.adoptsWhatWasPromised && world.node(donor).promised !== promised) return;
@@ -133,7 +133,7 @@ function nearer(setting: Setting, log: LogId, target: LogId): LogId {
     : setting.logs.replace(log, target, common + 1);
 }
 
-/** R6. `world` and its node i are copies. */
+/** R6: the winner appends its barrier (no-op entry). Mutates `world` and its node i, which must be copies. */
 function establish(setting: Setting, world: World, i: number): void {
   const node = world.node(i);
   const term = world.changeTerm(setting.termOf(node.promised));

@@ -1,14 +1,14 @@
 /**
- * What must hold in every state of the replication model; the letters are those of the proof in docs/how-it-works.md.
+ * The invariants of the replication model. The ids refer to the rules and the proof in docs/how-it-works.md.
  *
- * L1. An epoch has one leader.                 L2. Same index and epoch: the same log up to there.
- * L3. Whoever leads later has what was committed earlier; so all commits agree (L4).
- * R7. Nobody replaces what it knows as committed.
- * R8. What is committed is on the disks of a majority (unless a disk was damaged or wiped), and nobody takes anything
- *     else for committed.
+ * L1. An epoch has at most one leader (election safety).
+ * L2. Two logs with the same epoch at an index are equal up to that index (log matching).
+ * L3. Every later leader has all earlier committed entries (leader completeness), so all commits agree (L4).
+ * R7. No node overwrites an entry that it knows to be committed.
+ * R8. Committed entries are on the disks of a majority (unless a disk was damaged or wiped), and no node commits anything else.
  *
- * And: Lamport times rise along every log; a linearizable read shows what was committed before it came. L1, L4, R7 and
- * reads are judged by the step itself, which then leaves a sentence in `broken`.
+ * In addition, Lamport times increase along every log, and a linearizable read returns everything committed before it arrived.
+ * L1, L4, R7 and reads are checked by the steps themselves, which record a violation in `broken`.
  */
 import { type Epoch, majorityOf } from '../../../actors/protocol/epoch.ts';
 import { type LogId, showEpoch } from '../logs.ts';

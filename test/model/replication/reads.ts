@@ -1,5 +1,5 @@
 /**
- * Linearizable reads by read index (PROTOCOL §6): the commit at arrival, and then a round that a majority confirms.
+ * Linearizable reads by read index (PROTOCOL §6). The leader notes its commit index, and then a majority confirms that it leads.
  */
 
 import { ReadRounds } from '../../../actors/pipeline/readRounds.ts';
@@ -26,7 +26,7 @@ export function readSteps(setting: Setting, world: World, i: number, next: Take<
   confirmRead(setting, world, i, next);
 }
 
-/** A read that comes to a follower, which names the epoch that it has promised. */
+/** A read arrives at a follower, which asks the leader and includes the epoch that it has promised. */
 function askLeader(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised } = world.node(i);
   if (world.read.stage !== noRead || promised === 0) return;
@@ -41,7 +41,7 @@ function askLeader(setting: Setting, world: World, i: number, next: Take<World>)
   next(withRead(world, asked), () => `a read arrives at ${name(i)}, which asks the leader`);
 }
 
-/** What a read must see: the commit, and what a follower may have shown already (R6a). */
+/** The read index covers the leader's commit index, and whatever a follower may already have committed ahead of it (R6a). */
 function readIndex(setting: Setting, world: World, i: number): number {
   const { promised, commit } = world.node(i);
   const { told } = world.term(setting.termOf(promised));
@@ -75,7 +75,7 @@ function serveRead(setting: Setting, world: World, i: number, next: Take<World>)
 
 function isConfirmed(setting: Setting, confirmed: number): boolean {
   const configuration = votersAre(setting.voters);
-  // The leader is none of them.
+  // Pick a node that has not confirmed to play the leader.
   const self = setting.voters.find((id) => (confirmed & (1 << id)) === 0) ?? 0;
   const rounds = new ReadRounds({ self, configuration, isVoter: (id, voter) => voter.id === id });
   rounds.ask(0, 0, 0);

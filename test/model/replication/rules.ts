@@ -1,8 +1,8 @@
 /**
- * The rules that the replication model follows, each of which a test can break on purpose, and how big a world it has.
+ * The rules of the replication model, each of which a test can disable, and the parameters that set the size of its world.
  */
 
-/** What each rule says; a key is the name for `--break`. The numbers are those of docs/how-it-works.md. */
+/** The description of each rule, keyed by its name for `--break`. The numbers refer to docs/how-it-works.md. */
 export const replicationRules = {
   promiseIsDurable: 'R1: a promise is on disk before anybody hears of it',
   promiseInBothSlots: 'R-D1a: a promise is in both slots before anybody hears of it',
@@ -46,13 +46,13 @@ export const allReplicationRules = Object.fromEntries(
 
 export interface ReplicationWorld {
   readonly nodes: number;
-  /** Highest round of an epoch. */
+  /** The highest round that an epoch may have. */
   readonly rounds: number;
-  /** Epochs that may be opened in all. */
+  /** The total number of epochs that may be opened. */
   readonly elections: number;
-  /** Client writes in all, beside the barriers. */
+  /** The total number of client writes, not counting barriers. */
   readonly writes: number;
-  /** Entries in a log. */
+  /** The maximum length of a log. */
   readonly entries: number;
   readonly crashes: number;
   readonly reads: number;
@@ -62,21 +62,21 @@ export interface ReplicationWorld {
   readonly wipes: number;
   /** How often one of the two promise slots is found unreadable. */
   readonly rots: number;
-  /** Writes of the log finish later. */
+  /** Whether log writes complete asynchronously, in a separate step. */
   readonly slowLog: boolean;
-  /** Promises are saved later. */
+  /** Whether promises are persisted asynchronously, in a separate step. */
   readonly slowPromise: boolean;
-  /** Followers learn the commit too. */
+  /** Whether followers also learn the commit index. */
   readonly followersCommit: boolean;
-  /** And may know it before their leader does (R8a). */
+  /** Whether followers may commit an entry before their leader does (R8a). */
   readonly toldAhead: boolean;
-  /** Linearizable reads come to followers, too. */
+  /** Whether linearizable reads also arrive at followers. */
   readonly followersAsk: boolean;
-  /** Clocks of their own, instead of the log's last Lamport time. */
+  /** Whether each node has its own Lamport clock, instead of using the last time in its log. */
   readonly clocks: boolean;
 }
 
-/** As many as wanted. */
+/** Stands for an unlimited number. */
 export const anyNumber = 999;
 
 export const smallReplicationWorld: ReplicationWorld = {

@@ -1,6 +1,6 @@
 /**
- * What all steps of the replication model share: its size, its rules, all logs, and the acts that several steps have in
- * common. Acts change a node or a world that the step has copied.
+ * What all steps of the replication model share: its size, its rules, the interned logs, and common actions. An action mutates a
+ * node or a world that the step has already copied.
  */
 
 import { Ballot } from '../../../actors/protocol/ballot.ts';
@@ -18,7 +18,7 @@ export class Setting {
   readonly rules: ReplicationRules;
   readonly logs = new Logs();
   readonly voters: readonly number[];
-  /** In their order; the place of an epoch is that of its term. */
+  /** All possible epochs, in order. An epoch has the same index here as its term has in `World.terms`. */
   readonly epochs: readonly Epoch[];
   readonly #ballots = new Map<number, Ballot>();
 
@@ -30,7 +30,7 @@ export class Setting {
     this.epochs = rounds.flatMap((round) => this.voters.map((id) => epochOf(round, id)));
   }
 
-  /** In memory at once, on disk at once or later. Whatever office it had ends. */
+  /** Promises an epoch: in memory immediately, and on disk now or in a later step. The node becomes a follower. */
   promise(node: NodeState, epoch: Epoch): void {
     node.promised = epoch;
     node.role = following;
@@ -41,7 +41,7 @@ export class Setting {
     if (!this.size.slowPromise && this.rules.promiseIsDurable) this.save(node);
   }
 
-  /** The older slot matters only where one may rot. */
+  /** Persists the promise. The older slot is tracked only if a slot may rot. */
   save(node: NodeState): void {
     if (this.size.rots > 0) node.older = this.rules.promiseInBothSlots ? node.promised : node.saved;
     node.saved = node.promised;
@@ -53,7 +53,7 @@ export class Setting {
     return saved >= promised && isInBoth;
   }
 
-  /** PROMISE with the end of what is on disk; the owner's own goes with its PREPARE. */
+  /** Sends PROMISE with the log that is on disk. For the epoch's owner, this also sends PREPARE. */
   sendPromise(world: World, i: number, epoch: Epoch): void {
     const { log, disk, clock } = world.node(i);
     const term = world.changeTerm(this.termOf(epoch));
@@ -75,7 +75,7 @@ export class Setting {
     if (!this.size.slowLog) node.disk = log;
   }
 
-  /** R8. `world` and its node i are copies. */
+  /** R8: node i acknowledges `index` in term `t`. Mutates `world` and its node i, which must be copies. */
   acknowledge(world: World, i: number, t: number, index: number): void {
     const node = world.node(i);
     const isNoted = this.epochs[t] === node.promised && (this.size.followersCommit || node.health === damaged);
@@ -88,7 +88,7 @@ export class Setting {
     return health === whole || (health === damaged && !this.rules.damagedAbstains);
   }
 
-  /** One for each node and promise; it remembers nothing else. */
+  /** Returns a cached ballot for this node and promise. It carries no other state between steps. */
   ballot(i: number, promised: Epoch): Ballot {
     const key = promised * 8 + i;
     let ballot = this.#ballots.get(key);

@@ -1,5 +1,5 @@
 /**
- * What the replication model remembers at one moment, as values that are never changed, and as numbers for the checker.
+ * The state of the replication model, which is copy-on-write, and its encoding for the checker.
  */
 import { type Epoch, epochOf, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
 import { emptyLogId, type LogId, type Logs, showEpoch } from '../logs.ts';
@@ -13,7 +13,7 @@ const roleNames = ['follows', 'is candidate', 'adopts', 'leads'];
 
 export const whole = 0;
 export const damaged = 1;
-/** With an empty disk, and refused for that: it is never heard again. */
+/** The node's disk was wiped, so the other nodes reject it permanently. */
 export const refused = 2;
 
 export const none = -1;
@@ -28,16 +28,16 @@ export class NodeState {
   disk: LogId = emptyLogId;
   commit = 0;
   clock = 0;
-  /** An ACK that waits for the disk; epoch 0 = none. */
+  /** An ACK that is waiting for the disk. Epoch 0 means none. */
   ackEpoch: Epoch = 0;
   ackIndex = 0;
-  /** The highest match that it ACKed in its epoch. */
+  /** The highest index that the node has acknowledged in its current epoch. */
   acknowledged = 0;
-  /** While adopting: which log, and whose. */
+  /** During an adoption, the log being adopted and the node that has it. */
   target: LogId = emptyLogId;
   donor = 0;
   health = whole;
-  /** Where its leader's log ended when a damaged node first heard it; -1 = not heard yet. */
+  /** For a damaged node, the length of the leader's log when it first heard from that leader, or -1 if it has not yet. */
   healsAt = none;
 
   copy(): NodeState {
@@ -62,21 +62,21 @@ export class NodeState {
 }
 
 /**
- * All that was ever said in one epoch: every message may still arrive, once, twice or never, in any order. What nobody
- * could use any more is forgotten.
+ * All messages ever sent in one epoch. Each may arrive once, twice or never, in any order. Messages that can no longer have an
+ * effect are dropped.
  */
 export class Term {
-  /** 0 = nobody has opened this epoch; 1 = its owner has; 2 = and has sent PREPARE. */
+  /** 0: the epoch is unused. 1: its owner has opened it. 2: its owner has also sent PREPARE. */
   opened = 0;
-  /** By node: the log that its PROMISE named, and its clock; -1 = it sent none. */
+  /** For each node, the log that its PROMISE reported (-1 if it sent none), and its Lamport clock at that time. */
   promises: readonly LogId[];
   clocks: readonly number[];
-  /** The log of this epoch's leader, hence every APPEND; -1 = it has none. */
+  /** The leader's log, which stands for every APPEND that it has sent. -1 if the epoch has no leader. */
   log: LogId = none;
   commit = 0;
-  /** What any node has committed in this epoch. */
+  /** The highest commit index that any node has reached in this epoch. */
   shown = 0;
-  /** By node: the highest match that it ACKed, and the highest commit that it was told ahead. */
+  /** For each node, the highest index that it has acknowledged, and the highest commit index that it was sent in advance. */
   acks: readonly number[];
   told: readonly number[];
 
@@ -102,23 +102,23 @@ export const noRead = 0;
 export const roundBegun = 1;
 export const readWaits = 2;
 const readDone = 3;
-/** A follower has asked, and no leader has heard it. */
+/** A follower has asked for a read index, but no leader has received the request yet. */
 export const readAsked = 4;
 
-/** At most one linearizable read. */
+/** The state of the linearizable read. The model has at most one. */
 export interface Read {
   readonly stage: number;
   readonly epoch: Epoch;
-  /** The commit that it would be served at, and what was committed anywhere when it arrived. */
+  /** The read index, and the highest index that was committed at any node when the read arrived. */
   readonly index: number;
   readonly mustSee: number;
-  /** One bit a node; of a read that was asked, the asker's. */
+  /** A bit set of the nodes that have confirmed the leader. A follower that asked for the read counts as one. */
   readonly confirmed: number;
 }
 const restingRead: Read = { stage: noRead, epoch: 0, index: 0, mustSee: 0, confirmed: 0 };
 export const settledRead: Read = { ...restingRead, stage: readDone };
 
-/** Of each kind of trouble, how much there was. */
+/** How many faults of each kind have happened. */
 export interface Troubles {
   readonly crashes: number;
   readonly damages: number;
@@ -126,16 +126,16 @@ export interface Troubles {
   readonly rots: number;
 }
 
-/** A step takes a copy, and of that copy it changes only parts that it has copied too: worlds share the rest. */
+/** Copy-on-write: a step copies the world, and then copies each part before changing it. Worlds share the other parts. */
 export class World {
   nodes: NodeState[];
   terms: Term[];
-  /** What was committed anywhere, at its longest: nobody in the model knows it. */
+  /** The longest log committed at any node. This is a ghost variable: only the invariants use it. */
   committed: LogId = emptyLogId;
   read: Read = restingRead;
   writes = 0;
   troubles: Troubles = { crashes: 0, damages: 0, wipes: 0, rots: 0 };
-  /** What a step did that no rule allows. */
+  /** Describes a violation that a step detected, or is empty. */
   broken = '';
 
   constructor(nodes: NodeState[], terms: Term[]) {
@@ -184,9 +184,9 @@ export function replaced<T>(values: readonly T[], at: number, value: T): readonl
   return copy;
 }
 
-// -------------------------------------------------------------------------------------------------------- as numbers
+// ----------------------------------------------------------------------------------------------------------- encoding
 
-/** Ids go up to 7 here. */
+/** Node ids are at most 7 in this model, so they fit in three bits. */
 const packed = (epoch: Epoch): number => roundOf(epoch) * 8 + ownerOf(epoch);
 const unpacked = (number: number): Epoch => epochOf(number >> 3, number & 7);
 
@@ -307,7 +307,7 @@ function decodeTerm(from: StateReader, empty: Term): Term {
   return term;
 }
 
-// --------------------------------------------------------------------------------------------------------- for people
+// --------------------------------------------------------------------------------------------------------- formatting
 
 const healthNames = ['', ', damaged', ', refused'];
 

@@ -1,6 +1,6 @@
 /**
- * What goes wrong with one node: it crashes, its disk loses the end of the log, a promise slot, or everything (R-D1a,
- * R-D3, R-D4, R25); and how a damaged one is healed.
+ * The faults of a single node: it crashes, or its disk loses the end of the log, a promise slot, or everything (R-D1a, R-D3,
+ * R-D4, R25). This file also models how a damaged node heals.
  */
 import type { Take } from '../checker.ts';
 import { emptyLogId } from '../logs.ts';
@@ -34,7 +34,7 @@ export function troubleSteps(setting: Setting, world: World, i: number, next: Ta
   }
 }
 
-/** What a restart finds: the disk. */
+/** Resets a node's volatile state to what is on its disk. */
 function restart(setting: Setting, node: NodeState): void {
   setting.promise(node, Math.max(node.saved, setting.logs.last(node.disk).epoch));
   setting.save(node);
@@ -66,7 +66,7 @@ function wipe(setting: Setting, world: World, i: number, next: Take<World>): voi
   next(after, () => `${name(i)} comes back with an empty disk`);
 }
 
-/** R9: another connection, so what was acknowledged before counts no more. */
+/** R9: the node returns on a new connection, so its earlier acknowledgements no longer count. */
 function voidAcks(world: World, i: number): void {
   for (let t = 0; t < world.terms.length; t++) {
     const { acks } = world.term(t);
@@ -74,7 +74,7 @@ function voidAcks(world: World, i: number): void {
   }
 }
 
-/** R-D3: it agrees with a leader whose barrier is committed, without its help. */
+/** R-D3: a damaged node heals once its log matches that of a leader whose barrier was committed without it. */
 function heal(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised, log, healsAt, acknowledged, ackIndex } = world.node(i);
   if (setting.rules.healsByAgreement) {
