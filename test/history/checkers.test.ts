@@ -204,8 +204,6 @@ Checkers('sort events by end time, and reject a text that two appends share', ()
   );
 });
 
-Checkers.run();
-
 const inLane = (place: number) => ({ lane: { name: 'one', place } });
 finds('H21 a stream whose second write precedes its first', { calls: { f: inLane(1), a: inLane(2) } }, 'H21');
 finds(
@@ -216,3 +214,5 @@ finds(
 letsBe('H21 a stream in order', { calls: { a: inLane(1), bc: inLane(2), f: inLane(3) } });
 letsBe('H21 any order after the first failed write', { calls: { refused: inLane(1), f: inLane(2), a: inLane(3) } });
 letsBe('H21 two streams', { calls: { f: inLane(1), a: { lane: { name: 'two', place: 2 } } } });
+
+Checkers.run();

@@ -167,32 +167,29 @@ function append(scenario: Scenario, leader: NodeId, batches: number, messages = 
   }
 }
 
-Adoption(
-  'chooses the more complete log, not the longer one: a newer entry beats a tail of old ones (R4, R5)',
-  () => {
-    for (const tail of [1, 2, 5]) {
-      const scenario = Scenario.up({ timing: calm, seed: tail });
-      const { cluster } = scenario;
-      fill(scenario, 1, 5);
-      // Node 3 appends in isolation, while nodes 1 and 2 commit in a later epoch.
-      append(scenario, 3, tail);
-      const unknown = scenario.told.slice(-tail);
-      cluster.crash(3);
-      assert.is(cluster.settleLeader(2), 2);
-      cluster.network.heal(); // The frames that were in flight arrive now, too late.
-      fill(scenario, 1, 1);
-      cluster.crash(2);
-      cluster.start(3);
-      // Node 3 ranks higher and has the longer log, but node 1's log is more complete.
-      assert.is(cluster.settleLeader(3), 3, scenario.because(`a tail of ${tail}`));
-      const shown = cluster.messages(3).map((message) => message.text);
-      for (const { texts } of unknown)
-        assert.not.ok(shown.includes(texts[0] as string), scenario.because(`${texts[0]} came back`));
-      cluster.start(2);
-      assertAgrees(scenario, `a tail of ${tail}`);
-    }
-  },
-);
+Adoption('chooses the more complete log, not the longer one: a newer entry beats a tail of old ones (R4, R5)', () => {
+  for (const tail of [1, 2, 5]) {
+    const scenario = Scenario.up({ timing: calm, seed: tail });
+    const { cluster } = scenario;
+    fill(scenario, 1, 5);
+    // Node 3 appends in isolation, while nodes 1 and 2 commit in a later epoch.
+    append(scenario, 3, tail);
+    const unknown = scenario.told.slice(-tail);
+    cluster.crash(3);
+    assert.is(cluster.settleLeader(2), 2);
+    cluster.network.heal(); // The frames that were in flight arrive now, too late.
+    fill(scenario, 1, 1);
+    cluster.crash(2);
+    cluster.start(3);
+    // Node 3 ranks higher and has the longer log, but node 1's log is more complete.
+    assert.is(cluster.settleLeader(3), 3, scenario.because(`a tail of ${tail}`));
+    const shown = cluster.messages(3).map((message) => message.text);
+    for (const { texts } of unknown)
+      assert.not.ok(shown.includes(texts[0] as string), scenario.because(`${texts[0]} came back`));
+    cluster.start(2);
+    assertAgrees(scenario, `a tail of ${tail}`);
+  }
+});
 
 Adoption('keeps the uncommitted tail of a dead leader when the node that has it is elected (R4, R5, R9)', () => {
   const scenario = Scenario.up({ timing: calm });

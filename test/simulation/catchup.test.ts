@@ -41,36 +41,33 @@ function catchesUp(scenario: Scenario, id: NodeId, ms: number): number {
   return scenario.now - since;
 }
 
-Catchup(
-  "sends a follower 4,000 missed messages from the leader's disk during live writes (R7, R23)",
-  () => {
-    for (const away of someOf([1, 2])) {
-      const scenario = Scenario.up({ ...small, seed: away });
-      const { cluster } = scenario;
-      cluster.kill(away);
-      fill(scenario, 3, 4000);
-      scenario.writeAlways(10);
-      const at = scenario.now;
-      cluster.start(away);
-      scenario.run(20);
-      let most = 0;
-      const look = (): void => {
-        most = Math.max(most, inMemory(scenario, 3));
-        cluster.clock.setTimeout(look, 20);
-      };
-      look();
-      const tookMs = catchesUp(scenario, away, 20_000);
-      assert.ok(tookMs < 10_000, `${tookMs} ms`);
-      assert.ok(most < 4 * tailBytes, `the leader held ${most} bytes of its log in memory`);
-      scenario.run(500);
-      assert.equal(scenario.leaderships(at), [], scenario.because('an election'));
-      assert.equal(scenario.lines('election_started', at), []);
-      assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
-      assert.equal(scenario.verdict(), []);
-      assert.ok(cluster.messages(away).length > 4000);
-    }
-  },
-);
+Catchup("sends a follower 4,000 missed messages from the leader's disk during live writes (R7, R23)", () => {
+  for (const away of someOf([1, 2])) {
+    const scenario = Scenario.up({ ...small, seed: away });
+    const { cluster } = scenario;
+    cluster.kill(away);
+    fill(scenario, 3, 4000);
+    scenario.writeAlways(10);
+    const at = scenario.now;
+    cluster.start(away);
+    scenario.run(20);
+    let most = 0;
+    const look = (): void => {
+      most = Math.max(most, inMemory(scenario, 3));
+      cluster.clock.setTimeout(look, 20);
+    };
+    look();
+    const tookMs = catchesUp(scenario, away, 20_000);
+    assert.ok(tookMs < 10_000, `${tookMs} ms`);
+    assert.ok(most < 4 * tailBytes, `the leader held ${most} bytes of its log in memory`);
+    scenario.run(500);
+    assert.equal(scenario.leaderships(at), [], scenario.because('an election'));
+    assert.equal(scenario.lines('election_started', at), []);
+    assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
+    assert.equal(scenario.verdict(), []);
+    assert.ok(cluster.messages(away).length > 4000);
+  }
+});
 
 Catchup('does not depose a leader with one follower dead and the other one far behind (R23)', () => {
   for (const why of ['its link', 'its disk'] as const) {
@@ -131,24 +128,21 @@ Catchup('does not delay heartbeats behind data, so a slow link is not considered
   }
 });
 
-Catchup(
-  'continues when acknowledgements arrive seconds late, in the middle of a disk read',
-  () => {
-    for (const seed of seeds(6)) {
-      const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096, seed });
-      const { cluster } = scenario;
-      scenario.writeAlways(10);
-      scenario.run(300);
-      // After 8·TS the leader stops waiting and resends from the last acknowledged entry, which is no longer in memory.
-      const faults = cluster.disk(1).faults;
-      faults.slowFsyncMs = 1900 + 30 * seed;
-      scenario.run(2500);
-      faults.slowFsyncMs = 0;
-      scenario.run(2500);
-      assert.equal(scenario.verdict(), [], `seed ${seed}`);
-    }
-  },
-);
+Catchup('continues when acknowledgements arrive seconds late, in the middle of a disk read', () => {
+  for (const seed of seeds(6)) {
+    const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096, seed });
+    const { cluster } = scenario;
+    scenario.writeAlways(10);
+    scenario.run(300);
+    // After 8·TS the leader stops waiting and resends from the last acknowledged entry, which is no longer in memory.
+    const faults = cluster.disk(1).faults;
+    faults.slowFsyncMs = 1900 + 30 * seed;
+    scenario.run(2500);
+    faults.slowFsyncMs = 0;
+    scenario.run(2500);
+    assert.equal(scenario.verdict(), [], `seed ${seed}`);
+  }
+});
 
 Catchup('resumes where it left off when the connection breaks (R7, R9)', () => {
   for (const seed of seeds(3)) {

@@ -65,52 +65,49 @@ Clients('learn the outcome of their writes from the handshake when only the conn
   }
 });
 
-Clients(
-  'get one message and the same id for a key sent to several nodes while the leader dies (§8)',
-  () => {
-    for (const seed of seeds(20)) {
-      const dice = new SeededDice(`keys ${seed}`);
-      const scenario = Scenario.up({ seed, timing: calm });
-      const { cluster } = scenario;
-      const tries: Told[][] = [];
-      for (let k = 0; k < 12; k++) {
-        const more = { key: { key: `key ${k}`, bodyHash: hash(k) }, timeoutMs: 9000 };
-        const mine: Told[] = [];
-        tries.push(mine);
-        for (let i = 0; i < 3; i++)
-          cluster.clock.setTimeout(
-            () => {
-              const at = three[(i + k) % 3] as NodeId;
-              if (cluster.isUp(at)) mine.push(scenario.writeText(at, [`keyed ${k}`], more));
-            },
-            dice.between(0, 8) + 2 * k,
-          );
-      }
-      if (seed % 3 === 0) cluster.doom(3, 'batch.persisted', 4 + dice.int(6));
-      if (seed % 3 === 1) cluster.doom(3, 'commit.advanced', 1 + dice.int(6));
-      scenario.run(30);
-      cluster.crash(3, { silent: seed % 2 === 0 });
-      scenario.run(10_000);
-      restart(scenario);
-      for (const [k, mine] of tries.entries()) {
-        const done = mine.filter(({ answer }) => answer?.kind === 'done').map(({ answer }) => doneOf(answer));
-        assert.is(new Set(done.map(({ firstId }) => firstId)).size <= 1, true, `seed ${seed}, key ${k}`);
-        assert.ok(
-          done.length > 0 || mine.every(({ at }) => at === 3),
-          scenario.because(`seed ${seed}, key ${k} was not done`),
+Clients('get one message and the same id for a key sent to several nodes while the leader dies (§8)', () => {
+  for (const seed of seeds(20)) {
+    const dice = new SeededDice(`keys ${seed}`);
+    const scenario = Scenario.up({ seed, timing: calm });
+    const { cluster } = scenario;
+    const tries: Told[][] = [];
+    for (let k = 0; k < 12; k++) {
+      const more = { key: { key: `key ${k}`, bodyHash: hash(k) }, timeoutMs: 9000 };
+      const mine: Told[] = [];
+      tries.push(mine);
+      for (let i = 0; i < 3; i++)
+        cluster.clock.setTimeout(
+          () => {
+            const at = three[(i + k) % 3] as NodeId;
+            if (cluster.isUp(at)) mine.push(scenario.writeText(at, [`keyed ${k}`], more));
+          },
+          dice.between(0, 8) + 2 * k,
         );
-        // Retry much later, at every node.
-        for (const at of three) {
-          const more = { key: { key: `key ${k}`, bodyHash: hash(k) } };
-          const again = doneOf(scenario.writeText(at, [`keyed ${k}`], more).answer ?? waited(scenario));
-          assert.ok(again.repeated || done.length === 0);
-          if (done[0]) assert.is(again.firstId, done[0].firstId);
-        }
-      }
-      assert.equal(scenario.verdict(), [], `seed ${seed}`);
     }
-  },
-);
+    if (seed % 3 === 0) cluster.doom(3, 'batch.persisted', 4 + dice.int(6));
+    if (seed % 3 === 1) cluster.doom(3, 'commit.advanced', 1 + dice.int(6));
+    scenario.run(30);
+    cluster.crash(3, { silent: seed % 2 === 0 });
+    scenario.run(10_000);
+    restart(scenario);
+    for (const [k, mine] of tries.entries()) {
+      const done = mine.filter(({ answer }) => answer?.kind === 'done').map(({ answer }) => doneOf(answer));
+      assert.is(new Set(done.map(({ firstId }) => firstId)).size <= 1, true, `seed ${seed}, key ${k}`);
+      assert.ok(
+        done.length > 0 || mine.every(({ at }) => at === 3),
+        scenario.because(`seed ${seed}, key ${k} was not done`),
+      );
+      // Retry much later, at every node.
+      for (const at of three) {
+        const more = { key: { key: `key ${k}`, bodyHash: hash(k) } };
+        const again = doneOf(scenario.writeText(at, [`keyed ${k}`], more).answer ?? waited(scenario));
+        assert.ok(again.repeated || done.length === 0);
+        if (done[0]) assert.is(again.firstId, done[0].firstId);
+      }
+    }
+    assert.equal(scenario.verdict(), [], `seed ${seed}`);
+  }
+});
 function waited(scenario: Scenario): Appended | Trouble | null {
   const told = scenario.told[scenario.told.length - 1] as Told;
   scenario.cluster.runUntil(() => told.answer !== null, 15_000);

@@ -173,35 +173,32 @@ Disks("transfers leadership and accepts writes elsewhere when only the leader's 
   assertAgrees(scenario, 'with room again');
 });
 
-Disks(
-  'syncs the name of a segment whose creation was interrupted before acknowledging entries in it (R8)',
-  () => {
-    for (const seed of seeds(8)) {
-      const scenario = Scenario.up({ seed, segmentBytes: 16 * 1024, tailBytes: 4096 });
-      const { cluster } = scenario;
-      const disk = cluster.disk(2);
-      const segments = (): number => disk.names.filter((name) => name.startsWith('segment-')).length;
-      const fillUntil = (count: () => number, wanted: number): void => {
-        for (let i = 0; count() < wanted && i < 100; i++) {
-          scenario.writeText(3, [`${scenario.told.length} ${'x'.repeat(900)}`]);
-          cluster.runUntil(() => count() >= wanted || scenario.told.every(({ answer }) => answer !== null), 2000);
-        }
-        assert.is(count(), wanted, scenario.because(`seed ${seed}`));
-      };
-      fillUntil(segments, 2);
-      cluster.kill(2);
-      cluster.start(2);
-      scenario.run(500);
-      cluster.kill(1); // From here on, acknowledged entries are only on the disks of 2 and 3.
-      fillUntil(() => (disk.content('segment-0000000002')[0] === 0 ? 0 : 1), 1);
-      assert.is(scenario.written(3).kind, 'done');
-      cluster.crash(3);
-      cluster.crash(2);
-      cluster.start(1, 2);
-      cluster.settleLeader(2, 10_000);
-      assertAgrees(scenario, `seed ${seed}`);
-    }
-  },
-);
+Disks('syncs the name of a segment whose creation was interrupted before acknowledging entries in it (R8)', () => {
+  for (const seed of seeds(8)) {
+    const scenario = Scenario.up({ seed, segmentBytes: 16 * 1024, tailBytes: 4096 });
+    const { cluster } = scenario;
+    const disk = cluster.disk(2);
+    const segments = (): number => disk.names.filter((name) => name.startsWith('segment-')).length;
+    const fillUntil = (count: () => number, wanted: number): void => {
+      for (let i = 0; count() < wanted && i < 100; i++) {
+        scenario.writeText(3, [`${scenario.told.length} ${'x'.repeat(900)}`]);
+        cluster.runUntil(() => count() >= wanted || scenario.told.every(({ answer }) => answer !== null), 2000);
+      }
+      assert.is(count(), wanted, scenario.because(`seed ${seed}`));
+    };
+    fillUntil(segments, 2);
+    cluster.kill(2);
+    cluster.start(2);
+    scenario.run(500);
+    cluster.kill(1); // From here on, acknowledged entries are only on the disks of 2 and 3.
+    fillUntil(() => (disk.content('segment-0000000002')[0] === 0 ? 0 : 1), 1);
+    assert.is(scenario.written(3).kind, 'done');
+    cluster.crash(3);
+    cluster.crash(2);
+    cluster.start(1, 2);
+    cluster.settleLeader(2, 10_000);
+    assertAgrees(scenario, `seed ${seed}`);
+  }
+});
 
 Disks.run();

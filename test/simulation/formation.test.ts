@@ -66,24 +66,21 @@ function assertFormedAfterRefusal(scenario: Scenario, late: NodeId): void {
   assert.equal(scenario.verdict(), []);
 }
 
-Formation(
-  'survives a power cut of the founder or a joiner just as its roster reaches the disk (R25)',
-  () => {
-    for (const victim of [1, 2, 3])
-      for (const restartMs of someOf([0, 30, 700, 5000]))
-        for (const seed of seeds(3)) {
-          const scenario = new Scenario({ seed });
-          const { cluster } = scenario;
-          cluster.doom(victim, 'roster.persisted');
-          cluster.start();
-          const died = cluster.runUntil(() => !cluster.isUp(victim), 5000);
-          assert.ok(died, `node ${victim} never had its roster`);
-          scenario.run(restartMs);
-          cluster.start(victim);
-          assertFormed(scenario, `node ${victim} with its roster, back after ${restartMs} ms, seed ${seed}`);
-        }
-  },
-);
+Formation('survives a power cut of the founder or a joiner just as its roster reaches the disk (R25)', () => {
+  for (const victim of [1, 2, 3])
+    for (const restartMs of someOf([0, 30, 700, 5000]))
+      for (const seed of seeds(3)) {
+        const scenario = new Scenario({ seed });
+        const { cluster } = scenario;
+        cluster.doom(victim, 'roster.persisted');
+        cluster.start();
+        const died = cluster.runUntil(() => !cluster.isUp(victim), 5000);
+        assert.ok(died, `node ${victim} never had its roster`);
+        scenario.run(restartMs);
+        cluster.start(victim);
+        assertFormed(scenario, `node ${victim} with its roster, back after ${restartMs} ms, seed ${seed}`);
+      }
+});
 
 Formation('eventually forms one cluster if any node loses power at any time during formation (R25, R-D1a)', () => {
   // The roster is created about 50 to 100 ms after the start. After 200 ms the cluster is running.
@@ -106,30 +103,27 @@ Formation('eventually forms one cluster if any node loses power at any time duri
   }
 });
 
-Formation(
-  'does not report a lost identity for a new node that crashes during its first writes (R-D1a)',
-  () => {
-    for (const at of someOf(Array.from({ length: 27 }, (_, i) => 1 + 3 * i))) {
-      const dice = new SeededDice(`first writes ${at}`);
-      const scenario = started({ seed: at });
-      const { cluster } = scenario;
-      const victim = dice.pick(cluster.voters);
-      cluster.crash(victim);
-      cluster.disk(victim).wipe();
-      cluster.disk(victim).faults.slowFsyncMs = 30;
-      cluster.start(victim);
-      scenario.run(at);
-      cluster.kill(victim); // Unsynced data survives in the page cache.
-      cluster.start(victim);
-      scenario.run(dice.between(1, 80));
-      cluster.crash(victim); // Now it is lost.
-      cluster.disk(victim).faults.slowFsyncMs = 0;
-      cluster.start(victim);
-      scenario.run(500);
-      assert.equal(cluster.failures, [], `killed at ${at} ms`);
-    }
-  },
-);
+Formation('does not report a lost identity for a new node that crashes during its first writes (R-D1a)', () => {
+  for (const at of someOf(Array.from({ length: 27 }, (_, i) => 1 + 3 * i))) {
+    const dice = new SeededDice(`first writes ${at}`);
+    const scenario = started({ seed: at });
+    const { cluster } = scenario;
+    const victim = dice.pick(cluster.voters);
+    cluster.crash(victim);
+    cluster.disk(victim).wipe();
+    cluster.disk(victim).faults.slowFsyncMs = 30;
+    cluster.start(victim);
+    scenario.run(at);
+    cluster.kill(victim); // Unsynced data survives in the page cache.
+    cluster.start(victim);
+    scenario.run(dice.between(1, 80));
+    cluster.crash(victim); // Now it is lost.
+    cluster.disk(victim).faults.slowFsyncMs = 0;
+    cluster.start(victim);
+    scenario.run(500);
+    assert.equal(cluster.failures, [], `killed at ${at} ms`);
+  }
+});
 
 Formation('eventually forms one cluster although connections keep breaking (R25)', () => {
   for (const seed of seeds(10)) {
@@ -208,27 +202,24 @@ Formation('does not let two wiped nodes found a new cluster while the third has 
   assert.is(cluster.messages(3).length, 1);
 });
 
-Formation(
-  'continues without the founder if it is wiped when only one other node has joined (R25)',
-  () => {
-    // Node 1 has created the roster, node 2 has joined, and node 3 may not know of it yet. Then node 1's disk is replaced.
-    const scenario = new Scenario();
-    const { cluster } = scenario;
-    cluster.doom(3, 'roster.persisted'); // After a power cut at this point, the roster may or may not be on disk.
-    cluster.start();
-    assert.ok(cluster.runUntil(() => !cluster.isUp(3), 5000));
-    cluster.kill(1);
-    cluster.disk(1).wipe();
-    cluster.start(1);
-    scenario.run(3000);
-    cluster.start(3);
-    assert.is(cluster.settleLeader(3), 3, scenario.because('nodes 2 and 3 are a majority'));
-    assert.is(scenario.written(2).kind, 'done');
-    assert.is(cluster.node(1).facade.status().identityTrouble, 'IDENTITY_LOST');
-    assert.is(clustersIn(cluster).length, 1);
-    assert.equal(scenario.verdict([2, 3]), []);
-  },
-);
+Formation('continues without the founder if it is wiped when only one other node has joined (R25)', () => {
+  // Node 1 has created the roster, node 2 has joined, and node 3 may not know of it yet. Then node 1's disk is replaced.
+  const scenario = new Scenario();
+  const { cluster } = scenario;
+  cluster.doom(3, 'roster.persisted'); // After a power cut at this point, the roster may or may not be on disk.
+  cluster.start();
+  assert.ok(cluster.runUntil(() => !cluster.isUp(3), 5000));
+  cluster.kill(1);
+  cluster.disk(1).wipe();
+  cluster.start(1);
+  scenario.run(3000);
+  cluster.start(3);
+  assert.is(cluster.settleLeader(3), 3, scenario.because('nodes 2 and 3 are a majority'));
+  assert.is(scenario.written(2).kind, 'done');
+  assert.is(cluster.node(1).facade.status().identityTrouble, 'IDENTITY_LOST');
+  assert.is(clustersIn(cluster).length, 1);
+  assert.equal(scenario.verdict([2, 3]), []);
+});
 
 Formation('does not form if one node is configured differently, and reports that at all nodes (R25)', () => {
   for (const odd of [1, 2, 3]) {

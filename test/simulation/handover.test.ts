@@ -273,27 +273,24 @@ Handover('needs only one election on disks that were idle and are now slow (R17b
   }
 });
 
-Handover(
-  'renews the epoch before retrying if a failed transfer left higher promises (R17b, R18)',
-  () => {
-    for (const seed of seeds(4)) {
-      const scenario = Scenario.up({ seed });
-      const { cluster } = scenario;
-      scenario.run(10_000);
-      // Node 2 needs longer to persist its promise than the leader waits.
-      cluster.disk(2).faults.slowFsyncMs = 200;
-      const at = scenario.now;
-      cluster.stop(3);
-      assert.ok(
-        cluster.runUntil(() => !cluster.isUp(3), 2500),
-        scenario.because(`seed ${seed}: it waits in vain`),
-      );
-      assert.ok(scenario.lines('handover_started', at).length <= 2, scenario.because(`seed ${seed}`));
-      cluster.disk(2).faults.slowFsyncMs = 0;
-      assertAgrees(scenario, `seed ${seed}`);
-    }
-  },
-);
+Handover('renews the epoch before retrying if a failed transfer left higher promises (R17b, R18)', () => {
+  for (const seed of seeds(4)) {
+    const scenario = Scenario.up({ seed });
+    const { cluster } = scenario;
+    scenario.run(10_000);
+    // Node 2 needs longer to persist its promise than the leader waits.
+    cluster.disk(2).faults.slowFsyncMs = 200;
+    const at = scenario.now;
+    cluster.stop(3);
+    assert.ok(
+      cluster.runUntil(() => !cluster.isUp(3), 2500),
+      scenario.because(`seed ${seed}: it waits in vain`),
+    );
+    assert.ok(scenario.lines('handover_started', at).length <= 2, scenario.because(`seed ${seed}`));
+    cluster.disk(2).faults.slowFsyncMs = 0;
+    assertAgrees(scenario, `seed ${seed}`);
+  }
+});
 
 Handover('is not needed when a follower shuts down, which is immediate (R17b)', () => {
   const scenario = Scenario.up();
@@ -325,35 +322,32 @@ Handover("delays a follower's shutdown until it knows the outcome of its forward
   }
 });
 
-Handover(
-  'lets all nodes shut down together in any order, within four seconds and without data loss (R17b)',
-  () => {
-    for (const order of [
-      [1, 2, 3],
-      [3, 2, 1],
-      [3, 1],
-      [2, 3],
-    ])
-      for (const apartMs of [0, 5, 400]) {
-        const scenario = Scenario.up({ seed: apartMs + order.length });
-        const { cluster } = scenario;
-        scenario.writeAlways(10);
-        scenario.run(300);
-        const leaving = order.map((id) => cluster.node(id));
-        for (const node of leaving) {
-          void node.stop();
-          scenario.run(apartMs);
-        }
-        const at = scenario.now;
-        const hasEnded = cluster.runUntil(() => leaving.every(({ facade }) => !facade.status().serving), 10_000);
-        const tookMs = scenario.now - at;
-        assert.ok(hasEnded && tookMs < 4000, scenario.because(`${order}, ${apartMs} ms apart: ${tookMs} ms`));
-        scenario.run(50);
-        for (const id of order) cluster.kill(id);
-        assertAgrees(scenario, `${order}, ${apartMs} ms apart`);
+Handover('lets all nodes shut down together in any order, within four seconds and without data loss (R17b)', () => {
+  for (const order of [
+    [1, 2, 3],
+    [3, 2, 1],
+    [3, 1],
+    [2, 3],
+  ])
+    for (const apartMs of [0, 5, 400]) {
+      const scenario = Scenario.up({ seed: apartMs + order.length });
+      const { cluster } = scenario;
+      scenario.writeAlways(10);
+      scenario.run(300);
+      const leaving = order.map((id) => cluster.node(id));
+      for (const node of leaving) {
+        void node.stop();
+        scenario.run(apartMs);
       }
-  },
-);
+      const at = scenario.now;
+      const hasEnded = cluster.runUntil(() => leaving.every(({ facade }) => !facade.status().serving), 10_000);
+      const tookMs = scenario.now - at;
+      assert.ok(hasEnded && tookMs < 4000, scenario.because(`${order}, ${apartMs} ms apart: ${tookMs} ms`));
+      scenario.run(50);
+      for (const id of order) cluster.kill(id);
+      assertAgrees(scenario, `${order}, ${apartMs} ms apart`);
+    }
+});
 
 Handover('allows a rolling restart, including the leader, without unknown outcomes (R17b)', () => {
   const scenario = Scenario.up();

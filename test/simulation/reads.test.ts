@@ -170,25 +170,22 @@ Clients('get no linearizable answer from a leader that was paused or cut off whi
     }
 });
 
-Clients(
-  'get a complete linearizable read after a failover, as soon as the barrier is committed (R6, §6)',
-  () => {
-    for (const seed of seeds(4)) {
-      const scenario = Scenario.up({ seed, timing: calm });
-      const { cluster } = scenario;
-      for (let i = 0; i < 10; i++) scenario.write(1);
-      scenario.run(50);
-      cluster.kill(3);
-      const newest = scenario.done().length;
-      for (const at of [1, 2]) {
-        const point = scenario.read(at, { linearizable: true, timeoutMs: 3000 });
-        assert.ok(point.kind === 'ready' && point.lastId >= newest, scenario.because(`node ${at}: ${codeOf(point)}`));
-      }
-      cluster.kill(2);
-      assert.is(codeOf(scenario.read(1, { linearizable: true, timeoutMs: 800 })), 'NO_LEADER');
+Clients('get a complete linearizable read after a failover, as soon as the barrier is committed (R6, §6)', () => {
+  for (const seed of seeds(4)) {
+    const scenario = Scenario.up({ seed, timing: calm });
+    const { cluster } = scenario;
+    for (let i = 0; i < 10; i++) scenario.write(1);
+    scenario.run(50);
+    cluster.kill(3);
+    const newest = scenario.done().length;
+    for (const at of [1, 2]) {
+      const point = scenario.read(at, { linearizable: true, timeoutMs: 3000 });
+      assert.ok(point.kind === 'ready' && point.lastId >= newest, scenario.because(`node ${at}: ${codeOf(point)}`));
     }
-  },
-);
+    cluster.kill(2);
+    assert.is(codeOf(scenario.read(1, { linearizable: true, timeoutMs: 800 })), 'NO_LEADER');
+  }
+});
 
 /** Returns the `seen` field of each message, as stored in the log. */
 function seenOf(

@@ -78,32 +78,29 @@ Regions('reach high throughput at a distant follower, because forwarded writes f
   assert.equal(scenario.verdict(), []);
 });
 
-Regions(
-  'serve many clients in one round trip each, by growing the batches while many are in flight',
-  () => {
-    const scenario = apart('asia', 1, 2, [0.1, 0.3]);
-    const { cluster } = scenario;
-    const leader = nodeIn('asia');
-    assert.is(cluster.settleLeader(leader, 20_000), leader);
-    scenario.run(4000);
-    const dice = new SeededDice('clients');
-    let done = 0;
-    const ask = (): void =>
-      cluster.append(leader, 'x'.repeat(100), () => {
-        done++;
-        cluster.clock.setTimeout(ask, dice.between(0, 20));
-      });
-    for (let i = 0; i < 1000; i++) cluster.clock.setTimeout(ask, dice.between(0, 400));
-    scenario.run(1000);
-    done = 0;
-    scenario.run(2000);
-    // 1000 clients that each wait 154 ms and think for 10 ms make 6000 writes a second. One batch per message would allow 1700.
-    assert.ok(done / 2 > 5000, `${done / 2} a second`);
-    const lag = ({ commitIndex }: { commitIndex: number }): number =>
-      cluster.node(leader).facade.status().commitIndex - commitIndex;
-    assert.ok(lag(cluster.node(nodeIn('eu')).facade.status()) < 3000, 'the far one keeps up');
-  },
-);
+Regions('serve many clients in one round trip each, by growing the batches while many are in flight', () => {
+  const scenario = apart('asia', 1, 2, [0.1, 0.3]);
+  const { cluster } = scenario;
+  const leader = nodeIn('asia');
+  assert.is(cluster.settleLeader(leader, 20_000), leader);
+  scenario.run(4000);
+  const dice = new SeededDice('clients');
+  let done = 0;
+  const ask = (): void =>
+    cluster.append(leader, 'x'.repeat(100), () => {
+      done++;
+      cluster.clock.setTimeout(ask, dice.between(0, 20));
+    });
+  for (let i = 0; i < 1000; i++) cluster.clock.setTimeout(ask, dice.between(0, 400));
+  scenario.run(1000);
+  done = 0;
+  scenario.run(2000);
+  // 1000 clients that each wait 154 ms and think for 10 ms make 6000 writes a second. One batch per message would allow 1700.
+  assert.ok(done / 2 > 5000, `${done / 2} a second`);
+  const lag = ({ commitIndex }: { commitIndex: number }): number =>
+    cluster.node(leader).facade.status().commitIndex - commitIndex;
+  assert.ok(lag(cluster.node(nodeIn('eu')).facade.status()) < 3000, 'the far one keeps up');
+});
 
 Regions('answer a write at any follower after one round trip to the leader (R8a)', () => {
   for (const leader of regions) {
