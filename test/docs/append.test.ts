@@ -1,4 +1,4 @@
-/** The example of how to write a stream, before a node that takes its time. */
+/** Runs the streaming example against mock nodes that answer slowly or refuse it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -12,7 +12,7 @@ const Example = suite('docs/append.mjs');
 
 const script = fileURLToPath(new URL('../../../docs/append.mjs', import.meta.url));
 
-Example('closes behind the last answer, however long that takes: ws gives up 30 s behind a close frame', async () => {
+Example('closes only after the last answer, because ws gives up 30 s after a close frame', async () => {
   const server = new WebSocketServer({ port: 0, host: '127.0.0.1' });
   await once(server, 'listening');
   const story: string[] = [];
@@ -26,7 +26,7 @@ Example('closes behind the last answer, however long that takes: ws gives up 30 
       if (++n === 3) setTimeout(answer, 200);
     });
     socket.on('close', (code) => {
-      if (story.length === 0) child.kill(); // It would come again and again.
+      if (story.length === 0) child.kill(); // Otherwise it would reconnect forever.
       story.push(`closed ${code}`);
     });
   });

@@ -1,4 +1,4 @@
-/** Holds the README and docs/ true where that can be checked: codes, commands, links, paths, rules, fields of answers. */
+/** Checks the README and docs/ against the code: error codes, commands, links, paths, rules and response fields. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +8,7 @@ import { errors } from '../../http/answer/errors.ts';
 import { argumentsOf, help } from '../../scripts/cluster/plan.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
 
-/** The built test stands one folder deeper than its source. */
+/** The compiled test is one folder deeper than its source. */
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 const readme = textOf('README.md');
@@ -38,13 +38,13 @@ const pages = [
 ];
 
 const lines = (text: string): string[] => text.split('\n');
-/** The text between two comments. */
+/** Returns the text between two marker comments. */
 function between(page: string, name: string): string {
   const [begin, end] = [`<!-- ${name} -->`, `<!-- /${name} -->`].map((mark) => page.indexOf(mark)) as [number, number];
   assert.ok(begin >= 0 && end > begin, `there is no place named ${name}`);
   return page.slice(begin + `<!-- ${name} -->`.length, end).trim();
 }
-/** Fenced blocks of these languages, without their fences. */
+/** Returns the fenced blocks in these languages, without their fences. */
 const blocks = (text: string, ...languages: readonly string[]): string[] =>
   [...text.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)]
     .filter(([, language = '']) => languages.includes(language))
@@ -63,17 +63,17 @@ function errorTable(): string {
 
 const Tables = suite('docs');
 
-Tables('list every error code with its status, words and hint, in the order of the statuses', () => {
+Tables('list every error code with its status, title and hint, sorted by status', () => {
   assert.is(between(api, 'errors'), errorTable());
 });
 
-Tables('list the options of npm start, and all of them', () => {
+Tables('list exactly the options of npm start', () => {
   const listed = [...textOf('docs/configuration.md').matchAll(/^\| `(--[a-z]+)[ `]/gm)].map(([, name]) => name);
   const there = [...help.matchAll(/^ {2}npm start -- (--[a-z]+)/gm)].map(([, name]) => name);
   assert.equal(listed.sort(), there.filter((name) => name !== '--help').sort());
   for (const page of pages) {
     for (const [, command = ''] of textOf(page).matchAll(/\bnpm start -- ([^`\n#&]+)/g)) {
-      const outcome = argumentsOf((command.split('  ')[0] ?? '').trim().split(/\s+/)); // Behind two spaces npm start says more.
+      const outcome = argumentsOf((command.split('  ')[0] ?? '').trim().split(/\s+/)); // Two spaces end the command.
       assert.ok('ok' in outcome, `npm start -- ${command}: ${'faults' in outcome ? outcome.faults.join('; ') : ''}`);
     }
   }
@@ -82,7 +82,7 @@ Tables('list the options of npm start, and all of them', () => {
 const routesOf = (page: string): string[] =>
   [...page.matchAll(/^\| `(?:GET|POST) (\/[^`]*)` \|/gm)].map(([, path = '']) => path);
 
-Tables('name only routes that there are, and all of them', () => {
+Tables('list exactly the routes that exist', () => {
   const listed = routesOf(api);
   const app = textOf('http/app.ts');
   const there = [...app.matchAll(/\[\s*'(\/[^']*)',\s*\w+\s*\]|router\.\w+\('(\/[^']*)'/g)].map(
@@ -115,7 +115,7 @@ Pages('send no POST without a length, which some load balancers refuse', () => {
   }
 });
 
-Pages('have no relative link that leads nowhere', () => {
+Pages('have no broken relative links', () => {
   for (const page of pages) {
     for (const [, target = ''] of textOf(page).matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^[a-z]+:/.test(target)) continue;
@@ -127,7 +127,7 @@ Pages('have no relative link that leads nowhere', () => {
   }
 });
 
-/** As GitHub makes them from headings. */
+/** Derives anchors from headings as GitHub does. */
 const anchorsOf = (text: string): Set<string> =>
   new Set(
     [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
@@ -185,7 +185,7 @@ Pages('explain every rule and every section that the code cites', () => {
   }
 });
 
-Pages('say of each rule where it is kept, and a file there knows it', () => {
+Pages('name the files of each rule, at least one of which cites it', () => {
   assert.ok(ruleRows.length > 25, `${ruleRows.length} rules`);
   for (const { rule, where } of ruleRows) {
     if (where === 'not built') continue;
@@ -200,7 +200,7 @@ Pages('say of each rule where it is kept, and a file there knows it', () => {
   }
 });
 
-/** `R5-R11` in a header stands for all of them. */
+/** A range such as `R5-R11` in a header cites every rule in it. */
 function isInRange(rule: string, files: readonly string[]): boolean {
   const number = Number.parseInt(rule.replace(/^R(?:-D)?/, ''), 10);
   return files.some((path) =>
@@ -212,7 +212,7 @@ function isInRange(rule: string, files: readonly string[]): boolean {
 
 // --------------------------------------------------------------------------------------------------------- answers
 
-/** The names of all members, also of nested ones: `count,first_id,messages[].id`. */
+/** Returns the paths of all fields, including nested ones: `count,first_id,messages[].id`. */
 function shapeOf(value: unknown, prefix = ''): string[] {
   if (Array.isArray(value)) return [...new Set(value.flatMap((element) => shapeOf(element, `${prefix}[]`)))];
   if (typeof value !== 'object' || value === null) return prefix === '' ? [] : [prefix];
@@ -220,7 +220,7 @@ function shapeOf(value: unknown, prefix = ''): string[] {
 }
 const shapeText = (value: unknown): string => shapeOf(value).sort().join(',');
 
-/** Answers in a page: lines of JSON in its consoles, alone, in a list, or in an event. */
+/** Returns the responses in a page's console blocks: JSON lines that stand alone, in a list, or in an event. */
 const answersIn = (text: string): readonly object[] =>
   blocks(text, 'console').flatMap((block) =>
     lines(block).flatMap((line) => {
@@ -232,7 +232,7 @@ const shownAnswers = answersIn(readme + api);
 
 const Answers = suite('answers in docs');
 
-Answers('have the fields of real answers, all and no others', async () => {
+Answers('have exactly the fields of real responses', async () => {
   const world = await anHttpWorld();
   const shapes = new Set<string>();
   const call = async (path: string, init?: RequestInit): Promise<void> => {
@@ -254,7 +254,7 @@ Answers('have the fields of real answers, all and no others', async () => {
   }
   assert.ok(shownAnswers.length > 20, `${shownAnswers.length} answers are shown`);
   for (const answer of shownAnswers) {
-    if ('error' in answer) continue; // The next test's.
+    if ('error' in answer) continue; // The next test checks errors.
     const shape = shapeText(answer);
     // A leader that has replicated nothing has no samples.
     const withSamples = `latency_measurements[].ms,latency_measurements[].source,latency_measurements[].target,`;
@@ -263,7 +263,7 @@ Answers('have the fields of real answers, all and no others', async () => {
   }
 });
 
-Answers('show errors as the table has them', () => {
+Answers('show errors as the error table defines them', () => {
   const all = [...shownAnswers, ...answersIn(textOf('docs/operations.md'))];
   const shown = all.filter((answer) => 'error' in answer) as readonly Record<string, unknown>[];
   assert.ok(shown.length >= 2);
@@ -278,7 +278,7 @@ Answers('show errors as the table has them', () => {
 
 // -------------------------------------------------------------------------------------------------------- programs
 
-Answers('show what npm start says', () => {
+Answers('show what npm start prints', () => {
   const [, start = ''] = /^\$ npm start\n([\s\S]*?)^```$/m.exec(readme) ?? [];
   const cluster = textOf('scripts/cluster/cluster.ts');
   assert.match(start, /^distributed-log: 3 nodes on this machine$/m);

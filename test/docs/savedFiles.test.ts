@@ -1,4 +1,4 @@
-/** The programs in docs/ read files in whatever way people saved them. */
+/** The programs in docs/ accept files in any common encoding and with any line endings. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -12,22 +12,22 @@ const docs = fileURLToPath(new URL('../../../docs/', import.meta.url));
 interface Ran {
   readonly code: number;
   readonly said: string;
-  /** What is in the log then. */
+  /** The log's contents afterwards. */
   readonly log: readonly string[];
 }
 
-/** In a world of its own; `input` comes in these pieces. */
+/** Runs a command against a fresh node, and writes `input` to it chunk by chunk. */
 async function run(commandFor: (world: HttpWorld) => readonly string[], ...input: readonly Buffer[]): Promise<Ran> {
   const world = await anHttpWorld();
   try {
     const child = spawn(process.execPath, commandFor(world), { cwd: docs, stdio: 'pipe' });
     let said = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (said += text));
-    child.stdin.on('error', () => {}); // It may end before it has read all.
+    child.stdin.on('error', () => {}); // It may exit before it has read everything.
     const ended = once(child, 'close');
     for (const piece of input) {
       child.stdin.write(piece);
-      if (input.length > 1) await pause(300); // Only then do they come one by one; else this shows less.
+      if (input.length > 1) await pause(300); // Without a pause, the chunks could merge.
     }
     child.stdin.end();
     const [code] = (await ended) as [number];
@@ -44,12 +44,12 @@ const marked = (text: string): Buffer => Buffer.from(`\ufeff${text}`);
 const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le');
 const cp1252 = (text: string): Buffer => Buffer.from(text.replaceAll('€', '\x80'), 'latin1');
 
-/** All at once: each is a program that starts. */
+/** Runs the checks in parallel, because each one starts a process. */
 const each = <T>(all: readonly T[], check: (one: T) => Promise<void>): Promise<unknown> => Promise.all(all.map(check));
 
 const Append = suite('docs/append.mjs');
 
-Append('takes the same lines out of every way to save them, with the spaces at their ends', async () => {
+Append('reads the same lines in every encoding, and keeps leading and trailing spaces', async () => {
   const lines = ['café €5', '', ' two  ', '三'];
   const clean = `${lines.join('\n')}\n`;
   const windows = `${clean}\n\n`.replaceAll('\n', '\r\n');
@@ -58,7 +58,7 @@ Append('takes the same lines out of every way to save them, with the spaces at t
     assert.equal(await append(file), { code: 0, said: '4 of 4 messages appended\n', log: lines }),
   );
 });
-Append('appends nothing where there is nothing, or no text, and names the line', async () => {
+Append('appends nothing from empty or invalid input, and names the bad line', async () => {
   const refused = (why: string): Ran => ({ code: 1, said: `${why}: save the input as UTF-8\n`, log: [] });
   await each(
     [
@@ -76,7 +76,7 @@ const Restore = suite('docs/restore.mjs');
 const contents = ['café €5', '\ufeff a\u2028b ', '\0', `\ufeff${'\u0001'.repeat(300_000)}`];
 const backup = contents.map((content, i) => `${JSON.stringify({ id: i + 1, content })}\n`).join('');
 
-Restore('takes the same messages out of every way to save a back-up, its byte order mark in two pieces', async () => {
+Restore('reads the same messages in every encoding, even if the byte order mark is split', async () => {
   const mac = Buffer.from(backup.replaceAll('\n', '\r'));
   await each([marked(`${backup}\n\n`.replaceAll('\n', '\r\n')), utf16(backup), mac], async (file) =>
     assert.equal(await restore(file.subarray(0, 1), file.subarray(1)), {
@@ -86,7 +86,7 @@ Restore('takes the same messages out of every way to save a back-up, its byte or
     }),
   );
 });
-Restore('refuses what is no text, and names the line', async () => {
+Restore('refuses invalid text, and names the line', async () => {
   await each(
     [
       [

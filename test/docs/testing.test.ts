@@ -1,4 +1,4 @@
-/** Holds docs/testing.md true: the numbers of kinds, and the simulator's last long run. */
+/** Checks the counts in docs/testing.md, and its description of the simulator's last long run. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,14 +11,14 @@ import { seededBugs } from '../simulation/bugs/table.ts';
 import { faultNames } from '../simulation/faults.ts';
 import { invariants } from '../support/invariants.ts';
 
-/** The built test stands one folder deeper than its source. */
+/** The compiled test is one folder deeper than its source. */
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 const facts = factsOf(textOf);
 
 const Testing = suite('docs/testing.md');
 
-Testing('counts what there is', () => {
+Testing('has the right counts', () => {
   const byStory = seededBugs.filter(({ world }) => typeof world === 'string' && world !== 'all').length;
   assert.equal(
     {
@@ -40,7 +40,7 @@ Testing('counts what there is', () => {
   );
 });
 
-Testing("tells of the simulator's last long run what its file says (npm run report puts it there)", () => {
+Testing('describes the last long simulation as its result file does (npm run report updates the page)', () => {
   const page = textOf(campaignPage);
   assert.is(page, toldIn(page, campaignIn(textOf(campaignFile))));
 });
