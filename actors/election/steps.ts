@@ -172,7 +172,7 @@ export function follow({ context, self, system }: Args, epoch: Epoch): void {
 /**
  * Tells the gateway and the pipeline whether there is disk space for writes. A node with a full disk refuses its own clients. A
  * leader with a full disk transfers leadership, and refuses forwarded writes only if no other leader could do better. The
- * writer keeps a reserve for what it appends in the meantime (writer.ts).
+ * writer keeps a reserve (R38) for what it appends in the meantime (writer.ts).
  */
 export function tellRoom({ context, self, system }: Args): void {
   const { ballot, full } = context;
