@@ -1,9 +1,9 @@
 /**
- * Who may import whom, and what no actor may use: the arrows of the architecture, kept by reading the sources.
+ * Enforces the architecture by reading the sources: which layer may import which, and which globals actors must not use.
  *
  *   protocol <- actors <- transport, storage, http <- scripts -> client
  *
- * And no files need each other in a circle.
+ * Import cycles are forbidden too.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize, sep } from 'node:path';
@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 
-/** Modules that a source names, types included. */
+/** The modules that a source file imports, including type-only imports. */
 function importsOf(source: string): string[] {
   const named = /(?:^|[\n;}])\s*(?:import|export)\b[^'"`;]*?\bfrom\s*['"]([^'"]+)['"]/g;
   const bare = /(?:^|[\n;}])\s*import\s*['"]([^'"]+)['"]/g;
@@ -22,24 +22,24 @@ function importsOf(source: string): string[] {
 
 const withoutComments = (source: string): string =>
   source.replace(/\/\*[\s\S]*?\*\//g, ' ').replace(/(^|[\s;,{}()])\/\/.*$/gm, '$1');
-/** What is left is code; a template's expressions go too, which is good enough here. */
+/** Strips comments and strings. Expressions inside template literals are stripped too, which is good enough here. */
 const withoutText = (source: string): string =>
   withoutComments(source).replace(/'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\\])*`/g, "''");
 
 interface Rule {
-  /** The files that it is about: all below this folder, or the one file. */
+  /** The files that the rule applies to: everything under a folder, or a single file. */
   readonly of: string;
-  /** Files, folders and modules that these may import; a name that ends with `/` or `:` stands for all that begin so. */
+  /** The files, folders and modules that they may import. A name ending in `/` or `:` is a prefix. */
   readonly may: readonly string[];
 }
 
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
-/** What the page may know of a node, by its types alone: none of the code that runs in one gets into a browser. */
+/** Node modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
   ...['actors/status.ts', 'actors/observation.ts', 'actors/protocol/'],
   ...['http/live/protocol.ts', 'http/incidents/view.ts'],
 ];
-/** Pure, and imports nothing that runs itself: both ends of what a page is sent, which must agree. */
+/** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no node code. */
 const atBothEnds = [
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['http/figures/clusterSteps.ts', 'http/figures/clusterView.ts'],
@@ -47,9 +47,9 @@ const atBothEnds = [
 ];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
-/** The first one that fits a file holds. */
+/** The first rule that matches a file applies. */
 const rules: readonly Rule[] = [
-  { of: 'actors/protocol/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For a digest, never for chance.
+  { of: 'actors/protocol/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For hashing, never for randomness.
   { of: 'actors/protocol/', may: ['actors/protocol/', 'node:buffer', 'node:zlib'] },
   { of: 'actors/ports.ts', may: ['actors/protocol/'] },
   { of: 'actors/status.ts', may: ['actors/protocol/'] },
@@ -59,7 +59,7 @@ const rules: readonly Rule[] = [
   { of: 'transport/', may: ['transport/', 'actors/ports.ts', 'actors/protocol/', 'node:', 'ws'] },
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', 'actors/protocol/', 'node:'] },
   { of: 'http/', may: ['http/', ...edge, 'node:', 'koa', 'koa-static', '@koa/router', 'ws'] },
-  // Also for browsers: it needs nothing but `fetch`. In Node it opens WebSockets by a package.
+  // The client also runs in browsers and needs only `fetch`. In Node it uses the ws package for WebSockets.
   { of: 'client/nodeSocket.ts', may: ['client/', 'ws'] },
   { of: 'client/lendRequire.ts', may: ['node:module'] },
   { of: 'client/', may: ['client/'] },
@@ -67,10 +67,10 @@ const rules: readonly Rule[] = [
   { of: 'ui/build.mjs', may: ['ui/', ...building] },
   { of: 'ui/layout.mjs', may: ['ui/', ...building] },
   { of: 'ui/', may: ['ui/', 'client/', ...shown, ...atBothEnds, ...drawing] },
-  // They know a cluster from outside: by its answers, and by the types of what it shows.
+  // Experiments see a cluster only from outside: through its responses and the types of its live feed.
   { of: 'scripts/experiment/pictures/', may: ['scripts/experiment/', 'echarts/', '@resvg/resvg-js'] },
   { of: 'scripts/experiment/', may: ['scripts/', 'client/', 'http/live/protocol.ts', 'node:', 'ws'] },
-  // It shows a cluster to people, in a browser.
+  // The demo shows a cluster in a browser.
   { of: 'scripts/demo/', may: ['scripts/', 'client/', 'node:', 'playwright-core'] },
   {
     of: 'scripts/',
@@ -85,7 +85,7 @@ function resolved(file: string, name: string): string {
     .join('/');
 }
 
-/** Sentences about forbidden imports; each names both ends. */
+/** Returns one message per forbidden import, naming both files. */
 function forbiddenImports(file: string, source: string): string[] {
   const rule = rules.find(({ of }) => (of.endsWith('/') ? file.startsWith(of) : file === of));
   if (rule === undefined) return [];
@@ -95,7 +95,7 @@ function forbiddenImports(file: string, source: string): string[] {
     .map((name) => `${file} must not import ${name}`);
 }
 
-/** Circles of files that need each other, types included, each written as one way round. */
+/** Finds import cycles, including type-only imports. Each is returned as a path. */
 function circlesIn(files: readonly { readonly file: string; readonly text: string }[]): string[] {
   const imports = new Map(files.map(({ file, text }) => [file, importsOf(text).map((name) => resolved(file, name))]));
   const done = new Set<string>();
@@ -111,7 +111,7 @@ function circlesIn(files: readonly { readonly file: string; readonly text: strin
   return found;
 }
 
-/** The page takes types from a node's code, and nothing that runs but what is made for both ends. */
+/** The dashboard may import only types from the node's code, except for the modules in `atBothEnds`. */
 function importsThatRun(file: string, source: string): string[] {
   if (!file.startsWith('ui/') && !atBothEnds.includes(file)) return [];
   const code = withoutComments(source).replace(/\b(?:import|export)\s+type\b[^'"]*?\bfrom\s*['"][^'"]+['"]/g, ' ');
@@ -121,13 +121,13 @@ function importsThatRun(file: string, source: string): string[] {
     .map((name) => `${file} must import only types of ${name}`);
 }
 
-/** Ambient time, chance, promises and environment: an actor has ports for them (ports.ts P1). */
+/** Global time, randomness, timers and environment. Actors must use ports for these (ports.ts). */
 const ambient: readonly (readonly [name: string, pattern: RegExp])[] = [
   ['Date.now', /\bDate\s*\.\s*now\b/],
   ['new Date', /\bnew\s+Date\b/],
   ['performance', /(?<![.\w])performance\s*\./],
   ['Math.random', /\bMath\s*\.\s*random\b/],
-  // As a call of the global: `clock.setTimeout(…)` and its declaration are the port.
+  // Matches only calls of the global. `clock.setTimeout(…)` and its declaration are the port.
   ['a global timer', /(?<![.\w#])(?:set(?:Timeout|Interval|Immediate)|queueMicrotask)\s*\((?!\s*callback\s*:)/],
   ['a global timer', /\bglobalThis\b/],
   ['process', /(?<![.\w])process\s*\./],
@@ -140,7 +140,7 @@ const promises: readonly (readonly [name: string, pattern: RegExp])[] = [
   ['Promise', /\bPromise\b/],
   ['a promise actor', /\b(?:fromPromise|waitFor|toPromise)\b/],
 ];
-/** The façade's type, the file that makes it, and the end of a node: promises exist only there. */
+/** Promises are allowed only in the facade's type, its implementation, and the node's shutdown. */
 const mayPromise = new Set(['actors/facade.ts', 'actors/nodeFacade.ts', 'actors/node.ts']);
 
 function forbiddenWords(file: string, source: string): string[] {
@@ -166,7 +166,7 @@ const sources = folders.flatMap(sourcesIn).map((file) => ({ file, text: readFile
 
 const Arrows = suite('imports');
 
-Arrows('point one way', () => {
+Arrows('follow the layering', () => {
   assert.ok(sources.some(({ file }) => file === 'actors/ports.ts'));
   assert.equal(
     sources.flatMap(({ file, text }) => [...forbiddenImports(file, text), ...importsThatRun(file, text)]),
@@ -174,7 +174,7 @@ Arrows('point one way', () => {
   );
 });
 
-Arrows('make no circle, types included', () => {
+Arrows('form no cycle, including type-only imports', () => {
   assert.equal(circlesIn(sources), []);
   const planted = [
     { file: 'a.ts', text: "import './b.ts';" },
@@ -185,14 +185,14 @@ Arrows('make no circle, types included', () => {
   assert.equal(circlesIn(planted), ['b.ts > c/d.ts > b.ts']);
 });
 
-Arrows('bring nothing ambient into an actor', () => {
+Arrows('leave actors free of global time, randomness and promises', () => {
   assert.equal(
     sources.flatMap(({ file, text }) => forbiddenWords(file, text)),
     [],
   );
 });
 
-Arrows('that point the wrong way are found, with both file names', () => {
+Arrows('that break the layering are reported with both file names', () => {
   const planted: readonly (readonly [file: string, source: string, found: readonly string[]])[] = [
     ['actors/protocol/batch.ts', "import type { Clock } from '../ports.ts';", ['actors/ports.ts']],
     ['actors/protocol/batch.ts', "import { x } from './bytes.ts';\nimport { crc32 } from 'node:zlib';", []],
@@ -222,7 +222,7 @@ Arrows('that point the wrong way are found, with both file names', () => {
   }
 });
 
-Arrows('let the page take types of a node, and nothing that runs', () => {
+Arrows("let the dashboard use a node's types but not its code", () => {
   const of = (source: string): string[] => importsThatRun('ui/network/page.tsx', source);
   assert.equal(of("import type { NodeView } from '../../actors/observation.ts';"), []);
   assert.equal(of("import { x } from '../actors/page.tsx';"), []);
@@ -238,7 +238,7 @@ Arrows('let the page take types of a node, and nothing that runs', () => {
   ]);
 });
 
-Arrows('are not all: what is ambient in an actor is found too', () => {
+Arrows('are not the only check: forbidden globals in an actor are detected too', () => {
   const planted: readonly (readonly [source: string, found: readonly string[]])[] = [
     ['const t = Date.now();', ['Date.now']],
     ['const t = new Date();', ['new Date']],

@@ -1,4 +1,4 @@
-/** The one queue of a node (system.ts): it rests on a private method of XState, and so this holds what it promises. */
+/** A node's single event queue (system.ts). It relies on a private XState method, so these tests pin its guarantees. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,14 +8,14 @@ import { type AnyActorRef, createActor, createMachine, type EventObject, setup }
 import { deliverInOrder, type Scope, service, type Tap } from '../actors/system.ts';
 import { VirtualClock } from './support/virtualClock.ts';
 
-const Queue = suite('the one queue of a node');
+const Queue = suite("a node's event queue");
 
 interface Named extends EventObject {
   readonly from?: string;
   readonly left?: number;
 }
 
-/** Sends as `tell` does: by name, through the system. */
+/** Sends an event the way `tell` does: by name, through the system. */
 function say(scope: Scope, to: string, event: Named): void {
   const system = scope.system as {
     _relay(source: unknown, target: AnyActorRef, event: EventObject): void;
@@ -25,7 +25,7 @@ function say(scope: Scope, to: string, event: Named): void {
   if (target) system._relay(scope.self, target, event);
 }
 
-/** A node of services: what each does with an event is given by name. */
+/** Builds a tree of services from one event handler per name. */
 function aTree(
   actors: Readonly<Record<string, (event: Named, scope: Scope) => void>>,
   options: { readonly inOrder: boolean; readonly onEvent?: (target: string, event: EventObject) => void },
@@ -47,7 +47,7 @@ function aTree(
   return { clock, scope, root };
 }
 
-/** A tells B, then C; B on that tells C. Gives in which order C heard of them. */
+/** A sends to B and then to C, and B reacts by sending to C. Returns the order in which C received the events. */
 function whatCHears(inOrder: boolean): string[] {
   const heard: string[] = [];
   const { scope } = aTree(
@@ -65,15 +65,15 @@ function whatCHears(inOrder: boolean): string[] {
   return heard;
 }
 
-Queue('what was sent before is handled before, whoever sent it to whomever (A1)', () => {
+Queue('delivers events in the order they were sent, across all actors', () => {
   assert.equal(whatCHears(true), ['m2', 'm3']);
 });
 
-Queue('without it the order is broken: so this proves something', () => {
+Queue('is needed: without it, events arrive out of order', () => {
   assert.equal(whatCHears(false), ['m3', 'm2']);
 });
 
-Queue('an actor finishes an event before anybody handles the next (A2)', () => {
+Queue('lets an actor finish an event before any actor handles the next', () => {
   const story: string[] = [];
   const { scope } = aTree(
     {
@@ -90,7 +90,7 @@ Queue('an actor finishes an event before anybody handles the next (A2)', () => {
   assert.equal(story, ['a begins', 'a ends', 'b']);
 });
 
-Queue('a chain of 20,000 does not grow the stack (A2)', () => {
+Queue('does not grow the stack on a chain of 20,000 events', () => {
   const chain = (inOrder: boolean): number => {
     let handled = 0;
     const pass =
@@ -106,7 +106,7 @@ Queue('a chain of 20,000 does not grow the stack (A2)', () => {
   assert.is(chain(true), 20_001);
 });
 
-Queue('timers of statecharts, events to oneself and to the parent go through it too', () => {
+Queue('also carries statechart timers and events that an actor sends to itself', () => {
   const clock = new VirtualClock();
   const heard: string[] = [];
   const order: string[] = [];
@@ -160,7 +160,7 @@ Queue('timers of statecharts, events to oneself and to the parent go through it 
   assert.match(own[0] as string, /^child:xstate\.after\./);
 });
 
-Queue('who looks sees each actor before and after an event, and how many others wait', () => {
+Queue("shows a tap each actor's state before and after an event, and the queue length", () => {
   const lamp = createMachine({ id: 'lamp', initial: 'off', states: { off: { on: { press: 'on' } }, on: {} } });
   const root = createActor(
     setup({ actors: { lamp } }).createMachine({
@@ -188,7 +188,7 @@ Queue('who looks sees each actor before and after an event, and how many others 
   assert.equal(seen, ['go  2', 'root press "off" "on" 1', 'root nothing "on" "on" 0']);
 });
 
-Queue('what a port calls back in the middle of an event waits for its turn', () => {
+Queue("queues a port's callback that fires in the middle of an event", () => {
   const story: string[] = [];
   let port: (() => void) | undefined;
   const { scope } = aTree(
@@ -212,7 +212,7 @@ Queue('what a port calls back in the middle of an event waits for its turn', () 
   assert.is(story.length, 7, 'and at once when nothing is under way');
 });
 
-Queue('a failure in one actor leaves the queue usable', () => {
+Queue('stays usable after an actor fails', () => {
   const heard: string[] = [];
   const { scope, root } = aTree(
     {
@@ -226,11 +226,11 @@ Queue('a failure in one actor leaves the queue usable', () => {
   root.subscribe({ error: () => undefined });
   say(scope, 'a', { type: 'go' });
   say(scope, 'b', { type: 'after' });
-  // The root has failed with its child; an actor that still lives is still reached, in order.
+  // The root has failed along with its child. An actor that is still alive still receives events in order.
   assert.ok(heard.length <= 1);
 });
 
-Queue('every delivery can be watched', () => {
+Queue('reports every delivery to an observer', () => {
   const seen: string[] = [];
   const { scope } = aTree(
     { a: (_, self) => say(self, 'b', { type: 'x' }), b: () => undefined },
@@ -241,7 +241,7 @@ Queue('every delivery can be watched', () => {
   assert.equal(seen, ['a:go', 'b:x']);
 });
 
-Queue('the version of XState is pinned exactly, and it is the one that runs', () => {
+Queue('runs on exactly the pinned version of XState', () => {
   let root = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(root, 'package.json'))) root = dirname(root);
   const read = (path: string): { version?: string; dependencies?: Record<string, string> } =>

@@ -1,5 +1,5 @@
 /**
- * The greeting of two nodes: mutual authentication by the cluster's shared secret. Pure: the adapter brings nonces and bytes.
+ * The peer handshake: mutual authentication with the cluster's shared secret. Pure: the adapter supplies nonces and bytes.
  *
  *   listener <-highest version, as a header of the upgrade request-- dialler
  *   listener --challenge {version, id, nonce}--------------------> dialler
@@ -8,27 +8,27 @@
  *
  *   proof = HMAC-SHA256(secret, label | version | role | dialler's id | listener's id | dialler's nonce | listener's nonce | channel)
  *
- * H1. The secret never leaves this process; a proof tells nothing about it (RFC 2104). Whoever dials proves itself first,
- *     so that a stranger gets no proof to guess passwords against.
- * H2. A recorded greeting cannot be replayed: each side's proof covers the other side's fresh nonce.
- * H3. A proof cannot be reflected: it covers the role of who made it, and both ids in order.
- * H4. A dialler's nonce says which process drew it (`nonceOf`), and has 16 random bytes all the same.
- * H5. The version of a connection is the highest that both sides speak, and the proofs cover it (R39). Who names none speaks 1.
- * H6. Decoders take exactly one size, return 'malformed' and never throw; proofs are compared in constant time.
- * H7. A listener that speaks TLS says so in its nonce, which releases without it take for chance. So nobody on the way can
- *     hide it from a dialler (peerTls.ts T1). The channel is of the TLS connection, and empty on a plain one (T2).
+ * - The secret never leaves this process, and a proof reveals nothing about it (RFC 2104). The dialler proves itself first,
+ *   so an unauthenticated caller gets no proof to guess passwords against.
+ * - A recorded handshake cannot be replayed: each side's proof covers the other side's fresh nonce.
+ * - A proof cannot be reflected: it covers its author's role and both ids in order.
+ * - A dialler's nonce identifies its process (`nonceOf`) and still has 16 random bytes.
+ * - A connection uses the highest version that both sides support, and the proofs cover it (R39). No header means version 1.
+ * - Decoders accept exactly one size, return 'malformed' otherwise and never throw. Proofs are compared in constant time.
+ * - A listener that supports TLS marks its nonce; older releases treat the mark as random bytes. This prevents downgrade
+ *   attacks (peerTls.ts). `channel` binds the proof to the TLS connection, and is absent on a plain one.
  *
- * It authenticates and does not encrypt: on a plain connection, whoever can rewrite packets on the way takes over after it.
+ * The handshake authenticates but does not encrypt: an attacker who can rewrite packets can hijack a plain connection after it.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { ByteReader, ByteWriter } from '../actors/protocol/bytes.ts';
 import { isNodeId, type NodeId } from '../actors/protocol/epoch.ts';
 
-/** Of everything behind the greeting. On a connection of version 1 go exactly the frames of release 0.1.0. */
+/** The newest version of the protocol that follows the handshake. Version 1 carries exactly the frames of release 0.1.0. */
 export const highestVersion = 6;
 export const speaksHeader = 'dlog-speaks';
 
-/** What a listener answers to a dialler with this header. */
+/** The version that a listener chooses for a dialler that sent this header. */
 export function agreedVersion(header: string | string[] | undefined): number {
   const theirs = typeof header === 'string' && /^\d{1,3}$/.test(header) ? Number(header) : 1;
   return Math.max(1, Math.min(theirs, highestVersion));
@@ -38,17 +38,17 @@ export const nonceBytes = 32;
 const proofBytes = 32;
 const label = 'distributed-log peer greeting';
 
-/** H7. As long as the mark by which TLS 1.3 does the same (RFC 8446 §4.1.3). */
+/** The downgrade protection mark. It is as long as the one that TLS 1.3 uses for the same purpose (RFC 8446 §4.1.3). */
 const speaksTls = Buffer.from('dlog TLS');
 export const nonceSpeakingTls = (random: Buffer): Buffer => Buffer.concat([speaksTls, random], nonceBytes);
 
-/** One life of a program: two that run as one node are told apart by it. */
+/** Identifies one run of a process, so that two processes with the same node id can be told apart. */
 export interface ProcessName {
   readonly pid: number;
-  /** 16 hexadecimal digits, drawn at its start. */
+  /** 16 hexadecimal digits, chosen at random on startup. */
   readonly life: string;
 }
-/** Releases that do not name their process draw all of the nonce: this is not to be expected there. */
+/** Marks a nonce that identifies its process. Older releases send fully random nonces, which are unlikely to start with it. */
 const processMark = 0x646c_6f67;
 const namedBytes = 16;
 
@@ -78,14 +78,14 @@ export interface Welcome {
   readonly proof: Buffer;
 }
 
-/** What both sides must agree upon. */
+/** The handshake values that both sides must agree on. */
 export interface Greeting {
   readonly version: number;
   readonly dialler: NodeId;
   readonly listener: NodeId;
   readonly diallerNonce: Buffer;
   readonly listenerNonce: Buffer;
-  /** Of the TLS connection that it goes over. */
+  /** The channel binding of the underlying TLS connection. */
   readonly channel?: Buffer;
 }
 export type Role = 'dialler' | 'listener';
@@ -143,22 +143,22 @@ export function proofOf(secret: string, role: Role, greeting: Greeting): Buffer 
 const isProof = (secret: string, role: Role, greeting: Greeting, proof: Buffer): boolean =>
   proof.length === proofBytes && timingSafeEqual(proofOf(secret, role, greeting), proof);
 
-/** Who this node is, and what it drew for this greeting alone. */
+/** This node's identity, and the nonce that it generated for this handshake. */
 export interface Self {
   readonly id: NodeId;
   readonly secret: string;
-  /** Good as well, while the cluster changes from one to the other: a listener takes both. */
+  /** The second secret during a secret rotation. A listener accepts both. */
   readonly otherSecret?: string | undefined;
   readonly nonce: Buffer;
-  /** Of the TLS connection that it goes over. */
+  /** The channel binding of the underlying TLS connection. */
   readonly channel?: Buffer;
-  /** This side, when it dials, has no plain connection with one that speaks TLS. */
+  /** When dialling, refuse a plain connection to a listener that supports TLS. */
   readonly wantsTls?: boolean;
 }
-/** A refusal is for people; it goes to the other side as the reason of the close. */
+/** A refusal is human-readable text. It is sent to the other side as the close reason. */
 export type Verdict<T> =
   | ({ readonly ok: true } & T)
-  /** `claimed`: who it says to be, which nothing has proved. */
+  /** `claimed` is the id that the caller gave. It is not authenticated. */
   | { readonly ok: false; readonly refusal: string; readonly claimed?: NodeId };
 export const wrongSecret = 'wrong cluster secret';
 
@@ -168,7 +168,7 @@ const otherVersion = (theirs: number, ours: string) =>
 
 const channelOf = ({ channel }: Self): { readonly channel?: Buffer } => (channel ? { channel } : {});
 
-/** The dialler's answer to a challenge of the listener that it believes to be `listener`. */
+/** Builds the dialler's answer to a challenge. `listener` is the node that the dialler expects at this address. */
 export function answerChallenge(
   self: Self,
   listener: NodeId,
@@ -191,7 +191,7 @@ export function answerChallenge(
   return { ok: true, answer: encodeAnswer(answer), greeting };
 }
 
-/** The listener's verdict on an answer to its challenge, which named `version`. */
+/** Verifies the dialler's answer on the listener's side. `version` is the one that the challenge named. */
 export function judgeAnswer(
   self: Self,
   isPeer: (id: NodeId) => boolean,
@@ -219,13 +219,13 @@ function judge(
   const secret = [self.secret, self.otherSecret].find((each) => each && isProof(each, 'dialler', greeting, proof));
   if (secret === undefined) return refuse(wrongSecret);
   if (dialler === self.id) return refuse(`two nodes have the id ${self.id}`);
-  // From version 3 on whoever knows the secret may join, and calls first where nobody knows of it.
+  // From version 3 on, any node that knows the secret may join. A joining node has to dial, because no member knows of it yet.
   if (version < 3 && !isPeer(dialler)) return refuse(`unknown id ${dialler}: not a peer of node ${self.id}`);
   if (version < 3 && dialler < self.id) return refuse(`the higher id dials, and ${dialler} is lower than ${self.id}`);
   return { ok: true, dialler, welcome: encodeWelcome({ proof: proofOf(secret, 'listener', greeting) }) };
 }
 
-/** The dialler's verdict on the listener's welcome. */
+/** Verifies the listener's welcome on the dialler's side. */
 export function judgeWelcome(self: Self, greeting: Greeting, bytes: Buffer): Verdict<object> {
   const welcome = decodeWelcome(bytes);
   if (welcome === 'malformed') return refuse('malformed welcome');

@@ -1,12 +1,12 @@
 /**
- * PeerConnection: an authenticated WebSocket as the Connection port.
+ * PeerConnection: implements the Connection port on an authenticated WebSocket.
  *
- * C1. `closed` is reported once and last; nothing is reported within a call of this side (P2).
- * C2. Binary frames only. A text frame, a malformed one or one above `maxFrameBytes` ends the connection.
- * C3. The first frame of a turn of the event loop leaves at once: somebody's disk waits for it. Those that follow it in the
- *     same turn leave together, in one system call where the kernel has room; so do all, where the first says that it is followed.
- * C4. `close` sends what was handed over, then a close frame; after `closeTimeoutMs` the socket is destroyed, whatever the
- *     peer does. What the peer still sends is dropped.
+ * - `closed` is reported once, and last. Handlers are never called synchronously from this class's public methods.
+ * - Only binary frames are allowed. A text frame, a malformed frame or one above `maxFrameBytes` closes the connection.
+ * - The first frame in a turn of the event loop is sent at once, because the peer's disk write is waiting for it. Later frames
+ *   in that turn are corked and sent together, in one system call if the kernel has room. `isFollowed` corks the first one too.
+ * - `close` sends the queued frames and then a close frame. After `closeTimeoutMs` the socket is destroyed, whatever the peer
+ *   does. Frames that arrive in the meantime are dropped.
  */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -14,7 +14,7 @@ import type { RawData, WebSocket } from 'ws';
 import type { Caller, CloseReason, Connection, ConnectionHandlers } from '../actors/ports.ts';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 
-/** How long a closing handshake may take until the socket is destroyed. */
+/** How long the closing handshake may take before the socket is destroyed. */
 export const closeTimeoutMs = 500;
 
 /** RFC 6455 §7.4; 4000 and up are ours. */
@@ -27,7 +27,7 @@ export function closeReasonText(reason: string): string {
   return text;
 }
 
-/** Why the other side, or the network, ended a connection; for people. */
+/** A human-readable reason why the other side, or the network, closed a connection. */
 export function describeClose(code: number, reason: Buffer, error: Error | undefined): string {
   if (reason.length > 0) return code === closeCodes.refused ? `refused: ${reason}` : String(reason);
   if (error) return describeError(error);
@@ -36,7 +36,7 @@ export function describeClose(code: number, reason: Buffer, error: Error | undef
   return `closed by the other side (code ${code})`;
 }
 
-/** Tells the other side why; ws destroys the socket after `closeTimeoutMs`. */
+/** Closes the WebSocket and sends the reason to the other side. ws destroys the socket after `closeTimeoutMs`. */
 export function refuse(webSocket: WebSocket, reason: string): void {
   if (webSocket.readyState === webSocket.CONNECTING) webSocket.terminate();
   else webSocket.close(closeCodes.refused, closeReasonText(reason));
@@ -48,16 +48,16 @@ export const describeError = (error: Error): string => {
   return error.message;
 };
 
-/** ws marks what it found wrong in the peer's frames. */
+/** ws gives these codes to errors that it finds in the peer's frames. */
 const isProtocolError = (error: Error & { readonly code?: string }): boolean =>
   error.code?.startsWith('WS_ERR') ?? false;
 
-/** Above it a copy costs more than a second piece. */
+/** Above this size, copying the payload costs more than writing it separately from the header. */
 const joinedBytesMax = 4096;
 
 /**
- * A whole binary frame in one piece (RFC 6455 §5.2): the library would write its header and the rest in two, which the kernel and
- * node's streams take half as long again for. Who dialled must name a mask: zeros, which change nothing (webSocketLinks.ts).
+ * Encodes a binary frame as one buffer (RFC 6455 §5.2). ws would write header and payload separately, which takes the kernel and
+ * Node's streams about 50 % longer. The dialler must send a mask; it sends zeros, which change nothing (webSocketLinks.ts).
  */
 function joined(frame: Buffer, isMasked: boolean): Buffer {
   const { length } = frame;
@@ -81,7 +81,7 @@ export interface PeerConnectionOptions {
   readonly webSocket: WebSocket;
   readonly socket: Socket;
   readonly maxFrameBytes: number;
-  /** Told once, before the handlers are. */
+  /** Called once, before the `closed` handler. */
   readonly onClosed: (connection: PeerConnection) => void;
 }
 
@@ -113,13 +113,13 @@ export class PeerConnection implements Connection {
     this.#options = options;
   }
 
-  /** From now on events are reported; must be called in the turn in which the greeting ended, so that none is missed. */
+  /** Starts reporting events. Call it in the same turn in which the handshake ended, so that no event is missed. */
   attach(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
     this.#webSocket.on('message', (data, isBinary) => this.#receive(data, isBinary));
     this.#webSocket.on('error', (error) => {
       this.#error = error;
-      if (isProtocolError(error)) this.#end({ byThisSide: true, reason: `bad frame: ${error.message}` }); // C2; ws closes.
+      if (isProtocolError(error)) this.#end({ byThisSide: true, reason: `bad frame: ${error.message}` }); // ws closes the socket.
     });
     this.#webSocket.on('close', (code, reason) => {
       this.#end({ byThisSide: false, reason: describeClose(code, reason, this.#error) });
@@ -149,7 +149,7 @@ export class PeerConnection implements Connection {
   close(reason: string, code: number = closeCodes.closed): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#webSocket.close(code, closeReasonText(reason)); // C4: ws holds the timer.
+    this.#webSocket.close(code, closeReasonText(reason)); // ws enforces the close timeout.
     process.nextTick(() => this.#report({ byThisSide: true, reason }));
   }
 
@@ -159,7 +159,7 @@ export class PeerConnection implements Connection {
     else this.#handlers?.frame(data as Buffer); // binaryType is 'nodebuffer'.
   }
 
-  /** C3 */
+  /** Notes that a frame was sent in this turn, and flushes the corked frames when the turn ends. */
   #watchTurn(): void {
     this.#hasSent = true;
     process.nextTick(() => {

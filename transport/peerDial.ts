@@ -1,14 +1,14 @@
 /**
- * PeerDial: one call of a peer, from the address to the end of the greeting.
+ * PeerDial: one outgoing connection attempt, from the address to the end of the handshake.
  *
- *   TCP, TLS -> upgrade -> challenge answered -> welcome judged -> opened    (handshake.ts)
+ *   TCP, TLS -> upgrade -> answer the challenge -> verify the welcome -> opened    (handshake.ts)
  *
- * It may take several trials: by TLS, and without it where the other side has none (peerTls.ts); and by either secret while the
- * cluster changes from one to the other.
+ * A dial may take several tries: first with TLS, then without if the other side does not support it (peerTls.ts), and with each
+ * secret during a secret rotation.
  *
- * D1. It ends in `opened` or `closed` within `deadlineMs`, `closed` with a reason that a person can read. `byThisSide` is false
- *     only when the other side or the network said so, never for mere silence (R19).
- * D2. Both answer after the constructor has returned.
+ * - It ends in `opened` or `closed` within `deadlineMs`. `closed` carries a human-readable reason. `byThisSide` is false only
+ *   if the other side or the network closed the connection, never on a timeout: only a real close counts at once (R19).
+ * - Neither handler is called before the constructor has returned.
  */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -46,7 +46,7 @@ export interface PeerDialled {
   readonly version: number;
 }
 export interface PeerDialHandlers {
-  /** Each that it opens. */
+  /** Called for each socket that the dial has upgraded to a WebSocket. */
   socket(socket: Socket): void;
   opened(dialled: PeerDialled): void;
   closed(reason: CloseReason): void;
@@ -54,7 +54,7 @@ export interface PeerDialHandlers {
 
 interface Trial {
   readonly isEncrypted: boolean;
-  /** Which of the secrets. */
+  /** The index of the secret to try. */
   readonly n: number;
 }
 
@@ -130,7 +130,7 @@ export class PeerDial {
     });
   }
 
-  /** The other side, or the network, has ended this trial. */
+  /** Handles a try that the other side or the network ended: falls back to the next option, or reports the failure. */
   #failed({ isEncrypted, n }: Trial, words: string, error: Error | undefined): void {
     const { peer, secrets, tls } = this.#options;
     const failure = isEncrypted ? tlsFailureOf(error) : words === refused ? 'other secret' : null;

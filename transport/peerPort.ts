@@ -1,12 +1,12 @@
 /**
- * PeerPort: where peers call. TLS and plain connections come to the one port, and are told apart by their first byte.
+ * PeerPort: the listening port for peers. TLS and plain connections share the port and are told apart by their first byte.
  *
- *   TCP -> waiting room -> TLS greeting judged -> TLS -> upgrade of /peer -> `called`     anything else: closed, with a reason
- *                      `-> plain HTTP ------------------/
+ *   TCP -> waiting room -> check ClientHello -> TLS -> upgrade of /peer -> `called`     anything else: closed, with a reason
+ *                      `-> plain HTTP ----------------/
  *
- * B1. Until it has proved who it is, a stranger costs a bounded number of sockets, each for a bounded time, and few bytes.
- *     TLS begins only for who names a key that is known here (peerTls.ts).
- * B2. No error event of a socket reaches the process.
+ * - An unauthenticated caller can use only a bounded number of sockets, each for a bounded time and a few bytes. The TLS
+ *   handshake starts only if the caller names a key that this node knows (peerTls.ts).
+ * - Socket errors never reach the process as uncaught exceptions.
  */
 import { createServer as createHttpServer, type Server as HttpServer, type IncomingMessage } from 'node:http';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
@@ -18,15 +18,15 @@ import { identified, isTls, type Secret, tlsGreetingIn, tlsOptions, unknownKey }
 import { WaitingRoom, type WaitingRoomOptions } from './waitingRoom.ts';
 
 export const peerPath = '/peer';
-/** Of a plain greeting, or of one within TLS: all its frames together have less than 200. */
+/** The most bytes accepted during the peer handshake, with or without TLS. Its frames total less than 200 bytes. */
 const greetingBytesMax = 1_024;
 
-/** Somebody who has opened a WebSocket, and has proved nothing yet. */
+/** A caller that has opened a WebSocket but is not authenticated yet. */
 export interface Call {
   readonly webSocket: WebSocket;
   readonly socket: Socket;
   readonly request: IncomingMessage;
-  /** It has proved who it is. */
+  /** Marks the caller as authenticated, which lifts the limits on time and bytes. */
   admit(): void;
 }
 
@@ -37,7 +37,7 @@ export interface PeerPortOptions extends WaitingRoomOptions {
   readonly speaksTls: boolean;
   readonly webSocket: ServerOptions;
   readonly called: (call: Call) => void;
-  /** Somebody who says to be this node has another secret. */
+  /** Called when a TLS caller that claims to be node `claimed` has the wrong secret. */
   readonly refused: (socket: Socket, claimed: NodeId, refusal: string) => void;
 }
 
@@ -49,7 +49,7 @@ export class PeerPort {
   readonly #http: HttpServer;
   readonly #upgrades: WebSocketServer;
   readonly #sockets = new Set<Socket>();
-  /** The sockets below those of TLS, by their ends. */
+  /** The TCP sockets underneath the TLS sockets, keyed by their endpoints. */
   readonly #below = new Map<string, Socket>();
 
   constructor(options: PeerPortOptions) {
@@ -64,7 +64,7 @@ export class PeerPort {
     this.#http.on('upgrade', (request, socket, head) => this.#upgrade(request, socket as Socket, head));
     if (options.speaksTls) this.#tls = this.#newTls();
     this.#server = createServer({ noDelay: true }, (socket) => {
-      socket.on('error', ignore); // B2. Its `close` event says the same.
+      socket.on('error', ignore); // The `close` event follows, and is handled.
       this.#sockets.add(socket);
       socket.once('close', () => this.#sockets.delete(socket));
       this.waiting.enter(socket);
@@ -72,7 +72,7 @@ export class PeerPort {
     });
   }
 
-  /** Binds the port. Fails with what, why and what to do. */
+  /** Binds the port. On failure, the error says what failed, why, and what to do. */
   start(): Promise<number> {
     const { host, port } = this.#options;
     return new Promise((resolve, reject) => {
@@ -81,20 +81,20 @@ export class PeerPort {
       this.#server.once('error', fail);
       this.#server.listen({ host, port }, () => {
         this.#server.off('error', fail);
-        this.#server.on('error', ignore); // For instance EMFILE while accepting: that socket is lost, not the node.
+        this.#server.on('error', ignore); // For example EMFILE on accept: lose that socket, not the node.
         resolve((this.#server.address() as AddressInfo).port);
       });
     });
   }
 
-  /** Turns out who waits, and resolves when everybody has gone. */
+  /** Disconnects unauthenticated callers, and resolves when all sockets have closed. */
   stop(): Promise<unknown> {
     this.waiting.clear();
     const gone = [...this.#sockets].map((socket) => new Promise((resolve) => socket.once('close', resolve)));
     return Promise.all([new Promise((resolve) => this.#server.close(resolve)), ...gone]);
   }
 
-  /** Until it is clear what it speaks. */
+  /** Reads until the protocol is known, then hands the socket to the TLS or the HTTP server. */
   #hear(socket: Socket): void {
     let heard = Buffer.alloc(0);
     const listen = (): void => {
@@ -115,7 +115,7 @@ export class PeerPort {
     socket.on('readable', listen);
   }
 
-  /** B1 */
+  /** Whether the ClientHello names a known key. Checking this first spares us TLS handshakes with unknown callers. */
   #knows(socket: Socket, greeting: string): boolean {
     const caller = identified(greeting, this.#options.secrets);
     if (caller?.secret) return true;
@@ -168,8 +168,8 @@ const endsOf = ({ remoteAddress, remotePort, localAddress }: Socket): string =>
 const pathOf = (request: IncomingMessage): string => (request.url ?? '').split('?', 1)[0] ?? '';
 
 /**
- * B1: destroys the socket when more comes than a greeting has; returns how to lift the limit. Only after ws has its own
- * listener: an earlier one would set the socket flowing and take what came together with the upgrade.
+ * Destroys the socket if it receives more bytes than a handshake needs, and returns a function that lifts the limit. Call it only
+ * after ws has added its own listener: an earlier one would start the stream and consume the bytes that came with the upgrade.
  */
 export function limitBytes(socket: Socket): () => void {
   let bytes = 0;
@@ -180,7 +180,7 @@ export function limitBytes(socket: Socket): () => void {
   };
   socket.on('data', count);
   return () => {
-    lifted = true; // The chunk that ended the greeting may hold more, and is still on its way to this listener.
+    lifted = true; // The chunk that ended the handshake may hold more data, and has yet to reach this listener.
     socket.off('data', count);
   };
 }

@@ -1,23 +1,22 @@
 /**
- * TLS between peers: version 1.3, by a key that both sides derive from the cluster's secret. There are no certificates.
+ * TLS between peers: TLS 1.3 with a pre-shared key (PSK) derived from the cluster's secret. There are no certificates.
  *
- * Who dials tries TLS first. A listener of an earlier release takes that greeting for a malformed HTTP request, and says so:
- * then the dialler calls again without TLS. Nobody on the way can talk two nodes down to that which both speak TLS:
+ * The dialler tries TLS first. A listener of an older release rejects the ClientHello as a malformed HTTP request, and the
+ * dialler then tries again without TLS. A man in the middle cannot downgrade two nodes that both support TLS:
  *
- * T1. A listener that speaks TLS says so in the nonce of its challenge (handshake.ts H7). A dialler that reads this on a plain
- *     connection hangs up. Who changes the nonce on the way breaks the dialler's proof, which covers it.
- * T2. The proofs of a greeting over TLS cover that very connection (`channelOf`): nobody can pass them on to another one,
- *     plain or not.
- * T3. `required` takes and makes no plain connections; `off` is a node of an earlier release.
+ * - A listener that supports TLS marks the nonce of its challenge (handshake.ts). A dialler that sees the mark on a plain
+ *   connection hangs up. Changing the nonce in transit invalidates the dialler's proof, which covers it.
+ * - Channel binding: over TLS, the handshake's proofs cover that specific connection (`channelOf`), so they cannot be relayed
+ *   to another connection, plain or encrypted.
+ * - `required` neither accepts nor makes plain connections. `off` behaves like an older release.
  *
- * A greeting names its sender and the key by a salted hash, so that a listener with two secrets knows which one is meant, and
- * judges strangers before TLS has begun:
+ * The PSK identity names the sender, and identifies the key by a salted hash. A listener with two secrets can therefore pick
+ * the right one, and can reject unknown callers before the TLS handshake starts:
  *
  *   identity = "dlog <id> <salt> <hash by the secret> [<hash by the sender's other secret>]"
  *
- * T4. The keys come from the secret by HKDF (RFC 5869), each with its purpose in the label; the secret itself goes nowhere.
- * T5. No connection takes up an earlier one: tickets would outlive a change of the secret. Nothing is said before the handshake
- *     has ended (no early data).
+ * Keys are derived with HKDF (RFC 5869), each with its purpose in the label. The secret itself is never sent.
+ * Session resumption is off, because tickets would outlive a secret rotation. Early data is not used either.
  */
 import { constants, createHmac, hkdfSync, randomBytes } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
@@ -25,7 +24,7 @@ import { isNodeId, type NodeId } from '../actors/protocol/epoch.ts';
 
 export type PeerTls = 'off' | 'preferred' | 'required';
 
-/** Of the cluster, with the keys that are made of it. */
+/** A cluster secret and the keys derived from it. */
 export interface Secret {
   readonly text: string;
   readonly encrypting: Buffer;
@@ -35,7 +34,7 @@ export interface Secret {
 const derived = (secret: string, purpose: string): Buffer =>
   Buffer.from(hkdfSync('sha256', secret, '', `distributed-log peers: ${purpose}`, 32));
 
-/** Two, with a space between them, while a cluster changes from one to the other. */
+/** Parses the secret setting. During a secret rotation it holds two secrets, separated by a space. */
 export const secretsIn = (texts: string): readonly Secret[] =>
   texts
     .split(/\s+/)
@@ -53,15 +52,15 @@ export function identityOf(id: NodeId, secrets: readonly Secret[]): string {
 
 export interface Identified {
   readonly id: NodeId;
-  /** By which it wants to talk; undefined where that is not known here. */
+  /** The secret that the caller wants to use, or undefined if this node does not have it. */
   readonly secret: Secret | undefined;
-  /** It has another one that is known here, and will try that next. */
+  /** Whether the caller has a second secret that this node knows. It will try that one next. */
   readonly hasOther: boolean;
 }
 
 const identities = /dlog (\d{1,5}) ([0-9a-f]{16}) ([0-9a-f]{16})(?: ([0-9a-f]{16}))?/;
 
-/** Null where there is none: no node has said this. */
+/** Finds the PSK identity in `text`. Returns null if there is none, which means that the caller is not a node. */
 export function identified(text: string, secrets: readonly Secret[]): Identified | null {
   const [, idText, salt = '', first, second] = identities.exec(text) ?? [];
   const id = Number(idText);
@@ -71,14 +70,14 @@ export function identified(text: string, secrets: readonly Secret[]): Identified
   return { id, secret: named(first), hasOther: named(second) !== undefined };
 }
 
-/** Of the first record of a TLS connection; ours have less than 400. */
+/** The size limit for the first record of a TLS connection. Ours are under 400 bytes. */
 const greetingBytesMax = 2_048;
 const recordHeadBytes = 5;
 
-/** No request begins with this byte: 22, a handshake record. */
+/** TLS starts with byte 22 (a handshake record). No HTTP request does. */
 export const isTls = (bytes: Buffer): boolean => bytes[0] === 0x16;
 
-/** The first record of a TLS connection as text: an identity is in it as it is. Null while more of it has to come. */
+/** Returns the first TLS record (the ClientHello) as text, which contains the identity verbatim. Null while it is incomplete. */
 export function tlsGreetingIn(bytes: Buffer): string | 'too long' | null {
   if (bytes.length < recordHeadBytes) return null;
   const end = recordHeadBytes + bytes.readUInt16BE(3);
@@ -86,24 +85,24 @@ export function tlsGreetingIn(bytes: Buffer): string | 'too long' | null {
   return bytes.length < end ? null : bytes.toString('latin1', recordHeadBytes, end);
 }
 
-/** What a listener says instead of a TLS greeting: fatal, `unknown_psk_identity` (RFC 8446 §6). */
+/** The fatal `unknown_psk_identity` alert, which a listener sends instead of a ServerHello (RFC 8446 §6). */
 export const unknownKey = Buffer.from([0x15, 3, 3, 0, 2, 2, 115]);
 
-/** What a failed dial by TLS says of the other side. An alert is TLS; null: nothing was said. */
+/** What a failed TLS dial reveals about the listener. An alert means that it supports TLS. Null if the error is not from TLS. */
 export function tlsFailureOf(error: NodeJS.ErrnoException | undefined): 'other secret' | 'no TLS' | null {
   const { code = '', message = '' } = error ?? {};
   if (code !== 'EPROTO' && !code.startsWith('ERR_SSL')) return null;
   return /alert/i.test(`${code} ${message}`) ? 'other secret' : 'no TLS';
 }
 
-/** Both sides. One cipher and one curve: there is nothing to choose, and the greeting is short. */
+/** Options for both sides. One cipher and one curve leave nothing to negotiate and keep the ClientHello short. */
 export const tlsOptions: SecureContextOptions = {
   minVersion: 'TLSv1.3',
   maxVersion: 'TLSv1.3',
-  ciphers: 'TLS_AES_128_GCM_SHA256', // Keys without a certificate go with SHA-256.
+  ciphers: 'TLS_AES_128_GCM_SHA256', // External pre-shared keys use SHA-256.
   ecdhCurve: 'X25519',
-  ca: [], // No certificate is good; nor are those of the system read.
-  secureOptions: constants.SSL_OP_NO_TICKET, // T5
+  ca: [], // Trust no certificate, and do not load the system's.
+  secureOptions: constants.SSL_OP_NO_TICKET, // Tickets would outlive a secret rotation.
 };
 
 let context: ReturnType<typeof createSecureContext> | undefined;
@@ -115,16 +114,16 @@ export function dialByTls(id: NodeId, secrets: readonly Secret[]) {
   return {
     secureContext: context,
     servername: '',
-    rejectUnauthorized: true, // Whatever the environment says.
+    rejectUnauthorized: true, // Overrides NODE_TLS_REJECT_UNAUTHORIZED.
     pskCallback: () => ({ psk, identity: identityOf(id, secrets) }),
   };
 }
 
-/** T2: known to the two ends of this connection alone (RFC 8446 §7.5). */
+/** The channel binding: a value that only the two ends of this connection know (RFC 8446 §7.5). */
 export function channelOf(socket: TLSSocket): Buffer {
   try {
     return socket.exportKeyingMaterial(32, 'EXPORTER-distributed-log-peer-greeting', Buffer.alloc(0));
   } catch {
-    return randomBytes(32); // It has just ended, and no proof is to fit.
+    return randomBytes(32); // The connection has just closed, so no proof should match.
   }
 }

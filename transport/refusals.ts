@@ -1,22 +1,22 @@
 /**
- * Refusals: greetings that led nowhere, as the log of the side that was called and /health tell of them.
+ * Refusals: tracks failed handshakes, for the listener's log and for /health.
  *
- * F1. Of one address, and of one peer that somebody there says to be, one refusal is told in `againMs`; of all addresses
- *     `mostTold` in that time. Strangers cannot fill the log.
- * F2. What is told is made of ids, addresses and our own words, never of bytes that came: no proof gets into a log.
- * F3. Who calls has proved nothing: whom it says to be is a hint for people, and no more.
+ * - Reports are rate-limited, so unauthenticated callers cannot flood the log. Within `againMs`, each pair of address and
+ *   claimed id is reported once, and there are at most `mostTold` reports in total.
+ * - A report contains only ids, addresses and our own text, never received bytes, so no proof ends up in a log.
+ * - The caller is not authenticated: its claimed id is only a hint for operators.
  */
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import { wrongSecret } from './handshake.ts';
 
 export interface RefusedGreeting {
   readonly address: string;
-  /** Which peer it said to be; null when it gave no id, or none of a peer. */
+  /** The id that the caller claimed. Null if it gave none, or if the id is not a peer's. */
   readonly claimed: NodeId | null;
   readonly refusal: string;
 }
 
-/** A node that goes on trying dials every second or so. */
+/** How long a repeated refusal stays unreported. A node that keeps trying dials about once a second. */
 const againMs = 60_000;
 const recentMs = 15_000;
 const mostTold = 32;
@@ -24,9 +24,9 @@ const mostTold = 32;
 export class Refusals {
   readonly #now: () => number;
   readonly #tell: (refused: RefusedGreeting) => void;
-  /** When each was told, oldest first. */
+  /** When each refusal was reported, oldest first. */
   readonly #told = new Map<string, number>();
-  /** With which peers the secret did not fit, and when. At most as many as there are peers. */
+  /** When each peer last had the wrong secret. Bounded by the number of peers. */
   readonly #wrongSecret = new Map<NodeId, number>();
 
   constructor(now: () => number, tell: (refused: RefusedGreeting) => void) {
@@ -34,7 +34,7 @@ export class Refusals {
     this.#tell = tell;
   }
 
-  /** Somebody called, and was refused. */
+  /** Records a refused incoming connection. */
   called(refused: RefusedGreeting): void {
     const { address, claimed, refusal } = refused;
     if (claimed !== null) this.#note(claimed, refusal);
@@ -49,7 +49,7 @@ export class Refusals {
     this.#tell(refused);
   }
 
-  /** This side called, and it led nowhere; its log says so anyway. */
+  /** Records a failed outgoing dial. It is not reported from here, because the dialler logs it anyway. */
   dialled(peer: NodeId, reason: string): void {
     this.#note(peer, reason);
   }
@@ -57,7 +57,7 @@ export class Refusals {
     this.#wrongSecret.delete(peer);
   }
 
-  /** With whom the secret has not fitted lately. */
+  /** The peers whose secret recently did not match ours. */
   get wrongSecretWith(): readonly NodeId[] {
     const since = this.#now() - recentMs;
     return [...this.#wrongSecret].flatMap(([peer, at]) => (at >= since ? [peer] : [])).sort((a, b) => a - b);

@@ -1,11 +1,11 @@
 /**
- * WaitingRoom: the sockets that have not proved who they are.
+ * WaitingRoom: holds the sockets that have not authenticated yet.
  *
- * A stranger may open as many as it likes; here they are bounded, in number and in time, so that peers still get in:
+ * Anyone can open any number of connections. Limiting them in number and in time ensures that real peers still get in:
  *
- * W1. At most `capacity` sockets wait, at most `capacityPerAddress` of one address, none longer than `deadlineMs`.
- * W2. At a bound the oldest goes, of the address with the most sockets: a flood from one place displaces only itself, and
- *     a peer needs only the few milliseconds of its greeting.
+ * - At most `capacity` sockets wait, at most `capacityPerAddress` per address, and none for longer than `deadlineMs`.
+ * - At a limit, the oldest socket of the address with the most sockets is evicted. A flood from one address therefore evicts
+ *   only its own sockets, and a real peer needs just a few milliseconds for its handshake.
  */
 import type { Socket } from 'node:net';
 
@@ -21,7 +21,7 @@ export class WaitingRoom {
   readonly #waiting = new Map<string, Set<Socket>>();
   readonly #leave = new WeakMap<Socket, () => void>();
   #size = 0;
-  /** Sockets that were turned out: because of a bound, or of the deadline. */
+  /** How many sockets were evicted at a capacity limit (`displaced`) and at the deadline (`expired`). */
   displaced = 0;
   expired = 0;
 
@@ -57,7 +57,7 @@ export class WaitingRoom {
     socket.once('close', leave);
   }
 
-  /** The socket has proved who it is. */
+  /** Stops tracking a socket, normally because it has authenticated. */
   leave(socket: Socket): void {
     this.#leave.get(socket)?.();
   }
@@ -80,7 +80,7 @@ export class WaitingRoom {
   }
 
   #turnOut(socket: Socket): void {
-    this.leave(socket); // At once: its `close` event comes a turn later.
+    this.leave(socket); // Do it now: the `close` event comes a turn later.
     socket.destroy();
   }
 }

@@ -1,11 +1,11 @@
 /**
- * WebSocketLinks: the Links port over WebSockets, on a port of its own that only peers use.
+ * WebSocketLinks: implements the Links port with WebSockets, on a dedicated TCP port that only peers use.
  *
- *   listener: TCP, TLS -> upgrade of /peer -> challenge -> answer judged -> accept    (peerPort.ts, handshake.ts)
+ *   listener: TCP, TLS -> upgrade of /peer -> challenge -> verify the answer -> accept    (peerPort.ts, handshake.ts)
  *   dialler:  peerDial.ts
  *
- * L1. Nobody hears of a connection before both sides have proved that they know the cluster's secret.
- * L2. No error event of a socket reaches the process. An exception of a handler does: it is a bug of the node.
+ * - A connection is reported only after both sides have proved that they know the cluster's secret.
+ * - Socket errors never reach the process as uncaught exceptions. An exception in a handler does, because it is a bug.
  */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -37,32 +37,32 @@ export interface PeerAddress {
 
 export interface WebSocketLinksOptions {
   readonly self: NodeId;
-  /** Those that this node was told of. Read at each dial and greeting. */
+  /** The configured peers. The map is read again for each dial and handshake. */
   readonly peers: ReadonlyMap<NodeId, PeerAddress>;
   /** Where to listen; port 0 takes any free one. */
   readonly host: string;
   readonly port: number;
-  /** Shared by the cluster; never empty. Two with a space between them while it changes from one to the other, in any order. */
+  /** The cluster's shared secret; never empty. During a rotation, two secrets in any order, separated by a space. */
   readonly secret: string;
-  /** Whether connections are encrypted; `preferred`: with all that can do it. */
+  /** Whether connections are encrypted. `preferred` uses TLS with every peer that supports it. */
   readonly tls?: PeerTls | undefined;
   readonly greetingDeadlineMs?: number;
-  /** A batch has at most 8 MiB, and a message something around it. */
+  /** Must fit the largest batch (8 MiB) plus the peer message around it. */
   readonly maxFrameBytes?: number;
-  /** Sockets that have not greeted yet; and of these, how many of one address. */
+  /** The limits on sockets that have not finished the handshake: in total, and per address. */
   readonly maxPendingGreetings?: number;
   readonly maxPendingGreetingsPerAddress?: number;
-  /** Hears of those who called and were refused, now and then (refusals.ts F1). */
+  /** Called for refused incoming connections. Rate-limited (refusals.ts). */
   readonly onRefused?: (refused: RefusedGreeting) => void;
-  /** Authenticated connections with one peer; beyond it the oldest is closed. The node itself keeps one. */
+  /** The limit on authenticated connections per peer; above it, the oldest is closed. A node normally keeps one. */
   readonly maxConnectionsPerPeer?: number;
 }
 
 export interface LinkCounts {
-  /** Authenticated, and strangers that have not greeted yet. */
+  /** Authenticated connections, and sockets that have not finished the handshake (`waiting`). */
   readonly connections: number;
   readonly waiting: number;
-  /** Strangers turned out since the start: at a bound, and at the deadline. */
+  /** Unauthenticated sockets evicted since startup: at a capacity limit, and at the deadline (`expired`). */
   readonly displaced: number;
   readonly expired: number;
 }
@@ -89,7 +89,7 @@ export class WebSocketLinks implements Links {
   readonly #refusals: Refusals;
   readonly #connections = new Set<PeerConnection>();
   readonly #dials = new Set<PeerDial>();
-  /** Of this side's dials. */
+  /** The sockets that this node dialled. */
   readonly #sockets = new Set<Socket>();
   #accept: Accept | undefined;
   #stopped = false;
@@ -114,7 +114,7 @@ export class WebSocketLinks implements Links {
     });
   }
 
-  /** Binds the port; connections are taken once `listen` was called. Fails with what, why and what to do. */
+  /** Binds the port. Connections are accepted once `listen` has been called. An error says what failed and what to do. */
   async start(): Promise<PeerAddress> {
     return { host: this.#options.host, port: await this.#port.start() };
   }
@@ -134,7 +134,7 @@ export class WebSocketLinks implements Links {
     return { connections: this.#connections.size, waiting, displaced, expired };
   }
 
-  /** Peers whose secret has lately been another one, as it seems: who called has not proved who it is. */
+  /** Peers that recently seemed to have a different secret. This is only a hint, because the callers were not authenticated. */
   get wrongSecretWith(): readonly NodeId[] {
     return this.#refusals.wrongSecretWith;
   }
@@ -182,7 +182,7 @@ export class WebSocketLinks implements Links {
     this.#dials.add(dial);
   }
 
-  /** The listener's side of the greeting. The waiting room holds the deadline. */
+  /** Runs the listener's side of the handshake. The waiting room enforces the deadline. */
   #greet({ webSocket, socket, request, admit }: Call): void {
     const random = randomBytes(nonceBytes);
     const self: Self = {
@@ -242,8 +242,8 @@ export class WebSocketLinks implements Links {
   }
 
   /**
-   * A name may stand for several addresses, which are tried in turn. A greeting takes three round trips: who has not even
-   * connected after a quarter of its time would be too late. (node would give up after 250 ms, less than an ocean can take.)
+   * A host name may resolve to several addresses, which are tried in turn. A handshake takes three round trips, so an address
+   * that has not connected within a quarter of the deadline is too slow. Node's default of 250 ms is too short across an ocean.
    */
   #dialOptions() {
     return {
@@ -257,9 +257,9 @@ export class WebSocketLinks implements Links {
     return {
       perMessageDeflate: false,
       maxPayload: this.#options.maxFrameBytes,
-      maxFragments: 1, // Nodes send whole frames; each tiny fragment would cost a hundred times its bytes.
+      maxFragments: 1, // Nodes send whole frames. Tiny fragments would cost a hundred times their size.
       closeTimeout: closeTimeoutMs,
-      autoPong: false, // Nodes ask each other in frames of their own; a flood of pings is read and forgotten.
+      autoPong: false, // Nodes have their own ping frames. WebSocket pings are read and dropped, even in a flood.
       followRedirects: false,
       generateMask: noMask,
     };
@@ -269,8 +269,8 @@ export class WebSocketLinks implements Links {
 const ignore = (): void => {};
 
 /**
- * A mask of zeros, which ws need not apply: it saves each side a pass over the bytes, and the dialler a copy. Masking keeps
- * web pages from writing requests into caches on the way (RFC 6455 §10.3); peers are no browsers and have no proxies.
+ * An all-zero mask, which ws skips. That saves each side a pass over the bytes, and the dialler a copy. Masking stops web pages
+ * from poisoning proxy caches (RFC 6455 §10.3), but peers are not browsers and use no proxies.
  */
 const noMask = (mask: Buffer): void => void mask.fill(0);
 

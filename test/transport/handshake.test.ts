@@ -40,14 +40,14 @@ function answerOf(dialler: Self, listener: Self): { readonly answer: Buffer; rea
 const refusalOf = (verdict: { readonly ok: true } | { readonly ok: false; readonly refusal: string }): string =>
   verdict.ok ? 'accepted' : verdict.refusal;
 
-Handshake('lets two nodes of one secret recognise each other', () => {
+Handshake('lets two nodes with the same secret authenticate each other', () => {
   const { answer, greeting } = answerOf(aDialler(), aListener());
   const verdict = judgeAnswer(aListener(), isPeer, answer);
   assert.ok(verdict.ok && verdict.dialler === 2);
   assert.is(refusalOf(judgeWelcome(aDialler(), greeting, verdict.welcome)), 'accepted');
 });
 
-Handshake('tells the listener which process dials, unless that is of a release that does not say', () => {
+Handshake('identifies the dialling process to the listener, unless the dialler is an older release', () => {
   const name = { pid: 4711, life: '0123456789abcdef' };
   const processOf = (dialler: Self): unknown => {
     const verdict = judgeAnswer(aListener(), isPeer, answerOf(dialler, aListener()).answer);
@@ -69,12 +69,12 @@ Handshake('refuses a listener with another secret', () => {
   assert.is(refusalOf(judgeWelcome(aDialler(), greeting, encodeWelcome({ proof }))), 'wrong cluster secret');
 });
 
-Handshake('refuses an answer that was recorded in another greeting', () => {
+Handshake('refuses an answer replayed from another handshake', () => {
   const { answer } = answerOf(aDialler(), aListener({ nonce: nonce(7) }));
   assert.is(refusalOf(judgeAnswer(aListener(), isPeer, answer)), 'wrong cluster secret');
 });
 
-Handshake('refuses a welcome that was recorded in another greeting', () => {
+Handshake('refuses a welcome replayed from another handshake', () => {
   const old = answerOf(aDialler({ nonce: nonce(7) }), aListener());
   const verdict = judgeAnswer(aListener(), isPeer, old.answer);
   assert.ok(verdict.ok);
@@ -101,7 +101,7 @@ Handshake('agrees on the highest version that both sides speak (R39)', () => {
   assert.match(refusalOf(judgeAnswer(listener, isPeer, answered.answer, 2)), /version 1, this node speaks 2 here/);
 });
 
-Handshake('covers every field: a proof is good for one role, one pair of ids and one pair of nonces only', () => {
+Handshake('covers every field: a proof is valid for only one role, one pair of ids and one pair of nonces', () => {
   const greeting: Greeting = { version: 1, dialler: 2, listener: 1, diallerNonce: nonce(2), listenerNonce: nonce(1) };
   const proofs = [
     proofOf(secret, 'dialler', greeting),
@@ -118,7 +118,7 @@ Handshake('covers every field: a proof is good for one role, one pair of ids and
   assert.is(new Set(proofs.map((proof) => proof.toString('hex'))).size, proofs.length);
 });
 
-Handshake('does not take the proof of one node for another that knows the secret', () => {
+Handshake("does not accept one node's proof for another node's id", () => {
   const { answer } = answerOf(aDialler(), aListener());
   const decoded = decodeAnswer(answer);
   assert.ok(decoded !== 'malformed');
@@ -126,7 +126,7 @@ Handshake('does not take the proof of one node for another that knows the secret
   assert.is(refusalOf(judgeAnswer(aListener(), isPeer, forged)), 'wrong cluster secret');
 });
 
-Handshake('names an unknown id, a lower id, a wrong address and another version, in words', () => {
+Handshake('gives a readable reason for an unknown id, a lower id, a wrong address and a different version', () => {
   const answers = (id: number, listener: Self, version: number): string => {
     const challenge = encodeChallenge({ version, listener: listener.id, nonce: listener.nonce });
     const answered = answerChallenge(aDialler({ id }), listener.id, challenge);
@@ -152,12 +152,12 @@ Handshake('names an unknown id, a lower id, a wrong address and another version,
   );
 });
 
-Handshake('tells a stranger nothing about the members before it has proved the secret', () => {
+Handshake('reveals nothing about the members to a caller without the secret', () => {
   const { answer } = answerOf(aDialler({ id: 9, secret: 'guess' }), aListener());
   assert.is(refusalOf(judgeAnswer(aListener(), isPeer, answer)), 'wrong cluster secret');
 });
 
-Handshake('names to its own side the peer that somebody says to be, and nobody who is no peer', () => {
+Handshake("reports the id that a refused caller claimed, but only if it is a peer's", () => {
   const claimedBy = (id: number): unknown => {
     const verdict = judgeAnswer(aListener(), isPeer, answerOf(aDialler({ id, secret: 'guess' }), aListener()).answer);
     return verdict.ok || verdict.claimed;
@@ -171,7 +171,7 @@ Handshake('never sends the secret', () => {
   for (const sent of [challengeOf(aListener()), answer, welcome]) assert.not.ok(sent.includes(secret));
 });
 
-Handshake('calls malformed whatever is cut, too long, of another kind, or noise', () => {
+Handshake('treats truncated, oversized and wrong-kind frames as malformed, and never throws on noise', () => {
   const { answer, greeting } = answerOf(aDialler(), aListener());
   const good = [challengeOf(aListener()), answer, encodeWelcome({ proof: proofOf(secret, 'listener', greeting) })];
   const decoders = [decodeChallenge, decodeAnswer, decodeWelcome];

@@ -1,4 +1,4 @@
-/** What goes between two nodes is encrypted, whoever is on the way, and whichever release or secret the other side has. */
+/** Peer traffic is encrypted despite a man in the middle, and across different releases and secrets. */
 import { once } from 'node:events';
 import { createServer as createTlsServer } from 'node:tls';
 import { suite } from 'uvu';
@@ -14,7 +14,7 @@ const Tls = suite('TLS between peers');
 
 const it = (sentence: string, body: (town: Town) => Promise<void>): void => void Tls(sentence, inTown(body));
 
-/** Node 2 dials node 1; whether it is encrypted for both, or why not at all. */
+/** Node 2 dials node 1. Returns whether each side sees an encrypted connection, or the reason why the dial failed. */
 async function meet(one: Node, two: Node): Promise<string | readonly (boolean | undefined)[]> {
   const [here, there] = [one.connections.length, two.connections.length];
   two.closes.length = 0;
@@ -25,7 +25,7 @@ async function meet(one: Node, two: Node): Promise<string | readonly (boolean | 
   return [one, two].map(({ connections }) => connections.at(-1)?.encrypted);
 }
 
-/** The same with somebody between them. */
+/** Sets up two nodes with a proxy between them. */
 async function meetThrough(
   town: Town,
   prepare: (proxy: RecordingProxy) => void,
@@ -42,9 +42,9 @@ async function meetThrough(
   }
 }
 
-// ------------------------------------------------------------------------------------------------- who is on the way
+// ------------------------------------------------------------------------------------------------- man in the middle
 
-it('shows whoever records it no frame and no secret', async (town) => {
+it('reveals no frame and no secret to an eavesdropper', async (town) => {
   await meetThrough(
     town,
     () => {},
@@ -61,14 +61,14 @@ it('shows whoever records it no frame and no secret', async (town) => {
   );
 });
 
-/** As a node of an earlier release does. */
+/** Rejects TLS the way an older release does. */
 const refuseTls = (chunk: Buffer, dialler: { end(text: string): unknown }): Buffer | null => {
   if (chunk[0] !== 0x16) return chunk;
   dialler.end('HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n');
   return null;
 };
 
-it('is not given up because somebody on the way says that the other side cannot do it', async (town) => {
+it('cannot be downgraded by a man in the middle', async (town) => {
   await meetThrough(
     town,
     (proxy) => {
@@ -87,7 +87,7 @@ it('is not given up because somebody on the way says that the other side cannot 
   );
 });
 
-it('does not begin with a listener that speaks it and does not know the secret', async (town) => {
+it('refuses a TLS listener that does not know the secret', async (town) => {
   const impostor = createTlsServer({ ...tlsOptions, pskCallback: () => Buffer.alloc(32, 7) }).listen(0, host);
   impostor.on('tlsClientError', () => {});
   await once(impostor, 'listening');
@@ -102,7 +102,7 @@ it('does not begin with a listener that speaks it and does not know the secret',
 
 // --------------------------------------------------------------------------------------------------- other releases
 
-it('is left out with a node that has none, whoever dials, unless it is required', async (town) => {
+it('falls back to plain if either node lacks TLS, unless TLS is required', async (town) => {
   const how = async (listener: WebSocketLinksOptions['tls'], dialler: WebSocketLinksOptions['tls']) =>
     meet(await town.node(1, { tls: listener }), await town.node(2, { tls: dialler }));
   assert.equal(await how('off', 'preferred'), [false, false]);
@@ -112,9 +112,9 @@ it('is left out with a node that has none, whoever dials, unless it is required'
   assert.is(await how('required', 'off'), 'refused: node 1 takes connections by TLS alone (PEER_TLS=required)');
 });
 
-// ------------------------------------------------------------------------------------------------- a changing secret
+// --------------------------------------------------------------------------------------------------- secret rotation
 
-it('finds the secret that both have, of two on either side, and nobody hears of the other one', async (town) => {
+it('finds the shared secret when either side has two, and reports no refusal for the other one', async (town) => {
   const heard: RefusedGreeting[] = [];
   const onRefused = (refused: RefusedGreeting): void => void heard.push(refused);
   const [old, next] = ['the-old-secret', 'the-new-secret'];
@@ -138,9 +138,9 @@ it('finds the secret that both have, of two on either side, and nobody hears of 
   assert.equal(heard.at(-1), { address: host, claimed: 2, refusal: 'wrong cluster secret' });
 });
 
-// ------------------------------------------------------------------------------------------------------- strangers
+// ------------------------------------------------------------------------------------------ unauthenticated callers
 
-it('costs nothing with strangers: half a greeting waits, a long one and one without a known key are cut off', async (town) => {
+it('lets a partial ClientHello wait, and rejects an oversized one or one without a known key', async (town) => {
   const one = await town.node(1, { greetingDeadlineMs: 60_000 });
   const say = async (...bytes: readonly number[]) => {
     const socket = await town.socket(addressOf(town, 1));
@@ -161,7 +161,7 @@ it('costs nothing with strangers: half a greeting waits, a long one and one with
   assert.is(one.links.counts.waiting, 2, 'a peer that is in waits no more');
 });
 
-it('turns out a caller that repeats what it has recorded', async (town) => {
+it('disconnects a caller that replays a recording', async (town) => {
   const chunks: Buffer[] = [];
   await meetThrough(
     town,
@@ -181,7 +181,7 @@ it('turns out a caller that repeats what it has recorded', async (town) => {
 
 // -------------------------------------------------------------------------------------------------------- decisions
 
-Tls('names a secret by a salted hash, and says who calls', () => {
+Tls('identifies the caller, and its secret by a salted hash', () => {
   const [mine, other, foreign] = secretsIn('mine other foreign') as never as [never, never, never];
   const identity = identityOf(8003, [mine, other]);
   assert.not.equal(identity, identityOf(8003, [mine, other]));
@@ -199,14 +199,14 @@ Tls('names a secret by a salted hash, and says who calls', () => {
   assert.is(identified(identity.replace('8003', '8002'), [mine])?.secret, undefined, 'the hash covers the id');
 });
 
-Tls('reads a greeting when all of it is there', () => {
+Tls('reads a ClientHello only once it is complete', () => {
   const greeting = Buffer.concat([Buffer.from([0x16, 3, 1, 0, 5]), Buffer.from('hello'), Buffer.from('more')]);
   const read = Array.from(greeting, (_, length) => tlsGreetingIn(greeting.subarray(0, length)));
   assert.equal(read, [...Array<null>(10).fill(null), 'hello', 'hello', 'hello', 'hello'].slice(0, 14));
 });
 
 Tls(
-  'tells by the error of a dial whether the other side speaks TLS, in the words of several versions of OpenSSL',
+  'infers TLS support from the dial error, across several OpenSSL versions',
   () => {
     const failure = (code: string, message: string): unknown =>
       tlsFailureOf(Object.assign(new Error(message), { code }));

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import { wrongSecret } from '../../transport/handshake.ts';
 import { Refusals, type RefusedGreeting } from '../../transport/refusals.ts';
 
-const Refused = suite('refused greetings');
+const Refused = suite('refused handshakes');
 
 interface World {
   readonly refusals: Refusals;
@@ -28,7 +28,7 @@ const from = (address: string, claimed: number | null = 2, refusal = wrongSecret
   refusal,
 });
 
-Refused('are told once a minute of an address and who it says to be (F1)', () => {
+Refused('are reported once a minute per address and claimed id', () => {
   const world = aWorld();
   const { refusals, told } = world;
   for (let s = 0; s < 120; s++) {
@@ -42,7 +42,7 @@ Refused('are told once a minute of an address and who it says to be (F1)', () =>
   );
 });
 
-Refused('of many addresses are told 32 times a minute, and no more are remembered (F1)', () => {
+Refused('are reported at most 32 times a minute across all addresses', () => {
   const world = aWorld();
   const { refusals, told } = world;
   for (let i = 0; i < 10_000; i++) refusals.called(from(`10.0.${i >> 8}.${i & 255}`, null, 'malformed answer'));
@@ -52,7 +52,7 @@ Refused('of many addresses are told 32 times a minute, and no more are remembere
   assert.is(told.length, 33, 'a minute later somebody else is heard');
 });
 
-Refused('name those whose secret was wrong lately, from either side, until they greet well', () => {
+Refused('list the peers with a recent secret mismatch in either direction, until a handshake succeeds', () => {
   const world = aWorld();
   const { refusals } = world;
   refusals.called(from('10.0.0.3', 3));

@@ -6,7 +6,7 @@ import { WaitingRoom } from '../../transport/waitingRoom.ts';
 
 const Waiting = suite('waiting room');
 
-/** A socket that is connected to nothing and says that it comes from an address. */
+/** An unconnected socket with a fake remote address. */
 function from(address: string): Socket {
   const socket = new Socket();
   Object.defineProperty(socket, 'remoteAddress', { value: address });
@@ -28,21 +28,21 @@ function enter(room: WaitingRoom, ...addresses: readonly string[]): Socket[] {
 const turnedOut = (sockets: readonly Socket[]): number[] =>
   sockets.flatMap((socket, n) => (socket.destroyed ? [n] : []));
 
-Waiting('turns out the oldest of an address that has too many', () => {
+Waiting('evicts the oldest socket of an address that is over its limit', () => {
   const room = aRoom();
   const sockets = enter(room, 'a', 'b', 'a', 'a', 'a');
   assert.equal([turnedOut(sockets), room.size, room.displaced], [[0], 4, 1]);
   room.clear();
 });
 
-Waiting('turns out the oldest of the most crowded address when it is full, and nobody of another', () => {
+Waiting('evicts the oldest socket of the busiest address when it is full', () => {
   const room = aRoom();
   const sockets = enter(room, 'b', 'a', 'a', 'c', 'd', 'd');
   assert.equal([turnedOut(sockets), room.size], [[0, 1], 4]);
   room.clear();
 });
 
-Waiting('forgets who left: it does not count, and the deadline does not touch it', async () => {
+Waiting('neither counts nor expires a socket that has left', async () => {
   const room = aRoom({ deadlineMs: 20 });
   const [peer, silent] = enter(room, 'a', 'a') as [Socket, Socket];
   room.leave(peer);
@@ -52,7 +52,7 @@ Waiting('forgets who left: it does not count, and the deadline does not touch it
   assert.equal([peer.destroyed, room.size, room.expired], [false, 0, 1]);
 });
 
-Waiting('forgets who hung up', async () => {
+Waiting('forgets a socket that has closed', async () => {
   const room = aRoom();
   const [socket] = enter(room, 'a') as [Socket];
   socket.destroy();
@@ -60,7 +60,7 @@ Waiting('forgets who hung up', async () => {
   assert.is(room.size, 0);
 });
 
-Waiting('turns everybody out when it is cleared', () => {
+Waiting('evicts all sockets when it is cleared', () => {
   const room = aRoom();
   const sockets = enter(room, 'a', 'b', 'b');
   room.clear();

@@ -1,4 +1,4 @@
-/** Frames over the links between peers, and how connections end. */
+/** Frames on peer connections, and how connections close. */
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { suite } from 'uvu';
@@ -7,7 +7,7 @@ import type { Connection } from '../../actors/ports.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { addressOf, host, inTown, secret, type Town, until } from '../support/peerTown.ts';
 
-const Sockets = suite('web socket links: frames and endings');
+const Sockets = suite('web socket links: frames and closing');
 
 const it = (sentence: string, body: (town: Town) => Promise<void>): void => void Sockets(sentence, inTown(body));
 
@@ -30,7 +30,7 @@ it('ends the connection on a malformed frame', async (town) => {
   assert.is(one.closes[0]?.byThisSide, true);
 });
 
-it('takes no compressed frames, and offers none', async (town) => {
+it('neither accepts nor offers compression', async (town) => {
   const one = await town.node(1);
   const { port } = addressOf(town, 1);
   const socket = await town.socket({ host, port });
@@ -66,7 +66,7 @@ it('answers no pings, and is not held up by a flood of them', async (town) => {
   assert.equal([pongs, one.closes], [0, []]);
 });
 
-it('closes whoever speaks before the challenge, or instead of an answer to it', async (town) => {
+it('disconnects a caller that sends data before the challenge, or instead of an answer', async (town) => {
   const one = await town.node(1);
   const { port } = addressOf(town, 1);
   const upgrade =
@@ -103,7 +103,7 @@ it('keeps other peers while one with the right secret sends nonsense', async (to
   assert.is(one.links.counts.connections, 1);
 });
 
-it('ends the connection on a frame in fragments, however small', async (town) => {
+it('ends the connection on a fragmented frame, however small the fragments', async (town) => {
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
   await stranger.greet(2, 1);
@@ -151,9 +151,9 @@ it('sends the first frame of a turn at once, and those that follow it in one wri
   assert.is(writes, 4);
 });
 
-// ------------------------------------------------------------------------------------------------------- endings
+// ------------------------------------------------------------------------------------------------------- closing
 
-it('does not wait for a peer that takes nothing when it closes', async (town) => {
+it('does not wait on close for a peer that has stopped reading', async (town) => {
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
   await stranger.greet(2, 1);
@@ -165,7 +165,7 @@ it('does not wait for a peer that takes nothing when it closes', async (town) =>
   await new Promise((resolve) => setImmediate(resolve));
   assert.is(one.closes.length, 1, 'reported at once');
   await one.links.stop();
-  // The library's own patience is 30 s.
+  // The library's default close timeout is 30 s.
   assert.ok(performance.now() - started < 15_000, 'gone soon');
 });
 
@@ -191,7 +191,7 @@ it('survives a reset in the middle of a frame', async (town) => {
   assert.match(one.reason, /ECONNRESET|EPIPE|connection lost/);
 });
 
-it('survives resets of strangers at any moment', async (town) => {
+it('survives unauthenticated callers that reset at any moment', async (town) => {
   const one = await town.node(1);
   const headers = 'Host: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n';
   for (let n = 0; n < 60; n++) {
@@ -208,7 +208,7 @@ it('survives resets of strangers at any moment', async (town) => {
   await until(() => one.connections.length === 1, 'still serving');
 });
 
-it('lets an exception of a handler through: it is a bug of the node, not trouble of the network', async (town) => {
+it("does not catch a handler's exception, because it is a bug and not a network error", async (town) => {
   const { here, one } = await town.pair();
   const earlier = process.listeners('uncaughtException');
   process.removeAllListeners('uncaughtException');
@@ -224,7 +224,7 @@ it('lets an exception of a handler through: it is a bug of the node, not trouble
   assert.is(uncaught[0]?.message, 'InvariantViolation');
 });
 
-it('stops: tells its peers, drops who waits, frees the port, and dials no more', async (town) => {
+it('on stop, notifies its peers, drops waiting sockets, frees the port and stops dialling', async (town) => {
   const { one, two, here } = await town.pair({ greetingDeadlineMs: 60_000 });
   const waiting = await town.socket(addressOf(town, 1));
   const { port } = addressOf(town, 1);

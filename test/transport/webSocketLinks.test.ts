@@ -1,4 +1,4 @@
-/** How peers find and prove each other over WebSockets, and what becomes of strangers. */
+/** How peers connect and authenticate over WebSockets, and how unauthenticated callers are handled. */
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
@@ -22,9 +22,9 @@ const Sockets = suite('web socket links');
 
 const it = (sentence: string, body: (town: Town) => Promise<void>): void => void Sockets(sentence, inTown(body));
 
-// ------------------------------------------------------------------------------------------------------ greetings
+// ----------------------------------------------------------------------------------------------------- handshakes
 
-it('refuses a dialler with the wrong secret, and nobody hears of it', async (town) => {
+it('refuses a dialler with the wrong secret, and reports no connection', async (town) => {
   const one = await town.node(1);
   const two = await town.node(2, { secret: 'another' });
   two.dial(1);
@@ -33,7 +33,7 @@ it('refuses a dialler with the wrong secret, and nobody hears of it', async (tow
   assert.equal([one.connections, one.closes, two.connections], [[], [], []]);
 });
 
-it('tells both sides of a wrong secret, the one that was called now and then, and neither once it fits', async (town) => {
+it('reports a wrong secret on both sides, rate-limited at the listener, until the secrets match', async (town) => {
   const heard: RefusedGreeting[] = [];
   const one = await town.node(1, { onRefused: (refused) => heard.push(refused) });
   const two = await town.node(2, { secret: 'another' });
@@ -75,7 +75,7 @@ it("does not fall for its own proof reflected as the listener's", async (town) =
   assert.equal([two.reason, two.connections], ['wrong cluster secret', []]);
 });
 
-it('refuses a greeting that was recorded and is replayed', async (town) => {
+it('refuses a replayed handshake', async (town) => {
   const one = await town.node(1);
   const first = await town.stranger(addressOf(town, 1));
   const recorded = await first.greet(2, 1);
@@ -87,7 +87,7 @@ it('refuses a greeting that was recorded and is replayed', async (town) => {
   assert.equal([second.ended?.reason, one.connections.length], ['wrong cluster secret', 1]);
 });
 
-it('refuses its own id, another version and nonsense, each in words', async (town) => {
+it('refuses its own id, a different version and garbage, each with a readable reason', async (town) => {
   const two = await town.node(2);
   const refusal = async (answerTo: (challenge: Buffer) => Buffer): Promise<string | undefined> => {
     const stranger = await town.stranger(addressOf(town, 2));
@@ -117,7 +117,7 @@ it('says so when another node answers at the address of a peer', async (town) =>
   assert.is(three.reason, "node 1 answers at the address of node 2: check the peers' addresses");
 });
 
-it('explains a dial that fails: nobody there, no peer port, unknown peer, no address', async (town) => {
+it('explains a failed dial: connection refused, invalid address, unknown peer, node not accepting', async (town) => {
   const two = await town.node(2);
   const reason = async (address: PeerAddress | undefined): Promise<string> => {
     if (address) town.addresses.set(1, address);
@@ -136,7 +136,7 @@ it('explains a dial that fails: nobody there, no peer port, unknown peer, no add
   await deaf.stop();
 });
 
-it('gives each address of a peer the time that an ocean takes', async (town) => {
+it('gives each address of a peer enough time to connect across an ocean', async (town) => {
   const { connect: original } = tls;
   const asked: TcpNetConnectOpts[] = [];
   tls.connect = ((options: TcpNetConnectOpts) => {
@@ -157,16 +157,16 @@ it('gives each address of a peer the time that an ocean takes', async (town) => 
   await until(() => two.connections.length === 1, 'open');
 });
 
-it('refuses to be made without a secret', async () => {
+it('cannot be constructed without a secret', async () => {
   assert.throws(
     () => new WebSocketLinks({ self: 1, peers: new Map(), host, port: 0, secret: '' }),
     /cluster secret is empty/,
   );
 });
 
-// ------------------------------------------------------------------------------------------------------ strangers
+// ---------------------------------------------------------------------------------------- unauthenticated callers
 
-it('answers plain HTTP with 426 at /peer and 404 elsewhere, and takes upgrades at /peer only', async (town) => {
+it('answers plain HTTP with 426 at /peer and 404 elsewhere, and accepts upgrades only at /peer', async (town) => {
   await town.node(1);
   const { port } = addressOf(town, 1);
   const status = async (path: string, headers: Record<string, string> = {}): Promise<number | undefined> => {
@@ -181,7 +181,7 @@ it('answers plain HTTP with 426 at /peer and 404 elsewhere, and takes upgrades a
   assert.is(await status('/other', { ...upgrade, 'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==' }), 404);
 });
 
-it('turns out at the deadline whoever stays silent: before the upgrade and after it', async (town) => {
+it('disconnects silent callers at the deadline, before and after the upgrade', async (town) => {
   const one = await town.node(1, { greetingDeadlineMs: 1_000 });
   const started = performance.now();
   const plain = await town.socket(addressOf(town, 1));
@@ -195,16 +195,16 @@ it('turns out at the deadline whoever stays silent: before the upgrade and after
   assert.equal([one.links.counts.waiting, one.links.counts.expired], [0, 3]);
 });
 
-it('takes few bytes from somebody who has not greeted', async (town) => {
+it('accepts only a few bytes before the handshake', async (town) => {
   const one = await town.node(1, { greetingDeadlineMs: 60_000 });
   const stranger = await town.stranger(addressOf(town, 1));
-  stranger.socket.write(Buffer.from([0x82, 0xff, 0, 0, 0, 0, 0, 0x7f, 0, 0, 0, 0, 0, 0])); // The head of a frame of 8 MiB.
+  stranger.socket.write(Buffer.from([0x82, 0xff, 0, 0, 0, 0, 0, 0x7f, 0, 0, 0, 0, 0, 0])); // The header of an 8 MiB frame.
   stranger.socket.write(Buffer.alloc(2_000));
   await until(() => stranger.ended !== undefined, 'turned out');
   assert.equal(one.connections, []);
 });
 
-it('survives malformed frames instead of a greeting, on both sides', async (town) => {
+it('survives malformed frames in place of a handshake, on both sides', async (town) => {
   const malformed = Buffer.from([0x83, 0x80, 0, 0, 0, 0]); // Opcode 3 is reserved.
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
@@ -247,7 +247,7 @@ it('lets peers in while silent connections flood the port', async (town) => {
   for (const socket of flood) socket.destroy();
 });
 
-it('bounds the connections of one peer: the oldest goes', async (town) => {
+it('limits the connections per peer by closing the oldest', async (town) => {
   const one = await town.node(1, { maxConnectionsPerPeer: 2 });
   const two = await town.node(2);
   for (let n = 1; n <= 3; n++) {
