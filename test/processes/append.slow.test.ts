@@ -1,16 +1,16 @@
-/** An append stream into three real nodes, while its own is told to stop. */
+/** An append stream to a real three-node cluster, while the node that it is connected to shuts down. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { logOf, numbers, same, sendSlowly } from '../support/numbered.ts';
 import { untilTrue, withRunningCluster } from '../support/realCluster.ts';
 import { StreamClient } from '../support/streamClient.ts';
 
-const Append = suite('append streams at the end');
+const Append = suite('append streams on shutdown');
 
-Append('say that their node stops, after the answers', async () => {
+Append('send the pending answers, then report that the node is stopping', async () => {
   await withRunningCluster({}, async (cluster) => {
     const client = new StreamClient(cluster.node(1).port, '?session=s');
-    const messages = numbers(100_000); // More than are sent until the node stops, however long the first answers take.
+    const messages = numbers(100_000); // Enough to last until the node stops, however slow the first answers are.
     void sendSlowly(client, messages, 1);
     await untilTrue('a thousand answers', () => client.answered >= 1000);
     const { code } = await cluster.kill(1, 'SIGTERM');

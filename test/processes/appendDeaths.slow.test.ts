@@ -1,4 +1,4 @@
-/** Append streams into three real nodes, while leaders die and connections break. */
+/** Append streams to a real three-node cluster, while leaders crash and connections break. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -10,7 +10,7 @@ import { StreamClient } from '../support/streamClient.ts';
 
 const Append = suite('append streams');
 
-Append('go on through the death of a leader and at another node, with every message once and in order', async () => {
+Append('survive a leader crash and resume at another node, with every message once and in order', async () => {
   await withRunningCluster({}, async (cluster) => {
     const messages = numbers(6000);
     const first = new StreamClient(cluster.node(1).port, '?session=s&timeout=20000');
@@ -18,12 +18,12 @@ Append('go on through the death of a leader and at another node, with every mess
     await untilTrue('a thousand answers', () => first.answered >= 1000);
     await cluster.kill(3);
     const atKill = first.answered;
-    // What is sent only now, another leader has to answer.
+    // Messages sent from here on must be committed by the next leader.
     await sending;
     await sendSlowly(first, messages, 3001, 5000);
     await untilTrue('answers of the next leader', () => first.answered === 5000 || first.isClosed);
     assert.ok(!first.isClosed, `the stream outlives the leader: ${JSON.stringify(first.lines.at(-1))}`);
-    // Now the connection breaks, with frames under way.
+    // Break the connection with frames in flight.
     first.send(...messages.slice(5000, 5500)).socket.terminate();
     await first.closed;
     const { answered } = first;
@@ -37,7 +37,7 @@ Append('go on through the death of a leader and at another node, with every mess
     assert.is(lines.at(-1)?.n, messages.length);
     await cluster.ready();
     same(await logOf(cluster), messages);
-    // Every answer named the place where its messages are.
+    // Every answer gave the correct ids for its messages.
     for (const client of [first, second]) {
       let n = client === first ? 1 : answered + 1;
       for (const line of client.lines) {
@@ -50,7 +50,7 @@ Append('go on through the death of a leader and at another node, with every mess
   });
 });
 
-Append('go on when their own node dies: the example of the README', async () => {
+Append("resume when their own node crashes, as in the README's example", async () => {
   await withRunningCluster({}, async (cluster) => {
     const messages = numbers(20_000).map((text) => `${text} ${'x'.repeat(500)}`);
     const script = fileURLToPath(new URL('../../../docs/append.mjs', import.meta.url));
@@ -62,7 +62,7 @@ Append('go on when their own node dies: the example of the README', async () => 
     const ended = once(child, 'close');
     child.stdin.end(messages.join('\n'));
     await untilTrue('some of it', async () => Number((await cluster.node(1).metrics()).messages_received) > 0);
-    child.kill('SIGSTOP'); // So that it is not done before.
+    child.kill('SIGSTOP'); // Keeps it from finishing before the kill.
     await cluster.kill(3);
     child.kill('SIGCONT');
     assert.equal((await ended)[0], 0, said);

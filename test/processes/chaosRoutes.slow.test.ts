@@ -1,4 +1,4 @@
-/** Faults that a page orders, of the nodes of a real `npm start -- --chaos`: done, told, healed, and survived. */
+/** Faults requested from the dashboard of a real `npm start -- --chaos` cluster are injected, reported, healed and survived. */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,9 +10,9 @@ import { aCluster, type Told } from '../support/clusterScript.ts';
 import { LiveClient } from '../support/liveClient.ts';
 import { call, freePort, type HttpAnswer, NodeProcess, patient, untilTrue } from '../support/realCluster.ts';
 
-const Routes = suite('chaos by its routes');
+const Routes = suite('chaos routes');
 
-Object.assign(process.env, patient); // For all nodes that are started here.
+Object.assign(process.env, patient); // Applies to all nodes started in this file.
 
 interface Town {
   readonly cluster: Told;
@@ -27,20 +27,20 @@ async function aTown(): Promise<Town> {
   return { cluster, ids: [port, port + 1, port + 2], logDir: String(env.LOG_DIR) };
 }
 let shared: Promise<Town> | undefined;
-/** The one of the tests that leave it as it was; the last of them ends it. */
+/** A cluster shared by the tests that leave it unchanged. The last of them stops it. */
 function theTown(): Promise<Town> {
   shared ??= aTown();
   return shared;
 }
 const started = new Set<Told>();
 Routes.after(() => {
-  for (const { child } of started) child.kill('SIGKILL'); // Of a test that failed; its nodes end with it.
+  for (const { child } of started) child.kill('SIGKILL'); // Left over from a failed test. Its nodes exit with it.
 });
 async function end({ cluster }: Town): Promise<void> {
   cluster.child.kill('SIGTERM');
   assert.is(await cluster.ends(), 0);
 }
-/** As the page at this node does it. */
+/** Sends a request the way the dashboard of this node does. */
 const order = (at: number, path: string, body: object = {}): Promise<HttpAnswer> =>
   call(at, path, {
     method: 'POST',
@@ -55,7 +55,7 @@ const allHealthy = (ids: readonly number[]): Promise<void> =>
 const write = async (at: number, message: string): Promise<void> =>
   assert.is((await call(at, '/?timeout=25000', { body: JSON.stringify({ message }) })).status, 200, message);
 
-/** What each node has in the end must be the same, and all that was written. */
+/** Asserts that all nodes end up with the same log, and that it holds exactly what was written. */
 async function agree(ids: readonly number[], written: readonly string[]): Promise<void> {
   await allHealthy(ids);
   const logs = await Promise.all(
@@ -66,7 +66,7 @@ async function agree(ids: readonly number[], written: readonly string[]): Promis
   assert.equal(contents, written);
 }
 
-Routes('wakes a paused node also when nobody is left to do it: it finds that out, and ends', async () => {
+Routes('resume a paused node even after its supervisor was killed, so that it notices and exits', async () => {
   const { cluster, ids } = await aTown();
   const [a, b] = ids as [number, number];
   const pid = Number(new RegExp(`^ +${b} .* pid (\\d+) `, 'm').exec(cluster.text())?.[1]);
@@ -87,7 +87,7 @@ Routes('wakes a paused node also when nobody is left to do it: it finds that out
   await untilTrue('its end', () => !runs());
 });
 
-Routes('kills another node, revives it, pauses it, cuts it off and heals; the logs agree', async () => {
+Routes('kill, revive, pause, partition and heal another node, and the logs agree', async () => {
   const { cluster, ids, logDir } = await theTown();
   const [a, b, c] = ids as [number, number, number];
   const page = (await new LiveClient(a).opened()).want({ everyMs: 200 });
@@ -96,13 +96,13 @@ Routes('kills another node, revives it, pauses it, cuts it off and heals; the lo
   const heard = (): (readonly ActiveFault[])[] => page.ticks.flatMap(({ chaos }) => (chaos ? [chaos] : []));
   const isIn = (faults: readonly ActiveFault[] | undefined, id: string): boolean =>
     faults?.some((fault) => fault.id === id) === true;
-  /** What is over soon may be over when somebody looks: so all that was heard counts, and one thing is done to a node once. */
+  /** A short fault may be over before we check, so search all ticks. That works because each fault hits a node only once. */
   const hears = (what: string, id: string): Promise<void> =>
     untilTrue(what, () => heard().some((faults) => isIn(faults, id)));
   const hearsEnd = (what: string, id: string): Promise<void> => untilTrue(what, () => !isIn(heard().at(-1), id));
   await write(a, '1');
 
-  // The leader, by the page of another node.
+  // Kill the leader from another node's dashboard.
   await untilTrue(`${c} leads`, async () => (await call(a, '/leader')).json === (c as unknown));
   const killed = await order(a, '/kill', { node: c, ms: 60_000 });
   assert.is(killed.status, 200);
@@ -116,7 +116,7 @@ Routes('kills another node, revives it, pauses it, cuts it off and heals; the lo
   await allHealthy(ids);
   assert.is((await order(b, '/chaos/revive', { node: c })).json.detail, `${c} runs`);
 
-  // One that is paused answers nobody, and goes on by itself.
+  // A paused node does not respond, and resumes by itself.
   const pausedAt = performance.now();
   await order(a, '/chaos/pause', { node: c, ms: 2500 });
   const answers = await healthy(c);
@@ -126,7 +126,7 @@ Routes('kills another node, revives it, pauses it, cuts it off and heals; the lo
   await hearsEnd('that it goes on', `pause:${c}`);
   await allHealthy(ids);
 
-  // Without its links to both others a node sees no majority.
+  // With both links cut, a node cannot reach a majority.
   for (const peer of [a, b]) assert.is((await order(a, '/chaos/cut', { node: c, peer, ms: 60_000 })).status, 200);
   await untilTrue(`${c} has no leader`, async () => (await call(c, '/health')).status === 503);
   await write(b, '4');
@@ -135,7 +135,7 @@ Routes('kills another node, revives it, pauses it, cuts it off and heals; the lo
   await allHealthy(ids);
   await write(c, '5');
 
-  // One way, and it heals by itself.
+  // A one-way cut, which heals by itself.
   await order(a, '/chaos/cut', { node: a, peer: c, ms: 1500, oneWay: true });
   await hears('that it is cut', `cut:${a}->${c}`);
   await write(b, '6');
@@ -149,7 +149,7 @@ Routes('kills another node, revives it, pauses it, cuts it off and heals; the lo
   page.hangUp();
 });
 
-Routes('the actors of a node can be watched while it works', async () => {
+Routes('let an inspector watch the actors of a running node', async () => {
   const { ids } = await theTown();
   const [a] = ids as [number];
   const said: { type: string; name?: string; definition?: string; sessionId: string }[] = [];
@@ -169,7 +169,7 @@ Routes('the actors of a node can be watched while it works', async () => {
   socket.terminate();
 });
 
-Routes('a node that was killed comes back after its time, and a paused one hears of the stop', async () => {
+Routes('restart a killed node after the given time, and let a paused node shut down cleanly', async () => {
   const town = await theTown();
   const { cluster, ids } = town;
   const [a, b, c] = ids as [number, number, number];
@@ -178,11 +178,11 @@ Routes('a node that was killed comes back after its time, and a paused one hears
   await cluster.says(new RegExp(`${b} is started again`));
   await allHealthy(ids);
   await order(a, '/chaos/pause', { node: c, ms: 60_000 });
-  await end(town); // With 0: nobody had to be ended because it did not hear the order to stop.
+  await end(town); // Exit code 0: no node had to be killed for ignoring the stop signal.
   assert.not.match(cluster.text(), /did not stop/);
 });
 
-Routes('a plain start shows what the actors of all nodes do, no contents, no chaos and no inspector', async () => {
+Routes('are off by default, as is the inspector; the dashboard shows all actors but no message contents', async () => {
   const { cluster, port } = await aCluster();
   await cluster.says(/ready in/);
   assert.not.match(cluster.text(), /chaos/);
@@ -208,7 +208,7 @@ Routes('a plain start shows what the actors of all nodes do, no contents, no cha
   assert.is(await cluster.ends(), 0);
 });
 
-Routes('a node that was started alone can do it to itself only', async () => {
+Routes('let a node without a supervisor inject faults only into itself', async () => {
   const [port, peerPort] = [await freePort(), await freePort()];
   const folder = mkdtempSync(join(tmpdir(), 'alone-'));
   const node = new NodeProcess({
@@ -236,7 +236,7 @@ Routes('a node that was started alone can do it to itself only', async () => {
   assert.equal(activeIn(await order(port, '/chaos/heal', { id: 'cut:1-2' })), []);
   const begun = performance.now();
   await order(port, '/chaos/pause', { node: 1, ms: 1000 });
-  // It begins a moment after the answer. From then on nobody is answered, so one call of these takes most of the pause.
+  // The pause starts just after the response. Nothing is answered during it, so one of these calls spans most of it.
   let longestMs = 0;
   while (longestMs < 500 && performance.now() - begun < 20_000) {
     const askedAt = performance.now();

@@ -1,4 +1,4 @@
-/** What a node says on stdout where Google Cloud Logging reads it. */
+/** The log lines that a node writes to stdout for Google Cloud Logging. */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ const linesIn = (text: string): Line[] =>
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line) as Line);
 
-Cloud('have severity, message and time, each, from the first to the last; and no secret, at any level', async () => {
+Cloud('all have severity, message and time, and contain no secret at any level', async () => {
   const port = await freePort();
   const folder = mkdtempSync(join(tmpdir(), 'cloud-log-'));
   const node = run(serveScript, [], {
@@ -53,7 +53,7 @@ Cloud('have severity, message and time, each, from the first to the last; and no
   for (const secret of Object.values(secrets)) assert.not.ok((node.text() + kept).includes(secret));
 });
 
-Cloud('tell of a bad configuration in the same way', async () => {
+Cloud('report a bad configuration in the same format', async () => {
   const node = run(serveScript, [], { ...secrets, NODE_ID: 'x', LOG_FORMAT: 'gcp' });
   assert.is(await node.ends(), 2);
   const [line] = linesIn(node.text());

@@ -14,7 +14,7 @@ const Cluster = suite('cluster process');
 
 const serveScript = fileURLToPath(new URL('../../scripts/node/main.js', import.meta.url));
 
-Cluster('starts, says who leads, and stops on Ctrl-C with exit code 0', async () => {
+Cluster('starts, reports readiness, and stops on Ctrl-C with exit code 0', async () => {
   const { cluster, port, args, env } = await aCluster();
   await cluster.says(/ready in \d+\.\d+ s/);
   const { status } = await fetch(`http://127.0.0.1:${port + 2}/health`);
@@ -25,7 +25,7 @@ Cluster('starts, says who leads, and stops on Ctrl-C with exit code 0', async ()
   assert.match(second.text(), `port ${port} (clients of node ${port}) is taken: a node ${port} runs there already`);
 
   cluster.child.kill('SIGINT');
-  cluster.child.kill('SIGINT'); // npm passes it on a second time.
+  cluster.child.kill('SIGINT'); // npm forwards the signal, so it arrives twice.
   assert.is(await cluster.ends(), 0);
   assert.match(cluster.text(), /stopped in \d+\.\d+ s/);
   const lines = readFileSync(join(env.LOG_DIR ?? '', `node_${port}.log`), 'utf8')
@@ -36,7 +36,7 @@ Cluster('starts, says who leads, and stops on Ctrl-C with exit code 0', async ()
   assert.is(last.node_id, port);
 });
 
-Cluster('tells of a node that ended, and its command brings it back', async () => {
+Cluster('reports a node that exited, and prints a command that restarts it', async () => {
   const { cluster, port, env } = await aCluster('--chaos');
   await cluster.says(/ready in/);
   const victim = port + 1;
@@ -55,16 +55,16 @@ Cluster('tells of a node that ended, and its command brings it back', async () =
   assert.is(await cluster.ends(), 0);
 });
 
-Cluster('tells what a node that was started alone waits for, and which commands help', async () => {
+Cluster('explains what a node started alone is waiting for, and which commands help', async () => {
   const port = await freePort();
   const folder = mkdtempSync(join(tmpdir(), 'cluster-'));
   const args = ['--port', `${port}`, '--data', join(folder, 'data')];
   const env = { LOG_DIR: join(folder, 'logs') };
-  // They were to be started once, and have never met.
+  // The data directories exist, but the nodes have never met.
   prepareFolder(planOf({ ...defaultOptions, firstPort: port, dataDir: join(folder, 'data') }, ''), defaultOptions);
   const alone = run(script, [...args, '--only', `${port + 1}`], env);
   await alone.says(new RegExp(`${port + 1} waits for the others: .* and ${port}, ${port + 2} do not run`));
-  // While it still reads its log it cannot say that it belongs to no cluster.
+  // While the node is still loading its log, it does not know yet that it belongs to no cluster.
   const health = await until('a hint', async () => {
     const { json } = await call(port + 1, '/health');
     return json.hint === undefined ? undefined : json;
@@ -82,7 +82,7 @@ Cluster('tells what a node that was started alone waits for, and which commands 
   }
 });
 
-Cluster('tells all faults of a node that is configured by hand', async () => {
+Cluster('reports all configuration errors of a manually configured node', async () => {
   const node = run(serveScript, [], { NODE_ID: '8001', PORT: 'x', PEERS: '8001@10.0.0.1:9001', SUSPECT_MS: '20' });
   assert.is(await node.ends(), 2);
   assert.match(node.text(), /PORT: x; accepted: integer 1\.\.65535/);

@@ -4,16 +4,16 @@ import * as assert from 'uvu/assert';
 import { aCluster } from '../support/clusterScript.ts';
 import { untilTrue } from '../support/waiting.ts';
 
-const Cluster = suite('cluster process, as it ends');
+const Cluster = suite('cluster process shutdown');
 
-Cluster('stops its nodes in peace also while they begin', async () => {
+Cluster('stops its nodes gracefully even while they are starting', async () => {
   const { cluster, port } = await aCluster();
   await cluster.says(new RegExp(`  ${port + 2}  http`));
   cluster.child.kill('SIGTERM');
   assert.is(await cluster.ends(), 0, cluster.text());
 });
 
-/** Also where nobody has asked for its exit code yet. */
+/** A zombie process counts as ended too. */
 const hasEnded = (pid: string): boolean =>
   /^(?:Z|$)/.test(spawnSync('ps', ['-o', 'stat=', '-p', pid], { encoding: 'utf8' }).stdout.trim());
 
@@ -24,7 +24,7 @@ Cluster('takes its nodes along when it is killed', async () => {
   await cluster.ends();
   const pids = [...cluster.text().matchAll(/ pid (\d+) /g)].map(([, pid = '']) => pid);
   assert.is(pids.length, 3);
-  // Their ports close some time before they end.
+  // A node's ports close some time before its process exits.
   for (const pid of pids) await untilTrue(`process ${pid} to end`, () => hasEnded(pid));
 });
 

@@ -1,4 +1,4 @@
-/** All nodes end at once, and what must be on two disks before a client hears of it. */
+/** All nodes crash at once. A message must be on two disks before the client gets its acknowledgement. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -28,7 +28,7 @@ Crash('under load keeps every acknowledged message, once', async () => {
 
 // ------------------------------------------------------------------------------------------------ what strace sees
 
-/** One system call that has come back. Times are seconds since 1970, of the system's clock. */
+/** A completed system call. Times are Unix seconds from the system clock. */
 interface SystemCall {
   readonly name: string;
   readonly text: string;
@@ -37,7 +37,7 @@ interface SystemCall {
   readonly result: number;
 }
 
-/** Lines of `strace -f -ttt -T -y`, with what was unfinished put together again. */
+/** Parses the output of `strace -f -ttt -T -y`, joining unfinished calls with their resumed halves. */
 function systemCallsIn(trace: string): SystemCall[] {
   const calls: SystemCall[] = [];
   const unfinished = new Map<string, { text: string; beganAt: number }>();
@@ -61,7 +61,7 @@ function systemCallsIn(trace: string): SystemCall[] {
 
 const pathOf = (text: string): string => /\((?:AT_FDCWD[^,]*, )?\d*<([^>]+)>/.exec(text)?.[1] ?? '';
 
-/** When a text was durable in the log of this node: a write that syncs (O_DSYNC) has come back. */
+/** When a text became durable in this node's log, which is when its synchronous (O_DSYNC) write returned. */
 function durableAt(calls: readonly SystemCall[], text: string): number | undefined {
   const write = calls.find(
     (each) =>
@@ -82,7 +82,7 @@ Traced('comes only after two nodes have finished writing the message through to 
   const calls = 'trace=openat,pwritev,pwrite64,fdatasync';
   await withRunningCluster(
     {
-      // -D: the tracer is a process beside the node, so that signals reach the node itself.
+      // -D runs the tracer beside the node rather than as its parent, so signals reach the node itself.
       under: (id, folder) =>
         ['strace', '-D', '-f', '-ttt', '-T', '-y', '-s', '65536', '-e', calls].concat('-o', traceOf(id, folder)),
       env: { SUSPECT_MS: '2000', HEARTBEAT_MS: '100' },
@@ -99,7 +99,7 @@ Traced('comes only after two nodes have finished writing the message through to 
       await Promise.all(cluster.nodes.map((node) => node.kill('SIGTERM')));
       const traces: SystemCall[][] = [];
       for (const node of cluster.nodes) {
-        // The tracer writes its last lines after the node is gone.
+        // The tracer writes its last lines after the node has exited.
         const last = new RegExp(`^${node.process?.pid} .*\\+\\+\\+ exited with`, 'm');
         const trace = await until(`the end of the trace of ${node.id}`, () => {
           const text = readFileSync(traceOf(node.id, cluster.folder), 'utf8');
@@ -109,7 +109,7 @@ Traced('comes only after two nodes have finished writing the message through to 
       }
       let waitedMs = 0;
       for (const { text, beganAt, at } of answered) {
-        // The clock of the trace has microseconds, that of this process milliseconds.
+        // The trace has microsecond resolution, but this process's clock has only milliseconds.
         const durable = traces.map((trace) => durableAt(trace, text) ?? Number.POSITIVE_INFINITY).sort((a, b) => a - b);
         const [first = 0, second = 0] = durable;
         assert.ok(second <= at + 0.001, `${text} was durable at ${durable.join(', ')} and answered at ${at}`);

@@ -1,4 +1,4 @@
-/** `npm run demo` as its users have it: a real cluster, a real browser, and a film where ffmpeg is there. */
+/** `npm run demo` as users run it: a real cluster, a real browser, and a video if ffmpeg is installed. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,7 +21,7 @@ const films =
 const script = fileURLToPath(new URL('../../scripts/demo/main.js', import.meta.url));
 const withinMs = 180_000;
 
-/** Whatever it leaves behind would be in `folder`. */
+/** Runs the demo with `folder` as its temporary directory, so that leftovers can be found. */
 async function played(args: readonly string[], body: (told: Told, folder: string) => Promise<void>): Promise<void> {
   builtPage();
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
@@ -60,7 +60,7 @@ test('ended by Ctrl-C in the middle, ends all that it started', () =>
     assert.equal(ours(folder), []);
   }));
 
-films('makes a film and a loop of it', async () => {
+films('records a video and an animated loop', async () => {
   const out = mkdtempSync(join(tmpdir(), 'dlog-test-'));
   try {
     await played(['--speed', '20', '--lang', 'en', '--out', out], async ({ ends, text }) => {

@@ -1,4 +1,4 @@
-/** A node whose clients come by HTTPS with tokens of their own, and somebody who records all that goes over the line. */
+/** Clients use HTTPS and individual tokens, while a proxy records all traffic. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
@@ -13,7 +13,7 @@ import { call, NodeProcess, RealCluster, type RealNode, until, withCluster } fro
 
 const healthScript = fileURLToPath(new URL('../../scripts/health.js', import.meta.url));
 
-/** Passes on all that comes, and keeps it. */
+/** A TCP proxy that records everything it forwards. */
 async function recorderBefore(
   port: number,
 ): Promise<{ readonly server: Server; readonly port: number; heard(): string }> {
@@ -33,14 +33,14 @@ async function recorderBefore(
   return { server, port: (server.address() as AddressInfo).port, heard: () => Buffer.concat(heard).toString('latin1') };
 }
 
-const Door = suite('a node behind a recorder');
+const Door = suite('a node behind a recording proxy');
 
 const message = 'a-message-that-nobody-else-reads';
 const { token, line } = makeToken('anna', ['read', 'write']);
 const watcher = makeToken('prometheus', ['metrics']);
 const certificate = aCertificate();
 
-Door('shows neither messages nor tokens by HTTPS, and lets each do what it may', async () => {
+Door("exposes neither messages nor tokens over HTTPS, and enforces each token's rights", async () => {
   const cluster = await RealCluster.plan({ nodes: 1 });
   const node = cluster.node(1);
   const pathOf = (name: string): string => join(cluster.folder, name);
@@ -84,7 +84,7 @@ Door('shows neither messages nor tokens by HTTPS, and lets each do what it may',
   }
 });
 
-Door('would be seen by plain HTTP, and a node that strangers reach warns of that', () =>
+Door('exposes both over plain HTTP, and warns about it if it is publicly reachable', () =>
   withCluster({ nodes: 1, env: { API_TOKEN: token, HOST: '0.0.0.0' } }, async (cluster) => {
     cluster.start();
     await cluster.ready();
@@ -96,7 +96,7 @@ Door('would be seen by plain HTTP, and a node that strangers reach warns of that
   }),
 );
 
-Door('does not start with a broken line or pair, and says where', async () => {
+Door('refuses to start with a bad token line or key pair, and says where the error is', async () => {
   const cluster = await RealCluster.plan({ nodes: 1 });
   const said = async ({ env }: RealNode, more: NodeJS.ProcessEnv): Promise<string> => {
     const node = new NodeProcess({ ...env, ...more });

@@ -12,10 +12,10 @@ const Experiments = suite('experiments');
 
 const script = fileURLToPath(new URL('../../scripts/experiment/main.js', import.meta.url));
 const folder = (): string => mkdtempSync(join(tmpdir(), 'experiment-'));
-/** As little as shows each promise, also where a node waits for a busy machine for a second or two. */
+/** The smallest runs that still show each guarantee, even if a busy machine stalls a node for a second or two. */
 const small = '--messages 30 --rounds 2 --samples 3 --every 200 --apart 5000 --down 200 --conversations 8'.split(' ');
 
-Experiments('all run on a cluster that they start, and what is promised holds', async () => {
+Experiments('all run on their own cluster, and their guarantees hold', async () => {
   const out = folder();
   const told = run(script, ['all', '--port', `${await freePort()}`, '--out', out, ...small], {});
   const code = await told.ends(300_000);
@@ -39,7 +39,7 @@ Experiments('all run on a cluster that they start, and what is promised holds', 
   assert.is(readdirSync(out).filter((name) => name.endsWith('.png')).length, 8);
 });
 
-Experiments('leave a cluster that ran before as they found it, also when they are interrupted', async () => {
+Experiments('leave an existing cluster as they found it, even when interrupted', async () => {
   const { cluster, port } = await aCluster('--chaos');
   await cluster.says(/ready in/);
   const urls = [0, 1, 2].map((offset) => `http://127.0.0.1:${port + offset}`);

@@ -1,12 +1,12 @@
-/** The leader dies: what clients of the other nodes see of it, and those that try again with their keys. */
+/** A leader crash, as seen by clients of the other nodes and by clients that retry with idempotency keys. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startLoad } from '../support/loadClient.ts';
 import { tell, withRunningCluster } from '../support/realCluster.ts';
 
-const Failover = suite('kill -9 of the leader, more');
+const Failover = suite('kill -9 of the leader, further cases');
 
-Failover('is hardly seen by clients of the other nodes: their writes are found in the log, or sent again', async () => {
+Failover('is barely noticed by clients of other nodes: their writes are found in the log or resent', async () => {
   await withRunningCluster({}, async (cluster) => {
     const load = startLoad({ targets: cluster.targets.slice(0, 2), connections: 64 });
     await load.progress(500);
@@ -14,12 +14,12 @@ Failover('is hardly seen by clients of the other nodes: their writes are found i
     await load.progress(500);
     const operations = await load.stop();
     assert.equal(await cluster.faults(operations, 1, 2), []);
-    // Nobody sent a key, and nobody needs to ask what became of a write (R10a).
+    // Even without idempotency keys, no write ends with an unknown outcome (R10a).
     assert.equal(Object.keys(load.counts), ['done']);
   });
 });
 
-Failover('gives the same answer, and makes one message, when clients try again with their keys', async () => {
+Failover('yields the same answer and only one message when clients retry with their keys', async () => {
   await withRunningCluster({}, async (cluster) => {
     const load = startLoad({ targets: cluster.targets, connections: 32, retryByKey: true });
     await load.progress(400);
@@ -30,7 +30,7 @@ Failover('gives the same answer, and makes one message, when clients try again w
     const faults = await cluster.faults(operations, 1, 2);
     assert.equal(faults, []);
     tell(`${operations.length} writes by key: ${JSON.stringify(load.counts)}`);
-    // Once more, at other nodes, also with what was answered before the kill.
+    // Retry again at other nodes, including writes that were answered before the kill.
     for (const { texts, outcome } of [...operations.slice(0, 20), ...operations.slice(-20)]) {
       const [text = ''] = texts;
       if (outcome.kind !== 'done') continue;

@@ -1,4 +1,4 @@
-/** Real nodes while strangers flood their ports: the leader stays, and who is connected goes on working. */
+/** Floods the ports of real nodes. The leader must not change, and existing connections must keep working. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
@@ -12,7 +12,7 @@ const clusterSecret = 'a-secret-of-this-test-run';
 
 const Clients = suite('a flood of the client port');
 
-Clients('beyond what a node takes leaves its peers, its log and its kept connections alone', async () => {
+Clients('beyond the connection limit does not affect peers, the log or established connections', async () => {
   const fewFiles = () => ['sh', '-c', 'ulimit -n 400; exec "$0" "$@"'];
   await withRunningCluster({ env: patient, under: fewFiles }, async (cluster) => {
     const asked = 'GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n';
@@ -41,10 +41,10 @@ Clients('beyond what a node takes leaves its peers, its log and its kept connect
     await large.progress(1);
     const during = async (flood: Flood): Promise<void> => {
       await floodAll(flood);
-      await large.progress(17); // Each log needs its next segment meanwhile.
+      await large.progress(17); // Enough to make each log start a new segment during the flood.
     };
     await underLoad(cluster, during, large);
-    // Once it is over, everybody gets in again.
+    // After the flood, new connections are accepted again.
     for (const node of cluster.nodes) {
       await untilTrue(`${node.id} to take connections`, async () => (await node.health())?.status === 200);
     }
@@ -53,7 +53,7 @@ Clients('beyond what a node takes leaves its peers, its log and its kept connect
 
 const Strangers = suite('a flood of the peer port');
 
-Strangers('by silence, half an upgrade and noise leaves the peers connected, and lets a restarted one in', async () => {
+Strangers('with silence, partial upgrades and noise leaves peers connected, and lets a restarted peer in', async () => {
   await withRunningCluster({ env: patient }, async (cluster) => {
     const upgrade =
       'GET /peer HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n';
@@ -74,7 +74,7 @@ Strangers('by silence, half an upgrade and noise leaves the peers connected, and
   });
 });
 
-/** Greets node 1 as `id`, which knows the secret, and says these frames behind it. */
+/** Completes the handshake with node 1 as node `id`, using the real secret, then sends these frames. */
 async function impersonate(port: number, id: number, frames: readonly Buffer[]): Promise<void> {
   const socket = new WebSocket(`ws://${host}:${port}/peer`);
   socket.on('error', () => {});
@@ -90,7 +90,7 @@ async function impersonate(port: number, id: number, frames: readonly Buffer[]):
   assert.ok(heard >= 2, 'it was let in');
 }
 
-Strangers('by one that knows the secret and talks nonsense is cut off each time, and the leader stays', async () => {
+Strangers('with garbage from an authenticated caller gets it disconnected each time, and the leader stays', async () => {
   await withRunningCluster({ env: patient }, async (cluster) => {
     const target = cluster.node(1);
     await underLoad(cluster, async () => {
@@ -100,7 +100,7 @@ Strangers('by one that knows the secret and talks nonsense is cut off each time,
         Buffer.alloc(100_000, 0xff),
         Buffer.alloc(0),
       ];
-      // In the name of the follower 2: the leader's own connections are not touched.
+      // Pose as follower 2, so that the leader's own connections are not affected.
       for (let n = 0; n < 20; n++) await impersonate(target.peerPort, 2, [nonsense[n % nonsense.length] as Buffer]);
     });
     await until('the true node 2 to be connected again', async () => {

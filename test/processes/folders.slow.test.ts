@@ -1,4 +1,4 @@
-/** Data folders: not there, taken. What becomes of changed ones is in identity.slow.test.ts. */
+/** Data directories that are missing or in use. identity.slow.test.ts covers modified ones. */
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -11,7 +11,7 @@ const Taken = suite('a second process');
 
 // ---------------------------------------------------------------------------------------------------------- absent
 
-Absent('keeps its node from starting, and nothing is written where it should be mounted', async () => {
+Absent('keeps its node from starting, and nothing is written to the mount point', async () => {
   await withCluster({ nodes: 1, env: { DATA_MARKER: '.data-disk' } }, async (cluster) => {
     const node = cluster.node(1);
     const marker = join(node.dataDir, '.data-disk');
@@ -42,7 +42,7 @@ Absent('keeps its node from starting, and nothing is written where it should be 
 
 // ----------------------------------------------------------------------------------------------------------- taken
 
-Taken('on a data folder in use is refused, in clear words, and the first goes on', async () => {
+Taken('on a data directory in use is refused with a clear message, and the first keeps running', async () => {
   await withRunningCluster({ nodes: 1 }, async (cluster) => {
     const first = cluster.node(1);
     const peerPort = await freePort();
@@ -62,7 +62,7 @@ Taken('on a data folder in use is refused, in clear words, and the first goes on
   });
 });
 
-Taken('on a port in use is refused, in clear words, whichever port it is', async () => {
+Taken('on a port in use is refused with a clear message, for both ports', async () => {
   await withRunningCluster({ nodes: 1 }, async (cluster) => {
     const first = cluster.node(1);
     const peerPort = await freePort();
@@ -86,7 +86,7 @@ Taken('on a port in use is refused, in clear words, whichever port it is', async
   });
 });
 
-Taken('is let in when the first was killed: a lock does not outlive its process', async () => {
+Taken('can start after the first was killed: a lock does not outlive its process', async () => {
   await withRunningCluster({ nodes: 1 }, async (cluster) => {
     assert.is((await cluster.node(1).post('a')).status, 200);
     await cluster.kill(1);

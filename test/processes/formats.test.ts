@@ -1,14 +1,14 @@
 /**
- * Data that earlier releases wrote opens, whole, in this one. Each format version has its folder in `test/formats/`.
+ * This release must open, without loss, the data that earlier releases wrote. `test/formats/` has a folder per format version.
  *
- * `1` was made by commit 2ecb1f5: three data folders of a cluster of five, all killed by -9.
- * - 4 led at last and has all there is; its newest messages are in a second segment.
- * - 5 led twice. It has replaced ten entries that were never committed, ends with ten more, and misses what came after.
- * - 1 ended early: it lags behind by megabytes.
- * `messages.ndjson` is what a linearizable read at 4 gave then.
+ * `1` was written by commit 2ecb1f5: three data directories from a five-node cluster, all killed with -9.
+ * - Node 4 was the last leader and has the whole log. Its newest messages are in a second segment.
+ * - Node 5 led twice. It has replaced ten uncommitted entries, ends with ten more, and lacks everything after them.
+ * - Node 1 stopped early and is megabytes behind.
+ * `messages.ndjson` is the result of a linearizable read at node 4 at that time.
  *
- * `2`, `3` and `4` were made by releases 0.3.0, 0.6.0 and 0.7.0: one node, killed by -9, to which the session `kept` had sent
- * `line 1` to `line 600` in two streams. In `3` and `4` all before message 400 is trimmed, so those keys are told again.
+ * `2`, `3` and `4` were written by versions 0.3.0, 0.6.0 and 0.7.0: one node, killed with -9, to which the session `kept` had
+ * sent `line 1` to `line 600` in two streams. In `3` and `4`, messages before 400 are trimmed; a key checkpoint holds their keys.
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ function unpackFolder(from: string, to: string): void {
   }
 }
 
-Formats('version 1: several leaders, cut entries, nodes that lag: whole at each node, and written on', async () => {
+Formats('version 1, with several leaders, truncated entries and lagging nodes, is complete everywhere and writable', async () => {
   const folder = join(formats, '1');
   const whole = unpacked(join(folder, 'messages.ndjson'));
   await withCluster({ nodes: 5 }, async (cluster) => {
@@ -50,7 +50,7 @@ Formats('version 1: several leaders, cut entries, nodes that lag: whole at each 
 });
 
 for (const version of [2, 3, 4])
-  Formats(`version ${version}: whole, with the keys of a session, which goes on in the newest format`, async () => {
+  Formats(`version ${version} is complete, keeps a session's keys, and the session resumes in the newest format`, async () => {
     const folder = join(formats, `${version}`);
     await withCluster({ nodes: 1 }, async (cluster) => {
       const node = cluster.node(1);

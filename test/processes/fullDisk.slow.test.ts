@@ -1,4 +1,4 @@
-/** The disk of the leader gets full, and those of all; that of a follower is in fullDisk.test.ts. */
+/** A full disk on the leader, and on all nodes. fullDisk.test.ts covers a follower. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { filled, largeBytes, saysFull } from '../support/fullDisk.ts';
@@ -7,10 +7,10 @@ import { allowed } from '../support/needs.ts';
 import { tell, until, untilTrue } from '../support/realCluster.ts';
 import { reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 
-const Disk = suite('a full disk, more');
+const Disk = suite('a full disk, further cases');
 const Full = allowed(reasonAgainstDisks()) ? Disk : Disk.skip;
 
-Full('of the leader: another leads, and nothing that was acknowledged is lost, also not by kill -9', async () => {
+Full('on the leader: another node takes over, and no acknowledged write is lost, even after kill -9', async () => {
   await withDisks({}, async (cluster, disks) => {
     cluster.start();
     await cluster.ready();
@@ -31,7 +31,7 @@ Full('of the leader: another leads, and nothing that was acknowledged is lost, a
 });
 
 Full(
-  'of all three: every node says so and leaves no write in doubt, one leads on, and writes go on with room',
+  'on all three nodes: each reports it, no write has an unknown outcome, and writes resume once there is space',
   async () => {
     await withDisks({}, async (cluster, disks) => {
       cluster.start();
@@ -68,7 +68,7 @@ Full(
   },
 );
 
-Full('makes room by itself when the log is trimmed meanwhile, and its node catches up', async () => {
+Full('frees space by itself when the log is trimmed, and its node catches up', async () => {
   await withDisks({ env: { SEGMENT_MB: '16' } }, async (cluster, disks) => {
     cluster.start();
     await cluster.ready();

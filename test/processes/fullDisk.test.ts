@@ -1,4 +1,4 @@
-/** One disk gets full: that node refuses writes and says why, the others go on, and so does it once there is room. */
+/** One disk fills up. That node refuses writes and says why, the others continue, and it recovers once there is space. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { filled, saysFull } from '../support/fullDisk.ts';
@@ -10,7 +10,7 @@ import { reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 const Disk = suite('a full disk');
 const Full = allowed(reasonAgainstDisks()) ? Disk : Disk.skip;
 
-Full('of a follower: it answers 507, the others take writes, and it catches up when there is room', async () => {
+Full('on a follower: it answers 507, the others accept writes, and it catches up once there is space', async () => {
   await withDisks({}, async (cluster, disks) => {
     cluster.start();
     await cluster.ready();

@@ -1,4 +1,4 @@
-/** Data folders: planted, wiped, copied. */
+/** Data directories that were tampered with, wiped or copied. */
 import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { suite } from 'uvu';
@@ -20,13 +20,13 @@ import {
   withRunningCluster,
 } from '../support/realCluster.ts';
 
-const Planted = suite('a planted store');
-const Wiped = suite('a wiped data folder');
-const Copied = suite('a second process, elsewhere');
+const Planted = suite('a planted causality violation');
+const Wiped = suite('a wiped data directory');
+const Copied = suite('a duplicate node');
 
 // --------------------------------------------------------------------------------------------------------- planted
 
-/** Appends a message to the log of a node that does not run, with a Lamport time that is not above the last one. */
+/** Appends a message to a stopped node's log, with a Lamport time that is not above the previous one. */
 async function plant(folder: string, text: string): Promise<number> {
   const log = new SegmentedLog(fileDisk(folder), { segmentBytes: 8 * 1024 * 1024 });
   const found: Batch[] = [];
@@ -60,7 +60,7 @@ async function plant(folder: string, text: string): Promise<number> {
   return nextId;
 }
 
-Planted('raises the counter, is told in the log, and the nodes serve on: the check can fail', async () => {
+Planted('is counted and logged while the nodes keep serving, which shows that the check can fail', async () => {
   await withRunningCluster({}, async (cluster) => {
     for (let n = 0; n < 5; n++) assert.is((await cluster.node(1).post(`before ${n}`)).status, 200);
     assert.is(await cluster.violations(), 0);
@@ -68,7 +68,7 @@ Planted('raises the counter, is told in the log, and the nodes serve on: the che
     const id = await plant(cluster.node(3).dataDir, 'planted');
     assert.is(id, 6);
 
-    // These two cannot form a majority without the log that has it: so it is committed, and brought to the third.
+    // This majority includes the log with the planted message, so it is committed and later replicated to the third node.
     cluster.start(2, 3);
     await cluster.ready();
     assert.is((await cluster.node(2).post('after')).status, 200);
@@ -91,7 +91,7 @@ Planted('raises the counter, is told in the log, and the nodes serve on: the che
 
 // ----------------------------------------------------------------------------------------------------------- wiped
 
-Wiped('makes its node say so and not vote, while the other two go on', async () => {
+Wiped('makes its node report the loss and stop voting, while the other two continue', async () => {
   await withRunningCluster({}, async (cluster) => {
     const load = startLoad({ targets: cluster.targets.slice(1), connections: 8 });
     await load.progress(200);
@@ -102,7 +102,7 @@ Wiped('makes its node say so and not vote, while the other two go on', async () 
       const answer = await cluster.node(1).health();
       return answer?.status === 503 && answer.json.trouble === 'IDENTITY_LOST';
     });
-    // What /health says at once, the file of the log gets a moment later.
+    // /health reports it at once, but the log file is written a moment later.
     await untilTrue('its log to say so', () =>
       cluster
         .node(1)
@@ -113,7 +113,7 @@ Wiped('makes its node say so and not vote, while the other two go on', async () 
     const operations = await load.stop();
     assert.equal(await cluster.faults(operations, 2, 3), []);
 
-    // With it and one other there is no majority: what two had acknowledged cannot be forgotten.
+    // The wiped node does not count towards a majority. Otherwise a write that two nodes acknowledged could be lost.
     await cluster.kill(3);
     await untilTrue('node 2 to be without a leader', async () => (await cluster.node(2).health())?.status === 503);
     for (const id of [1, 2]) assert.is((await cluster.node(id).post('not by these', { timeoutMs: 1_500 })).status, 503);
@@ -123,9 +123,9 @@ Wiped('makes its node say so and not vote, while the other two go on', async () 
   });
 });
 
-Wiped('together with another killed node makes no second history', async () => {
+Wiped('on two nodes at once does not start a second history', async () => {
   await withRunningCluster({}, async (cluster) => {
-    // The frame of the second says that the first is committed.
+    // The frame that carries the second message also announces that the first is committed.
     for (const [i, text] of ['kept', 'kept too'].entries())
       assert.is((await cluster.node(3).post(text)).json.id, i + 1);
     await Promise.all([cluster.kill(1), cluster.kill(2), cluster.kill(3)]);
@@ -164,12 +164,12 @@ Wiped('together with another killed node makes no second history', async () => {
 // ---------------------------------------------------------------------------------------------------------- copied
 
 Copied(
-  'on a copy of a folder in use gets no voice, the first goes on undisturbed, and all nodes name both',
+  'on a copied data directory gets no vote, does not disturb the original, and is reported by all nodes',
   async () => {
     await withRunningCluster({ env: patient }, async (cluster) => {
       const first = cluster.node(3);
       const folder = join(cluster.folder, 'copy');
-      // All but the lock, which is a socket.
+      // Copy everything except the lock, which is a socket.
       cpSync(first.dataDir, folder, { recursive: true, filter: (path) => !basename(path).startsWith('.') });
       const port = await freePort();
       const brokenAt = (id: number): LogLine[] =>
@@ -177,7 +177,7 @@ Copied(
           .node(id)
           .logLines()
           .filter(({ event, peer }) => event === 'peer_disconnected' && peer === 3);
-      // A busy machine may cost a connection while the cluster is formed.
+      // On a busy machine, a connection may drop while the cluster forms.
       const before = new Map([1, 2].map((id) => [id, brokenAt(id).length]));
       const second = new NodeProcess({
         ...first.env,
@@ -198,7 +198,7 @@ Copied(
           });
         }
         for (const { id } of cluster.nodes) await cluster.node(id).logged('two_processes');
-        await pause(1_000); // It calls again and again.
+        await pause(1_000); // The duplicate keeps redialling.
         const broken = [1, 2].flatMap((id) => brokenAt(id).slice(before.get(id)));
         assert.equal(
           broken.filter(({ reason }) => !/refused|the cluster was formed/.test(String(reason))),

@@ -1,14 +1,14 @@
-/** Three nodes, and the leader dies: what 64 clients on all nodes see of it. */
+/** The leader of three nodes crashes, as seen by 64 clients spread over all nodes. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { longestGap } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
 import { byDefault, tell, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
-const Start = suite('a start');
+const Start = suite('cluster startup');
 const Failover = suite('kill -9 of the leader');
 
-Start('ends with all ready, led by the highest id, and one log whichever node is asked', async () => {
+Start('ends with all nodes ready, the highest id leading, and the same log at every node', async () => {
   await withCluster({ env: byDefault }, async (cluster) => {
     cluster.start();
     const readyMs = await cluster.ready();
@@ -20,7 +20,7 @@ Start('ends with all ready, led by the highest id, and one log whichever node is
       assert.is(json.id, i + 1);
       assert.is(json.node_id, node.id);
       assert.is(headers['lamport-time'], `${json.lamport_timestamp}`);
-      // Whoever sends the time back sees the message, on any node.
+      // A client that sends the Lamport token back sees the message on any node.
       for (const other of cluster.nodes) {
         const read = await other.call(`/messages/${json.id}`, {
           headers: { 'Lamport-Time': `${json.lamport_timestamp}` },
@@ -34,7 +34,7 @@ Start('ends with all ready, led by the highest id, and one log whichever node is
   });
 });
 
-Failover('loses and doubles nothing; the node comes back, catches up and leads again', async () => {
+Failover('loses and duplicates nothing; the node restarts, catches up and leads again', async () => {
   await withRunningCluster({ env: byDefault }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets, connections: 64 });
     await load.progress(800);
@@ -59,7 +59,7 @@ Failover('loses and doubles nothing; the node comes back, catches up and leads a
       `longest gap: ${failover.ms.toFixed(0)} ms at the kill, ${handover.ms.toFixed(0)} ms from the restart to the hand-over`,
     );
     tell(`${operations.length} writes: ${JSON.stringify(load.counts)}`);
-    // A tenth of that is usual. Beyond it clients would see their time-outs.
+    // A tenth of this is typical. Above it, clients would time out.
     assert.ok(failover.ms < 10_000 && handover.ms < 10_000);
   });
 });

@@ -5,9 +5,9 @@ import { newestFormat } from '../../actors/protocol/configuration.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
-const Memory = suite('a log in memory');
+const Memory = suite('an in-memory log');
 
-Memory('is learnt again from the others by a node that restarts', async () => {
+Memory('is copied from the other nodes after a restart', async () => {
   await withRunningCluster({ env: { MEMORY: '1' } }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets, connections: 8, thinkMs: 0 });
     await load.progress(500);
@@ -25,7 +25,7 @@ Memory('is learnt again from the others by a node that restarts', async () => {
   });
 });
 
-Memory('that a majority has lost is not made up: nothing is acknowledged on an empty log', async () => {
+Memory('that a majority has lost does not start over: no write is acknowledged on an empty log', async () => {
   await withCluster({ env: { MEMORY: '1' } }, async (cluster) => {
     cluster.start();
     await cluster.ready();

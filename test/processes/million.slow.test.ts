@@ -1,4 +1,4 @@
-/** A million messages: what they cost in memory, how long the store takes to open again, and that a key before them is known. */
+/** A million messages: memory use, the time to reopen the store, and that an earlier idempotency key is still known. */
 import { request } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -12,7 +12,7 @@ const writers = 4;
 
 const textOf = (n: number): string => `message-${n}-`.padEnd(100, 'x');
 
-/** Writes them in batches, each a request, through all nodes; looks at the memory all the while. */
+/** Writes the messages through all nodes, one batch per request, and calls `look` after each batch. */
 async function fill(cluster: RealCluster, look: (done: number) => void): Promise<void> {
   let next = 0;
   let done = 0;
@@ -39,7 +39,7 @@ async function fill(cluster: RealCluster, look: (done: number) => void): Promise
   await Promise.all(Array.from({ length: writers }, (_, i) => writer(cluster.node((i % 3) + 1))));
 }
 
-/** Reads the whole log as a stream; counts what comes and looks that ids and Lamport times rise. */
+/** Streams the whole log, counts the messages, and checks that ids and Lamport times increase. */
 function scan(node: RealNode): Promise<{ count: number; bytes: number; wrong: string | undefined }> {
   return new Promise((resolve, reject) => {
     const asked = request(
@@ -79,7 +79,7 @@ function scan(node: RealNode): Promise<{ count: number; bytes: number; wrong: st
 
 const early = { message: 'before all others', key: 'early' };
 
-/** The message before the million is repeated, and stays one. */
+/** Retries the message that was written before the million. It must be deduplicated. */
 async function repeatEarly({ nodes }: RealCluster): Promise<void> {
   for (const node of nodes) {
     const { status, json } = await node.post(early.message, { key: early.key, timeoutMs: 30_000 });
@@ -87,7 +87,7 @@ async function repeatEarly({ nodes }: RealCluster): Promise<void> {
   }
 }
 
-Million('go in with flat memory, are all there, and open again soon', async () => {
+Million('are written with flat memory use, are all stored, and reopen quickly', async () => {
   await withRunningCluster({ env: byDefault }, async (cluster) => {
     await repeatEarly(cluster);
     const memory = (): number[] => cluster.nodes.map((node) => node.rssMib());
@@ -112,10 +112,10 @@ Million('go in with flat memory, are all there, and open again soon', async () =
 
     for (const node of cluster.nodes) {
       const { code } = await node.kill('SIGTERM');
-      // In peace, or late, and then it says so.
+      // The node either stops cleanly or logs that it stopped late.
       if (code !== 0) assert.is(node.logLines().at(-1)?.event, 'stop_late', node.process?.stderr);
     }
-    // One alone: its time is that of its disk and log, without two others on the same machine.
+    // Start one node alone, to time its own recovery without two others competing for the machine.
     cluster.start(1);
     const startedAt = performance.now();
     for (;;) {

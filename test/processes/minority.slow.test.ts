@@ -1,13 +1,13 @@
-/** Cables are cut: all of the leader, or single ones, which disturbs nobody. */
+/** Network partitions: an isolated leader, and single cut links, which must not disturb the cluster. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startLoad } from '../support/loadClient.ts';
 import { refusesAndReads, unhealthy, written } from '../support/minority.ts';
 import { patient, pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
-const Minority = suite('a minority, by cables');
+const Minority = suite('a network partition');
 
-Minority('that is a leader cut off from both refuses writes, and the majority goes on without it', async () => {
+Minority('that isolates the leader makes it refuse writes, and the majority continues without it', async () => {
   await withRunningCluster({ cables: true }, async (cluster) => {
     const messages = await written(cluster);
     const alone = cluster.node(3);
@@ -25,21 +25,21 @@ Minority('that is a leader cut off from both refuses writes, and the majority go
     assert.ok(logs.every((log) => log.equals(logs[0] ?? log)));
     const all = logs[0]?.toString() ?? '';
     assert.match(all, 'the majority goes on');
-    // Certainly not done: it never shows up.
+    // A write that was reported as not done must never appear.
     if (outcome === 'not_done') assert.not.match(all, 'nobody hears this');
     if ((await underWay).json.outcome === 'not_done') assert.not.match(all, 'at the moment of the cut');
   });
 });
 
-/** Whoever would suspect somebody for not being heard has done so by then. */
+/** Long enough for every node to suspect a silent peer. */
 const longerThanPatience = 1_500;
 
-Minority('is nobody when only the cable between two nodes is cut: all is served, and no epoch moves', async () => {
+Minority('between two followers affects no client and causes no election', async () => {
   await withRunningCluster({ cables: true, env: patient }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets, connections: 8 });
     await load.progress(200);
     const elections = await cluster.node(2).metrics();
-    // 1 and 2 do not hear each other, the leader 3 hears both.
+    // 1 and 2 cannot reach each other, but leader 3 reaches both.
     for (const cable of cluster.cables) if (cable.from + cable.to === 3) cable.impose({ cut: true });
     await pause(longerThanPatience);
     await load.progress(300);
@@ -50,7 +50,7 @@ Minority('is nobody when only the cable between two nodes is cut: all is served,
   });
 });
 
-Minority('reached only through a third node does not disturb the leader', async () => {
+Minority('between the leader and one follower does not disturb the leader', async () => {
   await withRunningCluster({ cables: true, env: patient }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets.slice(1), connections: 8 });
     await load.progress(200);

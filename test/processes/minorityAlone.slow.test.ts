@@ -1,4 +1,4 @@
-/** One node of three, alone: it serves what is committed, takes nothing, and heals by itself. */
+/** One node of three is left. It serves committed messages, refuses writes, and recovers by itself. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { refusesAndReads, unhealthy, written } from '../support/minority.ts';
@@ -6,7 +6,7 @@ import { untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Minority = suite('a minority');
 
-Minority('left over by two that were killed refuses writes, reads, and works when they are back', async () => {
+Minority('left after two nodes were killed refuses writes, serves reads, and recovers when they return', async () => {
   await withRunningCluster({}, async (cluster) => {
     const messages = await written(cluster);
     await Promise.all([cluster.kill(2), cluster.kill(3)]);
@@ -15,7 +15,7 @@ Minority('left over by two that were killed refuses writes, reads, and works whe
     assert.is((await alone.health())?.json.reason, 'no_leader');
     await refusesAndReads(alone, messages);
 
-    // A follower that starts alone shows what it had, too: when it stops it writes down how much of that is committed.
+    // A follower that restarts alone still serves its messages, because it saves its commit index on shutdown.
     assert.is((await alone.kill('SIGTERM')).code, 0);
     alone.start();
     await untilTrue(

@@ -1,4 +1,4 @@
-/** An earlier release and this one in one cluster, in every role, while clients write and read at every node. */
+/** An earlier release and this one share a cluster, in every role, while clients write and read at every node. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LiveClient } from '../support/liveClient.ts';
@@ -8,7 +8,7 @@ import { allIsWell, startClients } from '../support/upgrade.ts';
 
 const Mixed = suite('two releases in one cluster');
 
-/** The dashboard of this node. */
+/** Waits until this node's dashboard shows all nodes. */
 async function showsAll(port: number): Promise<void> {
   const page = (await new LiveClient(port).opened()).want();
   const shown = (): readonly number[] => page.ticks.flatMap(({ views }) => views.map(({ view }) => view.node));
@@ -16,12 +16,12 @@ async function showsAll(port: number): Promise<void> {
   page.hangUp();
 }
 
-/** As the leader, and as its majority. */
+/** The old release runs either on the leader or on both followers. */
 const inEachRole = [[3], [1, 2]];
 
 for (const release of keptReleases) {
   for (const old of inEachRole) {
-    Mixed(`${release} as ${old.join(' and ')}: kill -9 of the leader loses and doubles nothing`, async () => {
+    Mixed(`${release} as ${old.join(' and ')}: kill -9 of the leader loses and duplicates nothing`, async () => {
       await withCluster({}, async (cluster) => {
         for (const id of old) cluster.node(id).release = release;
         cluster.start();
@@ -30,7 +30,7 @@ for (const release of keptReleases) {
         for (const { port } of cluster.nodes) await showsAll(port);
         const clients = startClients(cluster);
         await clients.served(50);
-        assert.is(await cluster.violations(3), 0); // It counts anew from its next start.
+        assert.is(await cluster.violations(3), 0); // Check now: the counter resets on restart.
         await cluster.kill(3);
         await cluster.leads(2);
         await clients.served(50);

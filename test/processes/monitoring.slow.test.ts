@@ -1,4 +1,4 @@
-/** A real Prometheus scrapes a real cluster while nodes and links fail: every panel has data, and alerts are raised. */
+/** A real Prometheus scrapes a real cluster while nodes and links fail. Every panel must have data, and alerts must fire. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -57,7 +57,7 @@ class Prometheus {
     process.on('exit', () => this.#child.kill('SIGKILL'));
   }
 
-  /** With the project's own files, but for ports and patience. */
+  /** Starts Prometheus with the project's own config files, changing only ports and intervals. */
   static async of({ folder, nodes }: RealCluster): Promise<Prometheus> {
     const own = join(folder, 'prometheus');
     mkdirSync(own);
@@ -105,11 +105,11 @@ class Prometheus {
   }
 }
 
-/** What Grafana puts in the place of variables; but a rate is of so long that some scrapes may come too late for it. */
+/** Substitutes variables as Grafana does. The rate interval is long enough to tolerate a few late scrapes. */
 const substituted = (expr: string): string =>
   expr.replaceAll('$cluster', 'local').replaceAll('$instance', '127.0.0.1:.+').replaceAll('$__rate_interval', '10s');
 
-/** Clients that do all kinds of things, also wrong ones, until they are told to stop. */
+/** Starts clients that send a mix of valid and invalid requests. Returns a function that stops them. */
 function startVisits(cluster: RealCluster): () => Promise<void> {
   let stopping = false;
   const visit = async (): Promise<void> => {
@@ -132,7 +132,7 @@ function startVisits(cluster: RealCluster): () => Promise<void> {
 const Monitoring = suite('monitoring');
 const withPrometheus = needs('prometheus') ? Monitoring : Monitoring.skip;
 
-/** The series that a query of the dashboard has now, or has had; at least one, and none without a number. */
+/** The current or past series of a dashboard query. Asserts that there is at least one, and that each has a number. */
 async function dataNow(prometheus: Prometheus, { panel, expr, instant }: Query, begin: number): Promise<Series[]> {
   const query = substituted(expr);
   const found = await (instant ? prometheus.now(query) : prometheus.since(query, begin));
@@ -143,7 +143,7 @@ async function dataNow(prometheus: Prometheus, { panel, expr, instant }: Query, 
   return found;
 }
 
-/** The same, asked again for a while: a scrape of a busy node may have come to nothing just now. */
+/** Like `dataNow`, but retries for a while, because the latest scrape of a busy node may have failed. */
 async function dataOf(prometheus: Prometheus, query: Query, begin: number): Promise<Series[]> {
   for (const deadline = performance.now() + 30_000; ; await pause(500)) {
     try {
@@ -154,7 +154,7 @@ async function dataOf(prometheus: Prometheus, query: Query, begin: number): Prom
   }
 }
 
-/** The names of what a legend has in its braces, filled in: they must be there, or lines cannot be told apart. */
+/** Fills in a legend's `{{label}}` placeholders. The labels must exist, or the lines cannot be told apart. */
 function legendsOf(legend: string, found: readonly Series[]): string[] {
   return found.map(({ metric }) =>
     legend.replace(/\{\{(\w+)\}\}/g, (_, name: string) => {
@@ -164,14 +164,14 @@ function legendsOf(legend: string, found: readonly Series[]): string[] {
   );
 }
 
-withPrometheus('has data for every panel, raises alerts while nodes and links are down, and lets them go', async () => {
+withPrometheus('has data for every panel, raises alerts while nodes and links are down, and clears them', async () => {
   await withRunningCluster({ cables: true }, async (cluster) => {
     const begin = Date.now() / 1000;
     const [node1, node2, node3] = cluster.nodes.map(({ port }) => `127.0.0.1:${port}`) as [string, string, string];
     const prometheus = await Prometheus.of(cluster);
     const load = startLoad({ targets: cluster.targets, connections: 4, thinkMs: 5 });
     const stopVisits = startVisits(cluster);
-    /** Until just these alerts of a name are there. */
+    /** Waits until exactly these instances of the alert exist. */
     const alerted = (name: string, wanted: readonly string[], state: string): Promise<void> =>
       untilTrue(`${name} ${state} for ${wanted}`, async () => {
         const alerts = (await prometheus.alerts(name)).filter((alert) => state === 'any' || alert.state === state);
@@ -190,7 +190,7 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
       const links = (await prometheus.alerts('LinkDown')).filter(({ labels }) => labels.peer === '3');
       assert.equal(links, [], 'a dead node is told once');
       await load.progress(200);
-      // Whoever was first, the best of those left takes over in the end; and it must be seen before 3 comes back.
+      // Whichever node wins first, the best remaining one leads in the end. Prometheus must see that before 3 returns.
       await untilTrue('2 to be seen leading', async () => {
         const leading = await prometheus.now('dlog_is_leader == 1');
         return leading.some(({ metric }) => metric.instance === node2);
@@ -200,7 +200,7 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
       await cluster.leads(3);
       await alerted('NodeDown', [], 'any');
 
-      // A cable breaks between two that run.
+      // Cut the link between two running nodes.
       const lift = cluster.trouble({ cut: true }, 1, 2);
       await alerted('LinkDown', [`${node1} 2`, `${node2} 1`], 'firing');
       lift();
@@ -274,7 +274,7 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
   });
 });
 
-Monitoring('knows every metric that real nodes tell', async () => {
+Monitoring('documents every metric that real nodes export', async () => {
   await withRunningCluster({}, async (cluster) => {
     const listed = [...monitoringText('README.md').matchAll(/^\| `((?:dlog|process)_\w+)` \|/gm)].map(
       ([, name]) => name,

@@ -1,4 +1,4 @@
-/** Networks that lose packets in the kernel: nothing is closed, nothing is reset, TCP itself has to find out. */
+/** The kernel drops packets. No connection is closed or reset, so nodes and TCP have to detect the loss themselves. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isDone } from '../history/checkers.ts';
@@ -17,7 +17,7 @@ const Narrow = allowed(reasonAgainstNarrowLinks()) ? Packets : Network.skip;
 const loadOf = (cluster: RealCluster, name: string): Load =>
   startLoad({ name, targets: cluster.targets, connections: 16, patienceMs: 4_000, timeoutMs: 3_000, thinkMs: 0 });
 
-/** Nothing is lost, all hold the same, and all are well again. */
+/** Asserts that nothing was lost, that all logs agree, and that all nodes are healthy again. */
 async function endsWell(cluster: RealCluster, load: Load): Promise<void> {
   await cluster.ready();
   await load.progress(200);
@@ -27,7 +27,7 @@ async function endsWell(cluster: RealCluster, load: Load): Promise<void> {
   tell(`${events.filter(isDone).length} messages acknowledged, none lost; ${JSON.stringify(load.counts)}`);
 }
 
-Packets('of a leader that are lost both ways cost it the lead; it refuses writes, and follows afterwards', async () => {
+Packets('dropped to and from the leader cost it the leadership; it refuses writes, and rejoins afterwards', async () => {
   await withNamespaces({}, async (cluster, network) => {
     const load = loadOf(cluster, 'isolated');
     await load.progress(300);
@@ -39,7 +39,7 @@ Packets('of a leader that are lost both ways cost it the lead; it refuses writes
     const seen = await cluster.node(3).call('/messages?consistency=linearizable&timeout=500');
     assert.is(seen.status, 503);
     await load.progress(300);
-    // Longer than TCP needs to try more and more rarely: what is mended must be found mended all the same.
+    // Long enough for TCP's retransmissions to back off. The nodes must still notice when the network heals.
     await pause(4_000);
     network.heal();
     await until('the old leader to take part', async () =>
@@ -58,7 +58,7 @@ Packets('of a leader that are lost both ways cost it the lead; it refuses writes
   });
 });
 
-Packets('to a leader that are lost, while all hear it, cost it the lead', async () => {
+Packets('dropped only towards the leader cost it the leadership', async () => {
   await withNamespaces({}, async (cluster, network) => {
     const load = loadOf(cluster, 'deaf');
     await load.progress(300);
@@ -71,7 +71,7 @@ Packets('to a leader that are lost, while all hear it, cost it the lead', async 
   });
 });
 
-Packets('from a leader that are lost, while it hears all, cost it the lead', async () => {
+Packets('dropped only from the leader cost it the leadership', async () => {
   await withNamespaces({}, async (cluster, network) => {
     const load = loadOf(cluster, 'mute');
     await load.progress(300);
@@ -84,11 +84,11 @@ Packets('from a leader that are lost, while it hears all, cost it the lead', asy
   });
 });
 
-Packets('between two of five that are lost, in a ring of one-way cuts, leave a leader that is served', async () => {
+Packets('dropped in a ring of one-way cuts among five nodes leave a working leader', async () => {
   await withNamespaces({ nodes: 5 }, async (cluster, network) => {
     const load = loadOf(cluster, 'ring');
     await load.progress(200);
-    // Each does not hear the next one; everybody still talks both ways with two others, and so with a majority.
+    // No node hears the next one, but each still talks both ways with two others, which makes a majority.
     for (const id of cluster.ids) network.drop((id % 5) + 1, id);
     await load.progress(300);
     network.heal();
@@ -96,7 +96,7 @@ Packets('between two of five that are lost, in a ring of one-way cuts, leave a l
   });
 });
 
-Packets('of a majority that are lost stop writes, not reads, until they come through again', async () => {
+Packets('dropped between all nodes stop writes, but not reads, until the network heals', async () => {
   await withNamespaces({}, async (cluster, network) => {
     const load = loadOf(cluster, 'majority');
     await load.progress(300);
@@ -104,10 +104,10 @@ Packets('of a majority that are lost stop writes, not reads, until they come thr
     for (const { id } of cluster.nodes) {
       await untilTrue(`${id} to know`, async () => (await cluster.node(id).health())?.status === 503);
     }
-    await pause(1_000); // What was acknowledged before that has come by now,
+    await pause(1_000); // Acknowledgements from before the cut have arrived by now.
     let before = load.doneCount;
     await pause(2_000);
-    // or, on a busy machine, now: the clients wait no longer than 3 s.
+    // On a busy machine they may arrive only now. Clients wait at most 3 s.
     if (load.doneCount !== before) {
       before = load.doneCount;
       await pause(4_000);
@@ -120,7 +120,7 @@ Packets('of a majority that are lost stop writes, not reads, until they come thr
   });
 });
 
-Packets('that are lost at random, one of ten, slow writes down and lose none', async () => {
+Packets('dropped at random, one in ten, slow writes down but lose none', async () => {
   await withNamespaces({}, async (cluster, network) => {
     const load = loadOf(cluster, 'random');
     await load.progress(300);
@@ -145,7 +145,7 @@ Packets('that are answered with a reset close connections at once, again and aga
   });
 });
 
-Narrow('that a narrow link holds up and throws away come again: big messages pass', async () => {
+Narrow('delayed and dropped by a slow link are retransmitted, so large messages get through', async () => {
   await withNamespaces({}, async (cluster, network) => {
     const big = startLoad({
       name: 'big',
@@ -166,7 +166,7 @@ Narrow('that a narrow link holds up and throws away come again: big messages pas
 });
 
 Packets(
-  'that get lost while nodes lose power, their disks and their lives are no reason to lose a message',
+  'dropped during power cuts, disk faults and crashes lose no message',
   async () => {
     const reports: string[] = [];
     const { violations, episodes, messages } = await torture({

@@ -1,4 +1,4 @@
-/** Every example of the description, sent to a real node in the order of the page: its answers are as described. */
+/** Sends every OpenAPI example to a real node, in page order, and checks that the responses match the description. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openApiOf, templateOf } from '../../http/docs/openapi/document.ts';
@@ -11,7 +11,7 @@ import { StreamClient } from '../support/streamClient.ts';
 const Examples = suite('openapi examples');
 const api = new DescribedApi(openApiOf({ chaos: true, base: 'http://127.0.0.1' }) as unknown as OpenApi);
 
-/** Members and their types; of an array those of its first element. */
+/** A value's members and their types. For an array, those of its first element. */
 function shapeOf(value: unknown): unknown {
   if (Array.isArray(value)) return value.slice(0, 1).map(shapeOf);
   if (typeof value !== 'object' || value === null) return typeof value;
@@ -22,7 +22,7 @@ function shapeOf(value: unknown): unknown {
   );
 }
 
-/** What is in a text that others read: the messages in it, or lines that always stand there. */
+/** Compares a non-JSON response with its example: the shape of its messages, or the lines that never change. */
 function assertText(real: string, shown: string, type: string, label: string): void {
   if (type === 'application/x-ndjson' || type === 'text/event-stream') {
     assert.equal(itemsOf(type, real).map(shapeOf), itemsOf(type, shown).map(shapeOf), label);
@@ -48,14 +48,14 @@ async function check(node: RealNode, operation: Operation, example: Example): Pr
   );
   if (example.code !== undefined) {
     assert.is(answer.json.code, example.code, label);
-    // Numbers in it are of this moment.
+    // The numbers in the text vary from run to run.
     const blurred = (detail: unknown): string => String(detail).replace(/\d+/g, '0');
     assert.is(blurred(answer.json.detail), blurred(example.detail), label);
   } else if (type !== 'application/json') assertText(text, String(example.answer), type, label);
   else if (operation.path !== '/openapi.json') assert.equal(shapeOf(answer.json), shapeOf(example.answer), label);
 }
 
-/** Resolves when the call broke off without an answer. */
+/** Checks a request that kills the node, and so gets no response. */
 async function checkEnd(node: RealNode, { method }: Operation, { path }: Example): Promise<void> {
   const answer = await node.call(path, { method }).catch(() => undefined);
   assert.is(answer, undefined, `${method} ${path} was answered`);

@@ -1,4 +1,4 @@
-/** A cluster of an earlier release goes over to TLS, and then to another secret, while clients write and read at every node. */
+/** A cluster on an earlier release moves to TLS and then rotates its secret, while clients write and read at every node. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encrypted, oldSecret, roll, steps } from '../support/changeover.ts';
@@ -10,7 +10,7 @@ const Changeover = suite('a changeover');
 
 // Only the first release lacks TLS between nodes.
 for (const release of keptReleases.slice(0, 1)) {
-  Changeover(`from ${release} to TLS alone and to another secret loses and doubles nothing`, async () => {
+  Changeover(`from ${release} to required TLS and a new secret loses and duplicates nothing`, async () => {
     await withCluster({ env: { CLUSTER_SECRET: oldSecret } }, async (cluster) => {
       for (const node of cluster.nodes) node.release = release;
       cluster.start();

@@ -1,4 +1,4 @@
-/** Power cuts: what was not synced is gone for good, on all nodes at once, in the middle of writing and of starting. */
+/** Power cuts destroy unsynced data. They hit all nodes at once, both during writes and during startup. */
 import { closeSync, existsSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -35,7 +35,7 @@ async function started(cluster: RealCluster): Promise<void> {
   await cluster.ready();
 }
 
-/** Everybody's power is cut in the middle of a load; what came before and after is kept for the verdict. */
+/** Cuts power to all nodes under load. Returns the recorded operations, to be checked later. */
 async function cutUnderLoad(
   cluster: RealCluster,
   disks: Disks,
@@ -50,7 +50,7 @@ async function cutUnderLoad(
   return operations;
 }
 
-Cut('takes what was not synced: what these tests show is not the mercy of the page cache', async () => {
+Cut('really discards unsynced data, so the page cache cannot make these tests pass', async () => {
   await withDisks({}, async (cluster, disks) => {
     const file = (name: string): string => join(disks.folder(1), name);
     writeFileSync(file('synced'), 'kept', { flush: true });
@@ -81,12 +81,12 @@ Cut('of all nodes under load loses nothing that was acknowledged', async () => {
   });
 });
 
-Cut('in the middle of making a segment leaves a log that all can read', async () => {
+Cut('while a segment is being created leaves a log that all nodes can read', async () => {
   await withDisks({}, async (cluster, disks) => {
     const operations: Append[] = [];
     await started(cluster);
     for (let round = 0; round < 3; round++) {
-      // Half a segment and a bit: by then the next one is being filled with zeros, in pieces.
+      // Write a little over half a segment. By then the next one is being filled with zeros, piece by piece.
       const wanted = { writes: 90 + 10 * round, bytes: 100_000 };
       operations.push(...(await cutUnderLoad(cluster, disks, `round${round}`, wanted)));
       await started(cluster);
@@ -97,7 +97,7 @@ Cut('in the middle of making a segment leaves a log that all can read', async ()
 });
 
 Torn(
-  'may leave any part of what was not synced: every node still votes, and nothing acknowledged is lost',
+  'may keep any part of the unsynced data: every node still votes, and nothing acknowledged is lost',
   async () => {
     await withDisks({ env: { NODE_OPTIONS: `--import=${lateSyncs}` } }, async (cluster, disks) => {
       const events: Append[] = [];
@@ -106,7 +106,7 @@ Torn(
       for (let round = 0; round < 5; round++) {
         const load = loadOf(cluster, `round${round}`, 3_000);
         await load.progress(300);
-        // Writes that wait for their fsync, the later ones with much that came meanwhile: else hardly any would be under way.
+        // Delay fsyncs so that writes pile up behind them. Otherwise hardly any would be in flight at the cut.
         const tracers = await Promise.all(cluster.nodes.map((node) => slowLateSyncs(node.process?.pid ?? 0, 900)));
         await pause(dice.between(950, 1_300));
         await disks.cutPowerOfCaches(...cluster.ids);
@@ -130,9 +130,9 @@ Torn(
   },
 );
 
-Cut('while the nodes still read their logs after the last one changes nothing', async () => {
+Cut('during recovery from the previous one loses nothing', async () => {
   await withDisks({}, async (cluster, disks) => {
-    // From the very first start on: identity, cluster and log are made while the power goes.
+    // Begin with the very first start, so that power fails while the identity, cluster and log are being created.
     for (let n = 0; n < 4; n++) {
       cluster.start();
       await pause(dice.between(200, 1_800));
@@ -156,7 +156,7 @@ Cut('while the nodes still read their logs after the last one changes nothing', 
   });
 });
 
-Cut('of one node after the other never stops the rest, and the leader hands nothing false on', async () => {
+Cut('of one node at a time never stops the others, and loses nothing', async () => {
   await withDisks({}, async (cluster, disks) => {
     await started(cluster);
     await cluster.leads(3);

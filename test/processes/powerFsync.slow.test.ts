@@ -1,4 +1,4 @@
-/** Disks whose fsync fails or is slow, on running nodes: a tracer answers in the place of the kernel (R-D2, R23). */
+/** fsync fails or is slow on running nodes. A tracer injects the faults into the system calls (R-D2, R23). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isDone } from '../history/checkers.ts';
@@ -10,7 +10,7 @@ import { failSyncs, reasonAgainstTracing, slowSyncs } from '../torture/root/trac
 const Sync = suite('fsync');
 const Traced = allowed(reasonAgainstTracing()) ? Sync : Sync.skip;
 
-Traced('that fails ends the node at once, whoever it is, and nothing that was acknowledged is lost', async () => {
+Traced('that fails stops the node at once, leader or follower, and nothing acknowledged is lost', async () => {
   await withRunningCluster({}, async (cluster) => {
     const load = startLoad({
       targets: cluster.targets,
@@ -39,7 +39,7 @@ Traced('that fails ends the node at once, whoever it is, and nothing that was ac
   });
 });
 
-Traced('that takes two seconds costs a leader the lead, and the others go on without it', async () => {
+Traced('that takes two seconds costs a leader its leadership, and the others continue without it', async () => {
   await withRunningCluster({}, async (cluster) => {
     const load = startLoad({
       targets: cluster.targets,
@@ -61,13 +61,13 @@ Traced('that takes two seconds costs a leader the lead, and the others go on wit
   });
 });
 
-Traced('that is slow at one follower keeps nobody waiting', async () => {
+Traced('that is slow on one follower delays no client', async () => {
   await withRunningCluster({}, async (cluster) => {
     const targets = cluster.targets.filter(({ id }) => id !== 1);
     const load = startLoad({ targets, connections: 16, patienceMs: 6_000, timeoutMs: 5_000, thinkMs: 0 });
     await load.progress(300);
     const tracer = await slowSyncs(cluster.node(1).process?.pid ?? 0, 1_000);
-    // Waiting for that disk, 16 clients could have 16 answers a second at most. Other disks may stand still for a while, too.
+    // If they waited for that disk, 16 clients would get at most 16 answers a second. Retry, as other disks may stall too.
     const second = async (): Promise<number> => {
       const [before, beganAt] = [load.doneCount, now()];
       await pause(1_000);

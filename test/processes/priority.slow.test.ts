@@ -1,4 +1,4 @@
-/** NODE_PRIORITY, from the environment of real nodes to who leads. */
+/** NODE_PRIORITY in the environment of real nodes decides which one leads. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startLoad } from '../support/loadClient.ts';

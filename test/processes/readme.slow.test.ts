@@ -1,6 +1,6 @@
 /**
- * Types what the README and docs/api.md show into a real cluster, line by line, and compares what comes back. Ids must be the same; other
- * numbers are times, and differ.
+ * Runs the commands in the README and docs/api.md against a real cluster, line by line, and compares the output. Ids must
+ * match. Other numbers are times, so they may differ.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -14,12 +14,12 @@ interface Shown {
   readonly output: string;
 }
 
-/** In this order: what the second shows goes on where the first ends. */
+/** The order matters: the second page continues where the first ends. */
 const pages = ['README.md', 'docs/api.md']
   .map((path) => readFileSync(fileURLToPath(new URL(`../../../${path}`, import.meta.url)), 'utf8'))
   .join('\n');
 
-/** Commands and outputs of the consoles, in order; `npm` ones have their tests elsewhere. */
+/** The commands and outputs of the console blocks, in order. `npm` commands are tested elsewhere. */
 const shown: readonly Shown[] = [...pages.matchAll(/^```console\n([\s\S]*?)^```$/gm)].flatMap(([, block = '']) =>
   block
     .split(/^\$ /m)
@@ -31,7 +31,7 @@ const shown: readonly Shown[] = [...pages.matchAll(/^```console\n([\s\S]*?)^```$
     .filter(({ command }) => !command.startsWith('npm')),
 );
 
-/** `--json` came with curl 7.82. */
+/** `--json` was added in curl 7.82. */
 function curlIsThere(): boolean {
   const [, major = 0, minor = 0] =
     /^curl (\d+)\.(\d+)/.exec(spawnSync('curl', ['--version']).stdout?.toString() ?? '') ?? [];
@@ -42,11 +42,11 @@ function curlIsThere(): boolean {
   return false;
 }
 
-/** A text of the pages as it must be typed here: ports are others, and so are session tokens. */
+/** Adapts a documented command to this cluster's ports and Lamport tokens. */
 function typed(command: string, cluster: RealCluster, tokens: ReadonlyMap<string, string>): string {
   const ported = command.replace(/127\.0\.0\.1:800(\d)/g, (_, n) => `127.0.0.1:${cluster.node(Number(n)).port}`);
   const tokened = ported.replace(/(lamport-time: )(\d+)/, (_, name, time) => `${name}${tokens.get(time) ?? time}`);
-  // A live tail ends with its reader.
+  // A live tail never ends by itself, so give curl a time limit.
   return tokened
     .replace('curl --no-buffer', 'curl --max-time 1 --no-buffer')
     .replaceAll(/\bcurl (?!--silent)/g, 'curl --silent ');
@@ -66,7 +66,7 @@ run('show what a cluster really answers', async () => {
   await withCluster({}, async (cluster) => {
     cluster.start();
     await cluster.ready();
-    await cluster.leads(3); // As the pages have it.
+    await cluster.leads(3); // The pages assume this leader.
     const tokens = new Map<string, string>();
     for (const { command, output } of shown) {
       if (command.includes('/relation/')) await fill(cluster, command);
@@ -74,7 +74,7 @@ run('show what a cluster really answers', async () => {
         for (const id of [2, 3]) await cluster.kill(id);
         await untilTrue('1 to know', async () => (await cluster.node(1).health())?.status === 503);
       } else {
-        // A reader without a token may be some milliseconds too early at another node; a person is not.
+        // A read without a token may reach another node a few milliseconds too early. A person typing is never that fast.
         for (const node of cluster.nodes) await node.messages();
       }
       const line = typed(command, cluster, tokens);
@@ -86,7 +86,7 @@ run('show what a cluster really answers', async () => {
   });
 });
 
-/** What only reads is asked again, for a while: nobody may have led for a moment, and a tail that is cut off be slow. */
+/** Runs a command. Reads are retried for a while: there may briefly be no leader, or a time-limited tail may be slow. */
 async function answerTo(line: string, isAsShown: (text: string) => boolean): Promise<string> {
   const ask = (): string => spawnSync('bash', ['-c', line], { encoding: 'utf8', timeout: 20_000 }).stdout.trim();
   let found = ask();
@@ -98,13 +98,13 @@ async function answerTo(line: string, isAsShown: (text: string) => boolean): Pro
   return found;
 }
 
-/** Chance: which of two messages sent at once is first, or saw the other; and whether a node led for a moment. */
+/** Masks what varies between runs: the relation of two messages sent at once, and whether a node led briefly. */
 const mask = (text: string, command: string): string =>
   command.includes('/relation/')
     ? text.replace(/before|after|concurrent/, 'some relation')
     : masked(text).replace(/("latency_measurements":)\[.*?\]/, '$1[]');
 
-/** As many messages as the command names. */
+/** Appends messages until the ids that the command mentions exist. */
 async function fill(cluster: RealCluster, command: string): Promise<void> {
   const newest = Math.max(...[...command.matchAll(/\/(\d+)/g)].map(([, id]) => Number(id)));
   for (;;) {

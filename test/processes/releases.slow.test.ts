@@ -1,4 +1,4 @@
-/** Earlier releases, which test/releases/ keeps: each opens what this one wrote. The way there is in formats.test.ts. */
+/** Each earlier release in test/releases/ opens data that this one wrote. formats.test.ts covers the other direction. */
 import { readdirSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -12,7 +12,7 @@ const Releases = suite('earlier releases');
 const summaries = ({ dataDir }: RealNode): string[] => readdirSync(dataDir).filter(isSummary);
 
 for (const release of keptReleases) {
-  Releases(`${release} goes on with a folder that it began, after this release, and this one with that`, async () => {
+  Releases(`${release} and this release take turns on a data directory that ${release} created`, async () => {
     await withCluster({ nodes: 1, env: { SEGMENT_MB: '16' } }, async (cluster) => {
       const node = cluster.node(1);
       const written: string[] = [];
@@ -30,7 +30,7 @@ for (const release of keptReleases) {
         for await (const { value } of log.session(log.bookmark).read()) shown.push(value);
         assert.equal(shown, written);
         if (written.length === 2) {
-          // Full segments get summaries, which earlier releases do not know.
+          // Full segments get summary files, which the earliest release does not know.
           written.push(...Array.from({ length: 28 }, (_, i) => `${i % 10}`.repeat(900_000)));
           for (const text of written.slice(2)) await log.append(text);
           await untilTrue('summaries', () => summaries(node).length > 0);

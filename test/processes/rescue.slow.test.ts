@@ -1,4 +1,4 @@
-/** Two of three machines are gone for good, and a person follows docs/operations.md. */
+/** Two of three machines are lost for good, and an operator follows docs/operations.md. */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -21,7 +21,7 @@ const idOf = async (node: RealNode, text: string): Promise<unknown> => (await no
 const listOf = async (node: RealNode): Promise<readonly (readonly [number, string])[]> =>
   messagesIn(await node.messages()).map(({ id, text }) => [id, text]);
 
-Rescue('keeps every message of the log that is left, and its cluster grows again', async () => {
+Rescue('keeps every message of the surviving log, and the cluster grows again', async () => {
   await withRunningCluster({}, async (cluster) => {
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
     const load = startLoad({ targets: cluster.targets, connections: 8 });
@@ -35,13 +35,13 @@ Rescue('keeps every message of the log that is left, and its cluster grows again
     await load.stop();
     rmSync(second.dataDir, { recursive: true });
 
-    // 3 lives.
+    // Node 3 is still running.
     const lesser = await rescue(cluster, first);
     assert.equal([lesser.code, /with node 1 that is a majority/.test(lesser.err)], [1, true], lesser.err);
     await cluster.kill(3);
     rmSync(third.dataDir, { recursive: true });
 
-    // What 1 missed is lost, as the command says.
+    // The messages that node 1 missed are lost, as the command warns.
     const asked = await rescue(cluster, first);
     const lastId = Number(/up to (\d+)/.exec(asked.err)?.[1]);
     assert.equal([asked.code, lastId > 0], [2, true], asked.err);
@@ -81,7 +81,7 @@ Rescue('keeps every message of the log that is left, and its cluster grows again
     }
     assert.match((await run(urlsOf(cluster), ['status'])).out, /^rescued 20.*may be lost/m);
 
-    // A back-up has the gap, and a new cluster gets it, too.
+    // A backup contains the gap in the ids, and so does a cluster restored from it.
     const file = join(first.dataDir, '..', 'backup.ndjson');
     const saved = await run(urlsOf(cluster), ['backup', file]);
     assert.equal([saved.code, /are missing/.test(saved.err)], [0, true], saved.err);

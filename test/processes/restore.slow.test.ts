@@ -1,4 +1,4 @@
-/** Back-up and restore, by the very commands of docs/backup.md: out of one cluster of real nodes, into another. */
+/** Backs up one real cluster and restores into another, using the exact commands in docs/backup.md. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { type RealCluster, untilTrue, withRunningCluster } from '../support/real
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const page = readFileSync(join(root, 'docs/backup.md'), 'utf8');
 
-/** The block of commands behind this heading's first words. */
+/** The first command block under the heading that starts with these words. */
 function commands(heading: string): string {
   const section = page.split(/^#+ /m).find((text) => text.startsWith(heading)) ?? '';
   const block = /^```sh\n([\s\S]*?)^```$/m.exec(section)?.[1];
@@ -21,7 +21,7 @@ function commands(heading: string): string {
   return block;
 }
 
-/** As they must be typed here: 8001 … is the first cluster, 8101 … the second. */
+/** Adapts documented commands to this cluster. In the docs, 8001 … is the first cluster and 8101 … the second. */
 const typed = (text: string, cluster: RealCluster): string =>
   text
     .replace(/127\.0\.0\.1:8[01]0(\d)/g, (_, n) => `127.0.0.1:${cluster.node(Number(n)).port}`)
@@ -43,7 +43,7 @@ async function run(script: string, folder: string): Promise<Ran> {
 const contentsOf = (ndjson: Buffer): string[] => messagesIn(ndjson).map(({ text }) => text);
 
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i} ${'x'.repeat(400)}`);
-/** What JSON, lines and shells could stumble over. */
+/** Messages that could trip up JSON, line splitting or a shell. */
 const odd = ['', ' ', '\r\n\r', 'a\u2028b\u2029c', '"\\/', '{"id":1}', '😀 é', '\u0001'.repeat(1024 * 1024)];
 
 async function fill(cluster: RealCluster, messages: readonly string[]): Promise<void> {
@@ -53,7 +53,7 @@ async function fill(cluster: RealCluster, messages: readonly string[]): Promise<
   }
 }
 
-/** One of them is a MiB, and in JSON six: too large for a batch. */
+/** One of these messages is 1 MiB, or 6 MiB as JSON, which is too large for a batch request. */
 async function fillOdd(cluster: RealCluster): Promise<void> {
   for (const content of odd) {
     const call =
@@ -64,10 +64,10 @@ async function fillOdd(cluster: RealCluster): Promise<void> {
   }
 }
 
-const Restore = suite('back-up and restore');
+const Restore = suite('backup and restore');
 
 Restore(
-  'bring every message into a new cluster, once, in order, under its old id, whatever ends meanwhile',
+  'copy every message to a new cluster once, in order and under its old id, despite crashes',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'dlog-restore-'));
     const file = (): Buffer => readFileSync(join(folder, 'messages.ndjson'));
@@ -92,13 +92,13 @@ Restore(
 
       await withRunningCluster({}, async (cluster) => {
         const restore = typed(commands('Restore'), cluster);
-        // The first try ends in the middle, without a word.
+        // The first attempt is killed halfway through.
         const wrapper = [
           join(root, 'docs/restore.mjs'),
           ...cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`),
         ];
         const child = spawn(process.execPath, wrapper, { stdio: ['pipe', 'ignore', 'ignore'] });
-        child.stdin.on('error', () => {}); // It ends before it has read all.
+        child.stdin.on('error', () => {}); // It is killed before it has read everything.
         const half = file();
         child.stdin.write(half.subarray(0, half.length / 2));
         await untilTrue(
@@ -108,7 +108,7 @@ Restore(
         if (child.exitCode === null && child.signalCode === null) await once(child, 'close');
         await cluster.kill(3);
         assert.is(contentsOf(await cluster.node(1).messages()).length < contents.length, true, 'in the middle');
-        // The second goes on, also while the first node that it is told of is dead.
+        // The second attempt resumes, even though the first node in its list is down.
         cluster.start(3);
         await cluster.kill(1);
         const { code, said } = await run(restore, folder);
@@ -122,10 +122,10 @@ Restore(
           messagesIn(there).map(({ id }) => id),
           contents.map((_, i) => i + 1),
         );
-        // Again it finds all there, and does nothing.
+        // A third attempt finds everything there and does nothing.
         assert.match((await run(restore, folder)).said, /^4010 messages are there already\n4010 messages restored\n$/);
         assert.ok((await cluster.node(2).messages()).equals(there));
-        // A cluster that has other messages is no new cluster.
+        // A cluster that holds other messages is refused.
         assert.is((await cluster.node(1).post('of somebody else')).status, 200);
         assert.match((await run(restore, folder)).said, /the cluster has message 4011, the back-up ends with 4010\n$/);
         const gap = await run(`sed 2d messages.ndjson | node ${wrapper.join(' ')}`, folder);

@@ -1,4 +1,4 @@
-/** Runs of keys (R10e) are written only when all can read them, and a stream does not notice when that begins. */
+/** Runs of keys (R10e) are written only once all nodes can read them, and a stream does not notice the switch. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
@@ -8,7 +8,7 @@ import { untilTrue, withCluster } from '../support/realCluster.ts';
 const Runs = suite('a stream with a session');
 
 Runs(
-  'goes on beside an older leader, through the upgrade and through kill -9, each line once and in order',
+  'survives an older leader, the format upgrade and kill -9, with each line once and in order',
   async () => {
     await withCluster({}, async (cluster) => {
       const [first, leader] = [cluster.node(1), cluster.node(3)];

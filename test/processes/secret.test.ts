@@ -1,4 +1,4 @@
-/** A node with another secret: both sides say so, and nobody says the secret. */
+/** One node has a different secret. Both sides report it, and neither logs the secret. */
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -8,7 +8,7 @@ const Secret = suite('a wrong secret');
 
 const secrets = ['never-in-any-log-line-1', 'never-in-any-log-line-2'] as const;
 
-/** What /health says once it names somebody. */
+/** Waits until /health names a peer with a different secret, and returns what it says. */
 const strangersOf = (node: RealNode): Promise<readonly unknown[]> =>
   until(`${node.id} to name who has another secret`, async () => {
     const answer = await node.health();
@@ -16,7 +16,7 @@ const strangersOf = (node: RealNode): Promise<readonly unknown[]> =>
     return wrong_secret ? [answer?.status, reason, wrong_secret, typeof hint] : undefined;
   });
 
-Secret('is told by the log of whoever is called, and by /health of both sides', async () => {
+Secret("is reported in the listener's log, and by /health on both sides", async () => {
   const envOf = (id: number): NodeJS.ProcessEnv => ({ CLUSTER_SECRET: secrets[id === 1 ? 1 : 0] });
   await withCluster({ envOf }, async (cluster) => {
     for (const node of cluster.nodes) node.start();
@@ -24,7 +24,7 @@ Secret('is told by the log of whoever is called, and by /health of both sides', 
     const { msg, address, claimed } = await odd.logged('greeting_refused');
     assert.match(msg, /^somebody who says to be node [23], at .*, called and was refused: wrong cluster secret$/);
     assert.ok([2, 3].includes(Number(claimed)) && address !== undefined);
-    // They form no cluster without it.
+    // The other two cannot form a cluster without it.
     for (const id of [2, 3]) assert.equal(await strangersOf(cluster.node(id)), [503, 'no_leader', [1], 'string']);
     const told = (): unknown[] => odd.logLines().filter(({ event }) => event === 'greeting_refused');
     await until('both to have called', () => told().length >= 2 || undefined);

@@ -1,4 +1,4 @@
-/** Clients that go from node to node while the leader is killed: what they have written and seen stays seen. */
+/** Clients move from node to node while the leader is killed. Read-your-writes and monotonic reads must hold. */
 import { type IncomingMessage, request } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -14,8 +14,8 @@ import {
   withRunningCluster,
 } from '../support/realCluster.ts';
 
-const Sessions = suite('a session over a leader change');
-const Tails = suite('a live tail over a leader change');
+const Sessions = suite('a session across a leader change');
+const Tails = suite('a live tail across a leader change');
 
 const outcomeOf = ({ status, json }: HttpAnswer): Outcome => {
   if (status === 200)
@@ -25,7 +25,7 @@ const outcomeOf = ({ status, json }: HttpAnswer): Outcome => {
 const tokenIn = (answer: HttpAnswer | undefined): { tokenAfter?: number } =>
   answer?.status === 200 ? { tokenAfter: Number(answer.headers['lamport-time']) } : {};
 
-/** Writes at one node, reads at the next with the time it was given, and so on; notes what it saw. */
+/** Repeatedly writes at one node and reads at the next with the Lamport token it got. Records what it saw. */
 function startWandering(cluster: RealCluster, number: number): { stop(): Promise<readonly Event[]> } {
   const client = newClient();
   const events: Event[] = [];
@@ -79,7 +79,7 @@ function startWandering(cluster: RealCluster, number: number): { stop(): Promise
   };
 }
 
-Sessions('sees what it wrote, on whichever node, and never less than before', async () => {
+Sessions('reads its own writes on any node, and never sees less than before', async () => {
   await withRunningCluster({}, async (cluster) => {
     const wanderers = Array.from({ length: 12 }, (_, number) => startWandering(cluster, number));
     const load = startLoad({ targets: cluster.targets, connections: 4, thinkMs: 2 });
@@ -104,7 +104,7 @@ Sessions('sees what it wrote, on whichever node, and never less than before', as
   });
 });
 
-/** Follows the log of a node by server-sent events; when the connection ends it goes to the next node and resumes. */
+/** Follows a node's log with server-sent events. When the connection ends, it resumes at the next node. */
 class Follower {
   readonly #nodes: readonly RealNode[];
   readonly #client = newClient();
@@ -124,7 +124,7 @@ class Follower {
     this.#close();
   }
 
-  /** What was shown until now; one record for each connection. */
+  /** What was received so far, one record per connection. */
   get tails(): readonly Tail[] {
     return this.#records.map((record) => ({ ...record, endedAt: Math.min(record.endedAt, now()) }));
   }
@@ -196,7 +196,7 @@ Tails('shows every message once and in order, whether its node dies or another',
       const log = messagesIn(await cluster.node(1).messages());
       for (const tail of [onFollower, onLeader])
         await until('the tail to show the newest', () => (tail.newestId === log.length ? true : undefined));
-      // Each goes on where it was, without holes or repeats.
+      // Each tail resumes where it left off, without gaps or duplicates.
       for (const { tails } of [onFollower, onLeader])
         assert.is(
           tails.reduce((count, { shown }) => count + shown.length, 0),

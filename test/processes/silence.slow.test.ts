@@ -1,4 +1,4 @@
-/** What a stopped process costs the others: nothing that grows. */
+/** A stopped (SIGSTOP) follower must cost the other nodes only a bounded amount of time and memory. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isDone, longestGap } from '../history/checkers.ts';
@@ -23,7 +23,7 @@ Follower('hardly slows the others down, and catches up', async () => {
     await load.progress(500);
     const operations = await load.stop();
 
-    // The median: a disk that stalls for a second, or another program, has no say in it.
+    // Use the median, so that a one-second disk stall or another program does not skew the result.
     const medianMs = (begin: number, end: number): number => {
       const took = operations
         .filter((each) => isDone(each) && each.beganAt >= begin && each.endedAt < end)
@@ -69,7 +69,7 @@ Follower('costs the leader no memory, however much it misses', async () => {
   });
 });
 
-Follower('is no reason for another leader when it comes back', async () => {
+Follower('causes no election when it resumes', async () => {
   await withRunningCluster({ env: patient }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets.slice(1), connections: 8 });
     await load.progress(200);

@@ -1,4 +1,4 @@
-/** Nodes that fall silent without closing anything: stopped processes. */
+/** A stopped (SIGSTOP) leader goes silent without closing its connections. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { longestGap } from '../history/checkers.ts';
@@ -8,7 +8,7 @@ import { type LogLine, type RealCluster, tell, untilTrue, withRunningCluster } f
 
 const Leader = suite('a silent leader');
 
-/** The leader, 3, is stopped for some time while others write and everybody reads. */
+/** Stops leader 3 for a while, as clients write and read at all nodes. */
 async function silenced(cluster: RealCluster): Promise<void> {
   const load = startLoad({ targets: cluster.targets, connections: 24, patienceMs: 4_000, timeoutMs: 3_000 });
   await load.progress(200);
@@ -20,7 +20,7 @@ async function silenced(cluster: RealCluster): Promise<void> {
   await untilTrue('3 s of silence', () => now() - silentAt > 3_000);
   const linesBefore = cluster.node(3).logLines().length;
   cluster.resume(3);
-  // It leads again soon: so its log is asked, not /health.
+  // It soon leads again, so check its log rather than /health.
   const follows = ({ event, leader }: LogLine): boolean => event === 'leader_elected' && leader !== 3;
   await untilTrue('the old leader to follow', () => cluster.node(3).logLines().slice(linesBefore).some(follows));
   const leaderAgain = await cluster.leader(1, 2, 3);
@@ -39,7 +39,7 @@ async function silenced(cluster: RealCluster): Promise<void> {
   assert.ok(reads.length > 50);
 }
 
-Leader('that is stopped is replaced; when it goes on it steps down and shows nothing stale', () =>
+Leader('is replaced; when it resumes, it steps down and serves no stale read', () =>
   withRunningCluster({}, silenced),
 );
 

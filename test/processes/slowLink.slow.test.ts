@@ -1,7 +1,7 @@
 /**
- * A follower that was away while megabytes were written comes back over a slow link, beside live writes.
+ * A follower that missed megabytes of writes catches up over a slow link, while new writes continue.
  *
- * What it missed must not stand in front of the heartbeats for so long that anybody takes the leader for dead.
+ * The backlog must not delay heartbeats for so long that a node suspects the leader.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -15,7 +15,7 @@ const SlowLink = suite('a follower that comes back over a slow link');
 const missed = { writes: 600, bytes: 8_000 };
 const connections = 16;
 
-/** Node 1 misses the writes; then these are its links, and those between the others if `everywhere`. */
+/** Node 1 misses the writes, then returns over links with this fault. With `everywhere`, the other link has it too. */
 async function comesBack(link: Trouble, everywhere: boolean): Promise<void> {
   await withRunningCluster({ cables: true, env: patient }, async (cluster) => {
     const elections = (...ids: readonly number[]): Promise<unknown[]> =>
@@ -49,17 +49,17 @@ async function comesBack(link: Trouble, everywhere: boolean): Promise<void> {
     assert.equal(await elections(2, 3), before);
     assert.equal(await elections(1), [1], 'it has known one leader');
     assert.is((await cluster.leader()).id, 3);
-    // More than what was under way: every client went on.
+    // This is more than was in flight, so the clients kept making progress.
     assert.ok(doneMeanwhile > 2 * connections, `${doneMeanwhile} live writes`);
     assert.equal(await cluster.faults([...written, ...live]), []);
   });
 }
 
-SlowLink('that is thin catches up: no election, and writes go on', () =>
+SlowLink('with low bandwidth catches up without an election, while writes continue', () =>
   comesBack({ delayMs: 10, bytesPerSecond: 600_000 }, false),
 );
 
-SlowLink('as long as an ocean, like all others, catches up: no election, and writes go on', () =>
+SlowLink('with intercontinental latency on all links catches up without an election, while writes continue', () =>
   comesBack({ delayMs: 75 }, true),
 );
 

@@ -1,4 +1,4 @@
-/** A follower is told to stop, under load, and then once more while it waits. */
+/** A follower gets SIGTERM under load, and later a second SIGTERM while it is draining. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startLoad } from '../support/loadClient.ts';
@@ -6,7 +6,7 @@ import { patient, pause, untilTrue, withRunningCluster } from '../support/realCl
 
 const Stop = suite('SIGTERM of a follower');
 
-Stop('ends a follower without a pause for the others, and its own clients go on at them', async () => {
+Stop('stops it without pausing the other nodes, and its clients move to them', async () => {
   await withRunningCluster({ env: patient }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets.slice(1), connections: 16 });
     const own = startLoad({ targets: cluster.targets, connections: 16, name: 'own' });
@@ -17,12 +17,12 @@ Stop('ends a follower without a pause for the others, and its own clients go on 
     await cluster.ready(1);
     const operations = [...(await load.stop()), ...(await own.stop())];
     assert.equal(Object.keys(load.counts), ['done']);
-    // No write was left without its answer; one that was refused may be sent again.
+    // Every write got a definite answer. A refused one is safe to retry.
     for (const outcome of Object.keys(own.counts)) assert.match(outcome, /^(done$|not_done 503 )/);
     assert.equal(await cluster.faults(operations), []);
     assert.is((await cluster.leader()).id, 3);
 
-    // Nobody acknowledges this write, so the node would wait for some seconds.
+    // No peer acknowledges this write, so the node would wait several seconds for it.
     for (const id of [2, 3]) cluster.pause(id);
     const node = cluster.node(1);
     const write = node.post('last').catch(({ code }: NodeJS.ErrnoException) => code);

@@ -1,4 +1,4 @@
-/** The leader is told to stop, under load; a follower is in stop.slow.test.ts. */
+/** The leader gets SIGTERM under load. stop.slow.test.ts covers a follower. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { longestGap } from '../history/checkers.ts';
@@ -8,15 +8,15 @@ import { type LogLine, patient, tell, untilTrue, withRunningCluster } from '../s
 const Stop = suite('SIGTERM under load');
 
 const isHandover = ({ event, handover }: LogLine): boolean => event === 'election_started' && handover === true;
-/** So that a disk that stalls for a second leaves a hand-over the time it needs. */
+/** Leaves enough time for a leadership transfer even if a disk stalls for a second. */
 const unhurried = { ...patient, HANDOVER_MS: '2500' };
 
-/** No write was left without its answer; one that was refused may be sent again. */
+/** Asserts that every write got a definite answer. A refused one is safe to retry. */
 function assertAnswered(counts: Readonly<Record<string, number>>): void {
   for (const outcome of Object.keys(counts)) assert.match(outcome, /^(done$|not_done 503 )/);
 }
 
-Stop('makes the leader hand over, finish, and exit with 0', async () => {
+Stop('makes the leader transfer leadership, drain, and exit with 0', async () => {
   await withRunningCluster({ env: unhurried }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets, connections: 32 });
     await load.progress(400);

@@ -1,6 +1,6 @@
 /**
- * Tortures: each fault that needs no privileges at least once where time allows, those that need root where the machine
- * allows them, and five nodes; see test/torture/.
+ * Torture runs (see test/torture/): each unprivileged fault at least once if time allows, the faults that need root if the
+ * machine permits them, and a five-node cluster.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -26,7 +26,7 @@ async function violations(minutes: number, nodes: number, wanted: readonly Fault
   return result.violations;
 }
 
-Torture('by every ordinary fault, mostly three at a time, violates nothing, and the cluster recovers', async () => {
+Torture('with every ordinary fault, mostly three at a time, violates nothing, and the cluster recovers', async () => {
   const seed = process.env.SEED ?? `${Date.now() % 1_000_000}`;
   const result = await reported({
     seed,
@@ -47,7 +47,7 @@ Torture('by every ordinary fault, mostly three at a time, violates nothing, and 
   assert.ok(result.skipped.some(({ name }) => name === 'packet faults'));
 });
 
-Torture('of three nodes, with whatever this machine can break, violates nothing', async () => {
+Torture('of three nodes, with every fault that this machine supports, violates nothing', async () => {
   assert.equal(await violations(0.5, 3, faultsWithCables), []);
 });
 

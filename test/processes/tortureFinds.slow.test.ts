@@ -1,15 +1,15 @@
-/** A torture finds a node that has ended by itself, and a fault that is not mended (T2, T3 of test/torture/run.ts). */
+/** A torture run detects a node that exited by itself (T3) and a fault that cannot be healed (T2). See test/torture/run.ts. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Fault } from '../torture/fault.ts';
 import { type Torture, torture } from '../torture/run.ts';
 
-const Finds = suite('what a torture finds');
+const Finds = suite('a torture run detects');
 
 const tortured = (fault: Fault): Promise<Torture> =>
   torture({ seed: '1', nodes: 3, clients: 5, faults: [fault], length: { rounds: 1, orMs: 60_000 }, say: () => {} });
 
-Finds('T3: a node that nobody ended or that stays down; the rest is judged all the same', async () => {
+Finds('T3: a node that exits unexpectedly or stays down, and still checks the history', async () => {
   const { violations, messages } = await tortured({
     name: 'a death that is not mended',
     run: async ({ cluster }) => {

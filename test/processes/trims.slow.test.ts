@@ -1,4 +1,4 @@
-/** A log that is kept for ten seconds, and written to for many times that: its disks do not fill. */
+/** A log with ten seconds of retention is written to for much longer than that. Its disks must not fill up. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -7,10 +7,10 @@ import type { ClusterView } from '../../http/figures/clusterView.ts';
 import { run } from '../command/running.ts';
 import { pause, type RealNode, tell, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
-const Trims = suite('a log that is kept for a while');
+const Trims = suite('a log with time-based retention');
 
 const mib = 1024 * 1024;
-/** Rounds of 3 MiB. The leader dates and looks every ten seconds, so up to 30 of them stay: eight files with the next one. */
+/** Rounds of 3 MiB. Retention runs every ten seconds, so up to 30 rounds remain: eight files, counting the next segment. */
 const written = 60;
 const bytesOf = ({ dataDir }: RealNode): number =>
   readdirSync(dataDir).reduce(
@@ -18,7 +18,7 @@ const bytesOf = ({ dataDir }: RealNode): number =>
     0,
   );
 
-Trims('takes no more room, and nobody reads over what is gone', async () => {
+Trims('uses bounded disk space, and no reader silently skips trimmed messages', async () => {
   await withRunningCluster({ env: { SEGMENT_MB: '16' } }, async (cluster) => {
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
     const urls = cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`);
@@ -33,7 +33,7 @@ Trims('takes no more room, and nobody reads over what is gone', async () => {
     const key = { 'Idempotency-Key': 'order-17' };
     const { id } = (await post(first, 'pay 10', key)).json as { readonly id: number };
 
-    // Three megabytes at a time, for six times as long as it is kept.
+    // Write 3 MiB at a time, for six times the retention period.
     const text = 'x'.repeat(mib);
     let most = 0;
     for (let i = 0; i < written; i++) {
@@ -52,7 +52,7 @@ Trims('takes no more room, and nobody reads over what is gone', async () => {
     assert.ok((gone.json.first_id as number) >= first_id);
     assert.is(((await post(third, 'pay 10', key)).json as { readonly id: number }).id, id, 'the key is remembered');
 
-    // A new machine gets what is left, and a node that starts again still has it.
+    // A new node receives the retained log, and a restarted node still knows the key.
     const fourth = await cluster.join(4);
     fourth.start();
     await untilTrue('4 to copy', async () => {

@@ -1,4 +1,4 @@
-/** A cluster goes from one release to the other while clients write and read at every node. */
+/** A cluster moves between releases while clients write and read at every node. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { withCluster } from '../support/realCluster.ts';
@@ -8,7 +8,7 @@ import { allIsWell, startClients } from '../support/upgrade.ts';
 const Upgrade = suite('a rolling upgrade');
 
 for (const release of keptReleases) {
-  Upgrade(`from ${release}, back to it and forward again, node by node, loses and doubles nothing`, async () => {
+  Upgrade(`from ${release}, back to it and forward again, node by node, loses and duplicates nothing`, async () => {
     await withCluster({}, async (cluster) => {
       for (const node of cluster.nodes) node.release = release;
       cluster.start();
@@ -18,7 +18,7 @@ for (const release of keptReleases) {
       await clients.served(20);
       for (const next of [undefined, release, undefined]) {
         for (const node of cluster.nodes) {
-          assert.is(await cluster.violations(node.id), 0); // It counts anew from each start.
+          assert.is(await cluster.violations(node.id), 0); // Check now: the counter resets on restart.
           assert.equal(await node.kill('SIGTERM'), { code: 0, signal: null });
           await clients.served(20);
           node.release = next;

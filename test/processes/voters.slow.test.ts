@@ -1,4 +1,4 @@
-/** Machines are lost, exchanged and come back empty while clients write; a person gives the commands that `status` names. */
+/** Machines are lost, replaced and return empty while clients write. An operator runs the commands that `status` suggests. */
 import { hash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { type RealCluster, type RealNode, tell, untilTrue, withCluster } from '.
 import { keptReleases } from '../support/releases.ts';
 import { begunBy } from '../support/upgrade.ts';
 
-const Voters = suite('machines that change');
+const Voters = suite('membership changes');
 
 const urlsOf = ({ nodes }: RealCluster): string[] => nodes.map(({ port }) => `http://127.0.0.1:${port}`);
 const viewOf = async (node: RealNode): Promise<ClusterView> =>
@@ -40,7 +40,7 @@ async function lose(cluster: RealCluster, id: number): Promise<void> {
   rmSync(cluster.node(id).dataDir, { recursive: true });
 }
 
-Voters('lose and double nothing, and clients hardly wait', async () => {
+Voters('lose and duplicate nothing, and barely delay clients', async () => {
   await withCluster({}, async (cluster) => {
     await begunBy(keptReleases[0] as string, cluster);
     const second = cluster.node(2);
@@ -49,7 +49,7 @@ Voters('lose and double nothing, and clients hardly wait', async () => {
     await load.progress(500);
     const beganAt = now();
 
-    // A machine is lost before anybody has upgraded the log, and a fourth one joins. It knows one, which does not lead.
+    // A machine is lost before the log format is upgraded, and a fourth joins. It knows only one member, a follower.
     await lose(cluster, 1);
     fourth.start();
     const third = cluster.node(3);
@@ -62,14 +62,14 @@ Voters('lose and double nothing, and clients hardly wait', async () => {
     assert.is(await rolesOf(second), '2 votes, 3 votes, 4 votes');
     await load.progress(200);
 
-    // It listens at all its addresses; the others have found out which one is theirs, and start without it in PEERS.
+    // Node 4 listens on all interfaces. The others have learned its address, and can restart without it in PEERS.
     assert.is((await viewOf(second)).nodes[2]?.address, `127.0.0.1:${fourth.peerPort}`);
     await cluster.kill(2);
     second.start();
     await cluster.ready(2, 3, 4);
     await cluster.leads(4);
 
-    // The leader gives its place to the first, which has come back on an empty disk.
+    // Replace the leader with node 1, which has returned with an empty disk.
     cluster.node(1).start();
     await untilTrue('1 to copy', async () => (await rolesOf(fourth)).includes('1 copies'));
     await command(cluster, 'voters', '1,2,3', '--yes');
@@ -77,7 +77,7 @@ Voters('lose and double nothing, and clients hardly wait', async () => {
     assert.is(await rolesOf(second), '1 votes, 2 votes, 3 votes, 4 copies');
     await load.progress(200);
 
-    // A voter loses its disk, and keeps its id.
+    // A voter loses its disk but keeps its id.
     await lose(cluster, 2);
     second.start();
     await untilTrue('2 to copy', async () => (await rolesOf(third)).includes('2 copies'));
@@ -90,7 +90,7 @@ Voters('lose and double nothing, and clients hardly wait', async () => {
     const endedAt = now();
     const operations = await load.stop();
     const faults = await cluster.faults(operations);
-    // That message was there before the clients came.
+    // That message was written before the clients started.
     assert.equal(
       faults.filter((fault) => !fault.includes('(the first)')),
       [],
@@ -101,10 +101,10 @@ Voters('lose and double nothing, and clients hardly wait', async () => {
   });
 });
 
-/** Later ones know the newest format. */
+/** Only the first release is tested, because later ones know the newest format. */
 for (const release of keptReleases.slice(0, 1)) {
   Voters(
-    `that went back to ${release} after an upgrade of the log change nothing, and go on with this one`,
+    `after a format upgrade: nodes rolled back to ${release} change nothing, and recover with this release`,
     async () => {
       await withCluster({}, async (cluster) => {
         await begunBy(release, cluster);
@@ -117,7 +117,7 @@ for (const release of keptReleases.slice(0, 1)) {
         await cluster.kill(2, 'SIGTERM');
         first.release = second.release = release;
 
-        // This one has the new format on its disk.
+        // Node 2 has the new format on its disk.
         const files = filesIn(second.dataDir);
         second.start();
         const end = await second.process?.ended;
@@ -128,7 +128,7 @@ for (const release of keptReleases.slice(0, 1)) {
         await cluster.ready(2, 3);
         await write('two of three');
 
-        // This one has not heard of it: it runs, and nobody lets it take part.
+        // Node 1 missed the upgrade. It starts, but the others do not let it take part.
         first.start();
         await untilTrue('1 to hear why', () => first.logLines().some(({ msg }) => msg.includes('agreed on format 4')));
         await write('without the first');

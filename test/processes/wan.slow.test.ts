@@ -1,4 +1,4 @@
-/** `npm run wan` as people have it: three nodes that are far apart, whom a page cuts off and mends, and the end. */
+/** `npm run wan` as users run it: three distant nodes, a partition made and healed through the chaos routes, and shutdown. */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,15 +14,15 @@ const script = fileURLToPath(new URL('../../scripts/wan/main.js', import.meta.ur
 
 const started = new Set<Told>();
 Wan.after(() => {
-  for (const { child } of started) child.kill('SIGKILL'); // Of a test that failed; its nodes end with it.
+  for (const { child } of started) child.kill('SIGKILL'); // Left over from a failed test. Its nodes exit with it.
 });
 
-/** How long a write takes at a node while this one leads, the shortest of three. */
+/** The latency of a write at node `at` while `leader` leads. Takes the best of three. */
 async function writeMs(at: number, leader: number): Promise<number> {
   const leads = async (): Promise<boolean> => (await call(at, '/leader')).json === (leader as unknown);
   let shortest = Number.POSITIVE_INFINITY;
   for (let counted = 0; counted < 3; ) {
-    // A busy machine may cost it its office for a while.
+    // On a busy machine, the node may lose leadership for a while.
     await untilTrue(`${leader} to lead`, leads);
     const beganAt = performance.now();
     const { status } = await call(at, '/?timeout=25000', { body: '{"message":"far"}' });
@@ -35,7 +35,7 @@ async function writeMs(at: number, leader: number): Promise<number> {
   return shortest;
 }
 
-Wan('starts three regions, led from the one that was chosen; is cut and mended; stops', async () => {
+Wan('starts three regions with the chosen leader, survives a partition, and stops', async () => {
   const port = await freePort();
   const folder = mkdtempSync(join(tmpdir(), 'wan-'));
   const args = ['--port', `${port}`, '--data', join(folder, 'data'), '--leader', 'eu', '--chaos'];
@@ -46,7 +46,7 @@ Wan('starts three regions, led from the one that was chosen; is cut and mended; 
   await wan.says(/ready in .*: (\d+) leads/);
   await untilTrue('eu to lead', async () => (await call(us, '/leader')).json === (eu as unknown));
 
-  // Not less than light would need, or what stands for it here: from the leader to the nearest and back, or to the leader and back.
+  // The simulated latency is a lower bound: a round trip from the leader to its nearest peer, or from a follower to the leader.
   const floors = [
     [eu, 100],
     [us, 100],
@@ -58,7 +58,7 @@ Wan('starts three regions, led from the one that was chosen; is cut and mended; 
     assert.ok(tookMs >= floorMs - 2, `${tookMs} ms`);
   }
 
-  // Cut off from its leader a node follows it no more; mended, it writes again. Who leads stays.
+  // When the leader is cut off, another node takes over. After healing, the preferred leader returns and accepts writes.
   for (const peer of [us, asia]) {
     const cut = await call(us, '/chaos/cut', { body: JSON.stringify({ node: eu, peer, ms: 60_000 }) });
     assert.is(cut.status, 200);

@@ -1,4 +1,4 @@
-/** `npm start` on Windows, under wine: what was acknowledged is there after all nodes were killed. */
+/** `npm start` on Windows, under wine. Acknowledged messages must survive killing all nodes. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -12,7 +12,7 @@ import { Windows } from '../support/windows.ts';
 const Suite = suite('Windows');
 const OnWindows = needs('wine') ? Suite : Suite.skip;
 
-OnWindows('npm start leads, writes and answers, also after a kill; and its nodes end in peace', async () => {
+OnWindows('npm start elects a leader and serves requests, even after a kill, and its nodes stop cleanly', async () => {
   const windows = new Windows();
   try {
     const port = await freePort();
