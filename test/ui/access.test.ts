@@ -1,11 +1,11 @@
-/** What a page knows of whether it is shut out, whatever order answers come in. */
+/** The dashboard tracks whether it is locked out, whatever order the responses arrive in. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isShut, lookForLock, mayNotRead, showToken } from '../../ui/access.ts';
 
-const Access = suite('access of a page');
+const Access = suite('dashboard access');
 
-/** A node that answers when the test says so, oldest question first. */
+/** A fake node that responds only when the test calls one of `answers`, which are in request order. */
 async function withNode(body: (answers: (() => void)[]) => Promise<void>): Promise<void> {
   const { fetch } = globalThis;
   const answers: (() => void)[] = [];
@@ -23,7 +23,7 @@ async function withNode(body: (answers: (() => void)[]) => Promise<void>): Promi
   }
 }
 
-Access('is shut while the node wants a token, and open when it was shown', () =>
+Access('is locked while the node requires a token, and unlocked after signing in', () =>
   withNode(async (answers) => {
     const looking = lookForLock();
     answers.shift()?.();
@@ -36,7 +36,7 @@ Access('is shut while the node wants a token, and open when it was shown', () =>
   }),
 );
 
-Access('stays open when an answer from before the token was shown comes late', () =>
+Access('stays unlocked when a response from before the sign-in arrives late', () =>
   withNode(async (answers) => {
     const looking = lookForLock();
     const showing = showToken('right');
@@ -48,7 +48,7 @@ Access('stays open when an answer from before the token was shown comes late', (
   }),
 );
 
-Access('is shut for a token that may not read, and says which one that is', async () => {
+Access('is locked for a token without read access, and names that token', async () => {
   const { fetch } = globalThis;
   const say = (may: readonly string[] | undefined): void => {
     globalThis.fetch = async () => Response.json({ token_for: 'all', signed_in: true, name: 'ci', may });

@@ -1,4 +1,4 @@
-/** The page of the actors, its pure parts: the tree of all nodes, the drawings and the layouts that they come from. */
+/** The pure parts of the Actors page: the actor tree of all nodes, the statechart drawings, and their layouts. */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -23,9 +23,9 @@ const layouts = JSON.parse(readFileSync(join(root, 'ui', 'actors', 'layouts.json
 const kinds: readonly Kind[] = ['small', 'whole'];
 const chartNamed = (id: string) => charts.find((chart) => chart.id === id)!;
 
-const Laid = suite('layouts of the statecharts');
+const Laid = suite('statechart layouts');
 
-Laid('fit the machines as they are; else run: npm run build && node ui/layout.mjs', () => {
+Laid('match the current machines; if not, run: npm run build && node ui/layout.mjs', () => {
   assert.equal(
     Object.fromEntries(Object.entries(layouts).map(([id, { hash }]) => [id, hash])),
     Object.fromEntries(charts.map(({ id, hash }) => [id, hash])),
@@ -38,7 +38,7 @@ const contains = ([x, y, width, height]: Box, [x2, y2, width2, height2]: Box): b
 const overlaps = ([x, y, width, height]: Box, [x2, y2, width2, height2]: Box): boolean =>
   x < x2 + width2 && x2 < x + width && y < y2 + height2 && y2 < y + height;
 
-Laid('place every state inside its parent, and no two brothers on one another', () => {
+Laid('place every state inside its parent, without overlapping its siblings', () => {
   for (const chart of charts) {
     for (const kind of kinds) {
       const { states, width, height } = layouts[chart.id]![kind];
@@ -53,10 +53,10 @@ Laid('place every state inside its parent, and no two brothers on one another', 
   }
 });
 
-/** Letters of the fixed-width fonts are at most so wide, by the size of the font. */
+/** The widest character of the monospace fonts, relative to the font size. */
 const letter = 0.605;
 
-Laid('give every name and every line at an arrow the room that it takes', () => {
+Laid('leave enough room for every state name and arrow label', () => {
   for (const chart of charts) {
     for (const kind of kinds) {
       const { states, arrows } = layouts[chart.id]![kind];
@@ -72,7 +72,7 @@ Laid('give every name and every line at an arrow the room that it takes', () => 
   }
 });
 
-Laid('lay no words over other words or over a state that has none below it', () => {
+Laid('place no label over another label or over a leaf state', () => {
   for (const chart of charts) {
     const outer = new Set(chart.states.map(({ parent }) => parent));
     for (const kind of kinds) {
@@ -90,7 +90,7 @@ Laid('lay no words over other words or over a state that has none below it', () 
   }
 });
 
-Laid('draw every transition to another state, and say its events or how many more there are', () => {
+Laid('draw every transition between states, with its events or a count of the omitted ones', () => {
   for (const chart of charts) {
     const { arrows } = layouts[chart.id]!.whole;
     const expected = new Set(chart.edges.filter(({ to }) => to !== null).map(({ from, to }) => `${from}>${to}`));
@@ -126,7 +126,7 @@ Drawn('joins states by arrows that begin and end at their edges', () => {
   }
 });
 
-Drawn('is none for a machine that has no layout, or one of another version', () => {
+Drawn('does not exist for a machine without a layout, or with a layout of another version', () => {
   const election = chartNamed('election');
   assert.ok(drawingOf(election, layouts, 'small'));
   assert.is(drawingOf({ ...election, hash: 'another' }, layouts, 'small'), null);
@@ -140,7 +140,7 @@ Drawn('marks arrows that a timer may fire', () => {
   assert.not.ok(timed.includes('election.probing>election.candidate'));
 });
 
-Drawn('has a text twin: states nested as they are, transitions with all they do', () => {
+Drawn('has a text alternative with the nested states and the details of each transition', () => {
   const election = chartNamed('election');
   const [top] = nestedOf(election);
   const office = top?.children.find(({ state }) => state.id === 'election.inOffice');
@@ -154,12 +154,12 @@ Drawn('has a text twin: states nested as they are, transitions with all they do'
   assert.equal([probed?.guard, probed?.to, probed?.actions], ['hasProbeMajority', 'candidate', ['campaign']]);
 });
 
-Drawn('calls a state by its innermost active parts', () => {
+Drawn('names a state by its innermost active parts', () => {
   assert.equal(pathsOf(['election', 'election.inOffice', 'election.inOffice.leading']), ['inOffice.leading']);
   assert.equal(pathsOf(['m', 'm.a', 'm.a.x', 'm.b', 'm.bb']), ['a.x', 'b', 'bb']);
   assert.equal(pathsOf(['m']), ['m']);
 });
-Drawn('knows by which transition a machine changed, also when it told itself the event, or went on by itself', () => {
+Drawn('finds the transition that was taken, including raised events and eventless transitions', () => {
   const taken = (from: string, event: string, to: string) => {
     const [edge] = takenBy({ from: `election.${from}`, event, to: `election.${to}` }, chartNamed('election'));
     return edge && [edge.from, edge.event, edge.guard, edge.to];
@@ -192,7 +192,7 @@ Drawn('knows by which transition a machine changed, also when it told itself the
     ['disk.freed gateway.flowing', 'always gateway.flowing.open'],
   );
 });
-Drawn('shows the whole way of an election, not what was long before it', () => {
+Drawn('shows the whole path of an election, but not much older transitions', () => {
   const states = ['inOffice.leading', 'follower', 'probing', 'candidate', 'inOffice.establishing', 'inOffice.leading'];
   const changes = states.slice(1).map((to, at) => ({
     from: `election.${states[at]}`,
@@ -208,7 +208,7 @@ Drawn('shows the whole way of an election, not what was long before it', () => {
 });
 Drawn.run();
 
-const Tree = suite('tree of actors');
+const Tree = suite('actor tree');
 const named = (...charts: string[]) =>
   chartNamer(
     charts.map((id) => ({ id })),
@@ -217,7 +217,7 @@ const named = (...charts: string[]) =>
 const atNode = (node: number, ...actors: Parameters<typeof anActor>[]) =>
   aView(node, { rest: { actors: actors.map((actor) => anActor(...actor)) } });
 
-Tree('has a row for each actor of any node, below its parent, in the order of names and numbers', () => {
+Tree('has a row for each actor of any node, below its parent, in natural sort order', () => {
   const rows = treeOf(
     [
       atNode(
@@ -244,7 +244,7 @@ Tree('has a row for each actor of any node, below its parent, in the order of na
   );
 });
 
-Tree('shows an actor whose parent nobody shows, and ends for one that is its own ancestor', () => {
+Tree('shows an actor whose parent is missing, and terminates on a parent cycle', () => {
   const rows = treeOf(
     [atNode(1, ['orphan', { parent: 'nobody' }], ['a', { parent: 'b' }], ['b', { parent: 'a' }])],
     named(),
@@ -252,7 +252,7 @@ Tree('shows an actor whose parent nobody shows, and ends for one that is its own
   assert.ok(rows.some(({ id, depth }) => id === 'orphan' && depth === 0));
 });
 
-Tree('names events that are rare before those that come all the time, and does not move them for one more', () => {
+Tree('lists rare events before frequent ones, in an order that small count changes do not affect', () => {
   const last = [
     { event: 'pong', from: null, wallMs: 1, times: 480 },
     { event: 'ping', from: null, wallMs: 2, times: 490 },
@@ -265,14 +265,14 @@ Tree('names events that are rare before those that come all the time, and does n
   );
 });
 
-Tree('begins with the election, else with any statechart, else with what there is', () => {
+Tree('initially selects the election, otherwise any statechart, otherwise the first actor', () => {
   const election = treeOf([atNode(1, ['gateway'], ['election'])], named('election', 'gateway'));
   assert.is(firstChoice(election), 'election');
   assert.is(firstChoice(treeOf([atNode(1, ['a'], ['gateway'])], named('gateway'))), 'gateway');
   assert.is(firstChoice(treeOf([atNode(1, ['a'])], named())), 'a');
   assert.is(firstChoice([]), null);
 });
-Tree('knows the machine of an actor by the word of the node, else by its name; what has no chart is a service', () => {
+Tree("finds an actor's machine from the node's mapping or by name; an actor without a chart is a service", () => {
   const chartOf = chartNamer([{ id: 'link' }, { id: 'store' }, { id: 'other' }], { store: 'other', odd: 'unknown' });
   assert.equal(['link:7', 'link', 'store', 'odd', 'metrics', 'wire:7', 'constructor'].map(chartOf), [
     'link',

@@ -1,4 +1,4 @@
-/** The page of the actors in a real browser: every machine at every node. */
+/** The Actors page in a real browser: every machine on every node. */
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -12,7 +12,7 @@ const test = hasBrowser() ? Actors : Actors.skip;
 
 const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
 
-/** Of the drawings on the page: which states are lit, and texts that reach out of what they stand in. */
+/** Inspect the drawings on the page: which states are highlighted, and which texts overflow their boxes. */
 const litStates = (page: Page): Promise<readonly string[]> =>
   page.evaluate(
     `[...document.querySelectorAll('.at-node')].map((one) => [...one.querySelectorAll('.state.active')].map((state) => state.dataset.state).join())`,
@@ -26,12 +26,12 @@ const tightTexts = (page: Page): Promise<readonly string[]> =>
     }).map((text) => text.textContent);
   })`);
 
-test('show each machine at every node, with its states lit and every word within its place', async () => {
+test('show each machine on every node, with active states highlighted and no text overflowing', async () => {
   const feed = await fakeFeed(anActorsHello());
   try {
     await inBrowser(async (browser) => {
       const { page, faults, close } = await visitOf(browser, `${feed.url}?lang=en#actors`);
-      await page.locator('.at-node svg').nth(2).waitFor(); // One node a frame.
+      await page.locator('.at-node svg').nth(2).waitFor(); // The page draws one node per animation frame.
       await untilTrue('actors to be wanted', () => feed.wants.at(-1)?.actors === true);
       const rest = { type: 'want', trace: false, oneOf: 1, everyMs: 250, messages: false };
       assert.equal(feed.wants.at(-1), { ...rest, actors: true });

@@ -1,4 +1,4 @@
-/** Nodes as the page of the actors sees them: real charts, made-up moments. */
+/** Fixtures for the Actors page: real statecharts with made-up states and events. */
 import { chartsOf } from '../../actors/chart.ts';
 import { nodeMachine } from '../../actors/node.ts';
 import type { ActorView, ChartView } from '../../actors/observation.ts';
@@ -67,7 +67,7 @@ function actorsOf(node: NodeId): readonly ActorView[] {
 }
 
 export function anActorsHello(): Hello {
-  // As a node says it: of its own links alone.
+  // Like a real node, list only its own links.
   const links = Object.fromEntries(voters.slice(1).map((node) => [`link:${node}`, 'link']));
   return aHello({
     inspect: true,

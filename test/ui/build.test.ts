@@ -1,4 +1,4 @@
-/** The built dashboard: how big it is, what it names, and that it opens. */
+/** The built dashboard: its size, the files it references, and that it opens. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,7 +13,7 @@ const page = readFileSync(join(folder, 'index.html'), 'utf8');
 const assets = readdirSync(join(folder, 'assets'));
 const zipped = (path: string): number => gzipSync(readFileSync(join(folder, path))).length;
 
-/** What the browser fetches for a page: the named files, and all that they import, at once or when the page is shown. */
+/** The files that the browser fetches for a page: the named ones and their static imports, transitively. */
 function filesOf(names: readonly string[]): readonly string[] {
   const found = new Set<string>();
   const visit = (name: string): void => {
@@ -29,7 +29,7 @@ function filesOf(names: readonly string[]): readonly string[] {
 const Built = suite('built dashboard');
 
 Built('needs at most 60 kB for its first page, compressed', () => {
-  // What is disabled is not fetched before another page is shown.
+  // A disabled link is not fetched until another page is shown.
   const now = page.replace(/<link [^>]*\bdisabled\b[^>]*>/, '');
   const named = [...now.matchAll(/\/dashboard\/assets\/([\w.-]+)/g)].map(([, name = '']) => name);
   const main = named.find((name) => name.startsWith('main-')) as string;
@@ -50,7 +50,7 @@ Built('needs at most 60 kB for its first page, compressed', () => {
   assert.ok(bytes > 20_000 && bytes <= 60_000, `${bytes} bytes: ${first}`);
 });
 
-Built('has no file that may change under its name, and names no other place', () => {
+Built('has content hashes in all asset names, and references no external URL', () => {
   for (const name of assets) assert.match(name, /-[A-Z0-9]{8}\.(?:js|css)$/);
   assert.not.match(page, /https?:|\bsrc="\/\//);
   for (const name of assets.filter((one) => one.endsWith('.css'))) {
@@ -58,13 +58,13 @@ Built('has no file that may change under its name, and names no other place', ()
   }
 });
 
-Built('is whole where nodes take it from', () => {
+Built('is complete in the folder that nodes serve it from', () => {
   const served = fileURLToPath(new URL('../../ui/', import.meta.url));
   assert.equal(readdirSync(join(served, 'assets')), assets);
 });
 
 const opens = hasBrowser() ? Built : Built.skip;
-opens('opens in a browser, and shows a message as the text that it is', async () => {
+opens('opens in a browser, and shows a message as plain text', async () => {
   const content = '<img src=x onerror="document.title=1">';
   const nodeUrls = { 8002: 'http://two.example:8002' };
   const feed = await fakeFeed(
@@ -87,7 +87,7 @@ opens('opens in a browser, and shows a message as the text that it is', async ()
   }
 });
 
-opens('shows who votes, who copies and how far, and the command that waits for a person', async () => {
+opens('shows voters, learners and their progress, and the command that an operator should run next', async () => {
   const feed = await fakeFeed();
   try {
     await inBrowser(async (browser) => {

@@ -1,4 +1,4 @@
-/** What the page of the cluster works out; what it names as the next step is tested in test/command/electorate.test.ts. */
+/** The Cluster page's calculations. The next step that it suggests is tested in test/command/electorate.test.ts. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { reasonFor, type Step } from '../../http/figures/clusterSteps.ts';
@@ -6,23 +6,23 @@ import { copiedShare, cutOffIn } from '../../ui/membership/parts.ts';
 import { clusterWords } from '../../ui/membership/words.ts';
 import { aCluster } from '../support/fakeFeed.ts';
 
-const Page = suite('the page of the cluster');
+const Page = suite('the Cluster page');
 
-Page('gives the reason for a step in its own language', () => {
+Page('explains a step in the selected language', () => {
   const step: Step = { kind: 'replace', lost: [8001, 8002], command: 'voters 8003,8004,8005' };
   assert.match(reasonFor(step, clusterWords.en.steps), /^If the data folder of 8001, 8002 /);
   assert.match(reasonFor(step, clusterWords.es.steps), /^Si la carpeta de datos de 8001, 8002 /);
 });
 
-Page('says that a node has copied all only when nothing is missing', () => {
+Page('shows a learner at 100 % only when nothing is missing', () => {
   assert.equal(
     [copiedShare(0, 1000), copiedShare(1, 1000), copiedShare(1000, 1000), copiedShare(0, 0)],
     [1, 0.99, 0, 1],
   );
 });
 
-Page('calls nobody lost whom others hear', () => {
-  const voters = aCluster.nodes.slice(0, 3); // 8002 is not heard.
+Page('does not treat a node as lost while other nodes hear it', () => {
+  const voters = aCluster.nodes.slice(0, 3); // 8002 is unreachable.
   const member = (node: number, heardBy: readonly number[]) =>
     ({ node, standing: node === 8002 ? 'unheard' : 'follower', view: null, madeAtMs: null, heardBy }) as const;
   const cutOff = (heardBy: readonly number[]) =>

@@ -1,4 +1,4 @@
-/** The dashboard in a real browser, in front of a node that says what the test wants: its states, and what people do. */
+/** The dashboard in a real browser, against a scripted fake node: its states and user interactions. */
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -11,7 +11,7 @@ import { until, untilTrue } from '../support/waiting.ts';
 const Dashboard = suite('dashboard');
 const test = hasBrowser() ? Dashboard : Dashboard.skip;
 
-test('is connecting, live, stale, reconnecting and back; nothing shown is lost or doubled', async () => {
+test('goes through connecting, live, stale, reconnecting and live again without losing or duplicating rows', async () => {
   const feed = await fakeFeed(null);
   feed.isSilent = true;
   await onPage(feed, async ({ page, faults }) => {
@@ -49,7 +49,7 @@ test('is connecting, live, stale, reconnecting and back; nothing shown is lost o
   });
 });
 
-test('reads once what was written before anybody looked, and again what came while it was away', async () => {
+test('fetches the backlog once on opening, and again after a reconnect', async () => {
   const line = (id: number) => ({
     id,
     content: `old ${id}`,
@@ -68,7 +68,7 @@ test('reads once what was written before anybody looked, and again what came whi
     feed.log = [line(251), line(252)];
     feed.drop();
     await showsRows(page, ['old 252', 'old 251', 'old 250', 'old 249']);
-    // What was committed between a greeting and the first view behind it nobody else tells of.
+    // The feed does not report messages committed between the hello and the first view, so the page must fetch them.
     feed.log = [line(253)];
     feed.tick({ views: views(253) });
     await see(page, 'old 253');
@@ -82,7 +82,7 @@ test('reads once what was written before anybody looked, and again what came whi
   });
 });
 
-test('says what is wrong: a node down, no leader, nodes that disagree, violations, another version', async () => {
+test('reports problems: a node down, no leader, nodes that disagree, violations, a version mismatch', async () => {
   const feed = await fakeFeed(aHello({ history: { messages: [aMessage(7, { violation: true, content: 'late' })] } }));
   await onPage(feed, async ({ page, faults }) => {
     await see(page, 'Live');
@@ -126,7 +126,7 @@ test('says what is wrong: a node down, no leader, nodes that disagree, violation
   });
 });
 
-test('calls unknown what it was not told yet, and says whose word is how old when nobody speaks any more', async () => {
+test('treats data it has not received as unknown, and shows the source and age of stale data', async () => {
   const feed = await fakeFeed(aHello({ views: [] }));
   feed.isSilent = true;
   await onPage(feed, async ({ page }) => {
@@ -143,7 +143,7 @@ test('calls unknown what it was not told yet, and says whose word is how old whe
   });
 });
 
-test('says of no figure that it is zero, or all, when it is not known or nearly so', async () => {
+test('does not round an unknown metric to zero, or a nearly complete sample to all', async () => {
   const messages = Array.from({ length: 100 }, (_, i) => aMessage(i < 99 ? i + 1 : 101));
   const idle = { status: { lastId: 101 }, metrics: { averageMs: 0, p95Ms: 0 } };
   const feed = await fakeFeed(aHello({ views: all(idle), history: { messages, points: [[1, 2, null, null]] } }));
@@ -164,7 +164,7 @@ test('says of no figure that it is zero, or all, when it is not known or nearly 
   });
 });
 
-/** How long the page's main thread has kept a processor busy since; on a busy machine that is less than what a clock says. */
+/** Measures the CPU time of the page's main thread from now on. On a busy machine, this is less than the elapsed time. */
 async function busyTimeOf(page: Page): Promise<() => Promise<number>> {
   const session = await page.context().newCDPSession(page);
   await session.send('Performance.enable', { timeDomain: 'threadTicks' });
@@ -184,7 +184,7 @@ test('stays smooth while a cluster takes 50,000 messages a second, and its memor
   await onPage(feed, async ({ page, faults }) => {
     await see(page, 'Live');
     const busyMs = await busyTimeOf(page);
-    const step = 10_000 / 50; // 50,000 a second, five ticks a second, fifty shown of each.
+    const step = 10_000 / 50; // 50,000 messages a second in five ticks, with 50 shown per tick.
     for (let tick = 0; tick < ticks; tick++) {
       const messages = Array.from({ length: 50 }, (_, i) => aMessage(1 + (tick * 50 + i) * step));
       feed.tick({ views: all({ messages, metrics: { perSecond: 50_000 } }) });
@@ -202,7 +202,7 @@ test('stays smooth while a cluster takes 50,000 messages a second, and its memor
   });
 });
 
-test('sends as any program does, until it is known what became of it; an error keeps the text and its key', async () => {
+test('retries a send like any client until its outcome is known, and keeps the text and key after an error', async () => {
   const feed = await fakeFeed(aHello({ needsToken: true }));
   await onPage(feed, async ({ page, faults }) => {
     const box = page.getByLabel('Message', { exact: true });
@@ -244,7 +244,7 @@ test('sends as any program does, until it is known what became of it; an error k
   });
 });
 
-test('breaks things only where the node offers it, and asks first', async () => {
+test('offers fault injection only if the node allows it, and asks for confirmation', async () => {
   const feed = await fakeFeed(aHello({ chaos: { supervised: true, active: [] } }));
   await onPage(
     feed,
@@ -284,7 +284,7 @@ test('breaks things only where the node offers it, and asks first', async () => 
   );
 });
 
-test('is walked by keyboard, wants nothing while hidden, and remembers language and colours', async () => {
+test('works by keyboard, requests nothing while hidden, and remembers language and colours', async () => {
   const feed = await fakeFeed(aHello({ history: { messages: [aMessage(1)] } }));
   await onPage(feed, async ({ page, faults }) => {
     await see(page, 'message 1');
@@ -312,7 +312,7 @@ test('is walked by keyboard, wants nothing while hidden, and remembers language 
       document.dispatchEvent(new Event('visibilitychange'));
     }`);
     await untilTrue('nothing to be wanted', () => feed.wants.at(-1)?.everyMs === 0);
-    // What the page still waited for when it was left.
+    // Ignore requests that were still pending when the page navigated away.
     const others = faults.filter((fault) => !fault.endsWith(' net::ERR_ABORTED'));
     assert.equal(others, []);
   });

@@ -1,4 +1,4 @@
-/** Three dashboards of three real nodes: what is written at one is seen at all, and so is the death of a leader. */
+/** The dashboards of three real nodes. A write at one node appears on all of them, and so does a leader crash. */
 import type { Browser } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -13,19 +13,19 @@ const test = hasBrowser() ? Cluster : Cluster.skip;
 const pageOf = ({ port }: RealNode): string => `http://127.0.0.1:${port}/dashboard?lang=en`;
 const open = (browser: Browser, node: RealNode): Promise<Visit> => visitOf(browser, pageOf(node));
 /**
- * What a page loses when its node dies is an error of its console. And Chromium calls a `no-store` answer aborted that a page
- * has read to its end by the stream, if it came in two pieces: https://github.com/microsoft/playwright/issues/42742.
+ * Ignores expected console errors: the connections that a page loses when its node dies, and a Chromium quirk. It reports a fully
+ * streamed `no-store` response as aborted if it came in two chunks: https://github.com/microsoft/playwright/issues/42742.
  */
 const besidesLive = ({ faults }: Visit): readonly string[] =>
   faults.filter(
     (fault) => !/\/live|\/session net::|load resource: net::|\/messages\?\S* net::ERR_ABORTED$/.test(fault),
   );
-/** A page that comes back too early is told so by its node: that it starts, or that nobody leads yet. */
+/** Also ignores the 503s that a page gets if it reconnects while its node is starting or has no leader yet. */
 const besidesStart = (visit: Visit): readonly string[] =>
   besidesLive(visit).filter((fault) => !/load resource: .* status of 503/.test(fault));
 const withinMs = 60_000;
 
-/** Whose page, and no other's, says that it is the leader's: at any moment none or two may. */
+/** Waits until exactly one page shows the leader badge, and returns its index. Briefly, none or two may show it. */
 const leaderShown = (visits: readonly Visit[]): Promise<number> =>
   until(
     'one page to be that of the leader',
@@ -37,11 +37,11 @@ const leaderShown = (visits: readonly Visit[]): Promise<number> =>
     100,
   );
 
-/** Asked again, with the same key, while the leader changes: it gets in once. */
+/** Retries with the same idempotency key during a leader change, so the message is written once. */
 const write = (node: RealNode, text: string): Promise<void> =>
   untilTrue(`"${text}" to be written`, async () => (await node.post(text, { key: text })).status === 200, withinMs);
 
-test('show what is written anywhere, as text; who leads after a death; and come back with their node', async () => {
+test('show every write as text, show the new leader after a crash, and reconnect to a restarted node', async () => {
   builtPage();
   await withRunningCluster({ env: byDefault }, (cluster) =>
     inBrowser(async (browser) => {
@@ -59,7 +59,7 @@ test('show what is written anywhere, as text; who leads after a death; and come 
         assert.ok(await visit.page.locator('.rows').getByText('OK').first().isVisible());
       }
 
-      // Whoever leads now; that the highest id does is for other tests.
+      // Any leader will do. Other tests check that the highest id leads.
       const led = await leaderShown(visits);
       const leader = cluster.nodes[led] as RealNode;
       const ofLeader = visits[led] as Visit;
@@ -89,7 +89,7 @@ test('show what is written anywhere, as text; who leads after a death; and come 
           await visit.page.locator('main .panel').first().waitFor();
           await visit.page.waitForTimeout(500);
           if (visit === first) assert.equal(await accessFaults(visit.page), [], hash);
-          // A message has one line; what does not fit is cut on purpose.
+          // A message gets one line, and is truncated on purpose.
           const clipped = (await clippedTexts(visit.page)).filter((text) => !text.includes('<img'));
           assert.equal(clipped, [], hash);
         }
@@ -103,10 +103,10 @@ test('show what is written anywhere, as text; who leads after a death; and come 
 });
 
 interface Paint {
-  /** Since the address was entered. */
+  /** Milliseconds since navigation started. */
   readonly firstMs: number;
   readonly largestMs: number;
-  /** Longer than 50 ms, the waiting for the page's files included. */
+  /** The durations of tasks longer than 50 ms, including waits for the page's files. */
   readonly longTasks: readonly number[];
 }
 const paintOf = ({ page }: Visit): Promise<Paint> =>
@@ -126,7 +126,7 @@ const paintOf = ({ page }: Visit): Promise<Paint> =>
     );
   })`);
 
-/** Counts what the feed brings to a page from now on, in bytes. */
+/** Counts the bytes that the live feed sends to a page from now on. */
 async function feedOf({ page }: Visit): Promise<() => number> {
   const session = await page.context().newCDPSession(page);
   let bytes = 0;
@@ -137,13 +137,13 @@ async function feedOf({ page }: Visit): Promise<() => number> {
   return () => bytes;
 }
 
-test('paint each page, calm and under load; how soon, with what long tasks and how large a feed is told', async () => {
+test('paint each page, idle and under load, and print paint times, long tasks and feed size', async () => {
   builtPage();
   const watchedMs = 1000;
   const lines: string[] = [];
   await withRunningCluster({ env: byDefault }, (cluster) =>
     inBrowser(async (browser) => {
-      await (await open(browser, cluster.nodes[0] as RealNode)).close(); // The browser itself is warm.
+      await (await open(browser, cluster.nodes[0] as RealNode)).close(); // Warm up the browser.
       for (const connections of process.env.CI ? [64] : [0, 64]) {
         const load =
           connections > 0

@@ -1,4 +1,4 @@
-/** A page that stays open for a working day, at a quicker pace: it keeps what it shows, and no more. */
+/** Simulates a page that stays open for a working day, sped up. It must keep only what it shows. */
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -15,7 +15,7 @@ const ticks = (8 * 3_600_000) / everyMs;
 const atOnce = 300;
 const mostMegabytes = 100;
 
-/** Of its scripts, once what nobody needs is gone. */
+/** The JavaScript heap size in MB, after garbage collection. */
 async function heapOf(page: Page): Promise<number> {
   const session = await page.context().newCDPSession(page);
   await session.send('HeapProfiler.collectGarbage');
@@ -23,13 +23,13 @@ async function heapOf(page: Page): Promise<number> {
   return usedSize / 1e6;
 }
 
-test('needs less than 100 MB, however much went by', async () => {
+test('uses less than 100 MB, however much data it has received', async () => {
   await onPage(await fakeFeed(), async ({ page, feed, faults }) => {
     const sizes = [await heapOf(page)];
     const beganMs = Date.now();
     for (let i = 0; i < ticks; i++) {
       const wallMs = beganMs + i * everyMs;
-      // Every five minutes another one leads.
+      // The leader changes every five minutes.
       const leader = voters[Math.floor(i / 300) % voters.length] as number;
       const epoch = 65_536 * Math.floor(i / 300) + leader;
       const told = { wallMs, lamport: i * 10, event: 'follows', words: `node ${leader} leads`, epoch, leader };

@@ -1,8 +1,8 @@
 /**
- * How the dashboard looks: every page in both languages and themes, on a phone and a wide screen, and in each state. It is
- * accessible (axe), nothing is cut off or reaches out of the page, and what a canvas draws can be told from its ground.
+ * The dashboard's appearance: every page in both languages and themes, on a phone and a wide screen, and in each state. It must
+ * be accessible (axe), nothing may be clipped or overflow the page, and canvases must contrast with their background.
  *
- * DASHBOARD_PICTURES=<folder> keeps a picture of each, for a person to look at.
+ * Set DASHBOARD_PICTURES=<folder> to save a screenshot of each case.
  */
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -21,7 +21,7 @@ import {
 } from '../support/fakeFeed.ts';
 import { untilTrue } from '../support/waiting.ts';
 
-const Looks = suite('looks of the dashboard');
+const Looks = suite('dashboard layouts');
 const test = hasBrowser() ? Looks : Looks.skip;
 
 const longText = 'a message that is longer than any table is wide, and goes on and on '.repeat(3);
@@ -57,7 +57,7 @@ function aBusyHello(parts: HelloParts = {}): ReturnType<typeof aHello> {
   });
 }
 
-/** Of each canvas: the strongest contrast of a pixel against the panel behind it. */
+/** For each canvas, the highest contrast of any pixel against the panel behind it. */
 const canvasContrasts = (page: Page): Promise<readonly number[]> =>
   page.evaluate<readonly number[]>(`(() => {
     const parse = (text) => text.match(/[\\d.]+/g).slice(0, 3).map(Number);
@@ -89,7 +89,7 @@ async function judge(page: Page, label: string): Promise<void> {
   const folder = process.env.DASHBOARD_PICTURES;
   if (folder) await page.screenshot({ path: join(folder, `${label.replaceAll(' ', '-')}.png`), fullPage: true });
   assert.equal(await accessFaults(page), [], label);
-  // The text of a message is cut to one line on purpose; its beginning is what a list is for.
+  // A message is truncated to one line on purpose: a list only needs its beginning.
   const clipped = (await clippedTexts(page)).filter((text) => !cutContent.test(text));
   assert.equal(clipped, [], label);
   const [wide, room] = await page.evaluate<[number, number]>('[document.documentElement.scrollWidth, innerWidth]');
@@ -104,7 +104,7 @@ async function withFeed(feed: FakeFeed, body: (feed: FakeFeed) => Promise<void>)
   }
 }
 
-/** Of any two of these choices each pair is there. */
+/** Pairwise coverage: for any two of these settings, every combination of values appears. */
 const readers = [
   { width: 360, colorScheme: 'light', locale: 'es-ES' },
   { width: 360, colorScheme: 'dark', locale: 'en-GB' },
@@ -187,7 +187,7 @@ const states: readonly State[] = [
           seen(aView(8003, { status: { leader: 8001, trouble: 'IDENTITY_LOST' } })),
         ],
       });
-      await page.locator('.banner.bad').waitFor(); // They disagree for longer than a moment.
+      await page.locator('.banner.bad').waitFor(); // Appears once the nodes have disagreed for a while.
       await page.locator('.banner.warn li').nth(2).waitFor();
     },
   },

@@ -20,7 +20,7 @@ const hostile = [
   '\u0000\u0007',
 ];
 
-test('shows messages as text, whatever they are, wherever they stand', async () => {
+test('shows messages as plain text everywhere, whatever they contain', async () => {
   const messages = hostile.map((content, i) => aMessage(i + 1, { content }));
   const story = hostile.map((words, i) => ({ wallMs: i + 1, lamport: i, event: words, words, epoch: 1, leader: 8001 }));
   const views = [seen(aView(8001, { story, links: [{ peer: 8002, up: false, error: hostile[0] as string }] }))];
@@ -52,7 +52,7 @@ test('shows messages as text, whatever they are, wherever they stand', async () 
   });
 });
 
-test('draws few rows of many, follows the newest, and stands still for whoever reads', async () => {
+test('renders only the visible rows, follows the newest, and holds still when the user scrolls', async () => {
   const many = Array.from({ length: 3000 }, (_, i) => aMessage(1 + i * 20));
   const views = [seen(aView(8001, { status: { lastId: 59_981 } }))];
   const feed = await fakeFeed(aHello({ views, history: { messages: many } }));
@@ -77,7 +77,7 @@ test('draws few rows of many, follows the newest, and stands still for whoever r
   });
 });
 
-test('brings older messages to whoever scrolls back, and says what a search has looked at', async () => {
+test('loads older messages on scrolling back, and says which range a search covered', async () => {
   const messages = Array.from({ length: 50 }, (_, i) => aMessage(251 + i));
   const status = { lastId: 300, lamport: 3000 };
   const feed = await fakeFeed(aHello({ views: [seen(aView(8001, { status }))], history: { messages } }));
@@ -177,7 +177,7 @@ const wholeWords = [
   ],
 ] as const;
 
-test('shows a message whole, as text, by mouse and keyboard, on a phone; and what a violation stands behind', async () => {
+test('shows a full message as text, by mouse and keyboard, on a phone, and explains a violation', async () => {
   const long = `${'<b>so long</b> '.repeat(100)}\n\u202Eend`;
   const line = (id: number) => ({
     id,
@@ -218,7 +218,7 @@ test('shows a message whole, as text, by mouse and keyboard, on a phone; and wha
       await dialog.getByText(why).waitFor();
       assert.is(await dialog.locator('a[href="#trace/8001:9"]').count(), 1);
       assert.equal(await accessFaults(page, 'dialog'), []);
-      // The rows behind it have one line each.
+      // The rows behind the dialog are truncated to one line.
       const clipped = (await clippedTexts(page)).filter((text) => !/so long|bytes\)$/.test(text));
       assert.equal(clipped, []);
       await dialog.getByRole('button', { name: copy }).click();

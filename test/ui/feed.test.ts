@@ -1,4 +1,4 @@
-/** The connection of the page, in its own time: no socket, no timer. */
+/** The dashboard's live connection, tested in virtual time without sockets or timers. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Connection, Feed, type SocketListener, understoodVersion } from '../../ui/feed.ts';
@@ -74,7 +74,7 @@ const wanted = ({ said }: World): number => (JSON.parse(said.at(-1) ?? '{}') as 
 
 const Connecting = suite('feed');
 
-Connecting('is connecting until the greeting, then live', () => {
+Connecting('is connecting until the hello, then live', () => {
   const world = aFeed();
   assert.is(world.kind, 'connecting');
   world.sockets[0]?.opened();
@@ -97,7 +97,7 @@ Connecting('is stale after three seconds of silence, and live again with the nex
   assert.is(world.kind, 'live');
 });
 
-Connecting('gives up a socket that says nothing for long (F3)', () => {
+Connecting('abandons a socket after a long silence', () => {
   const world = aFeed();
   world.hello();
   world.advance(10_500);
@@ -105,7 +105,7 @@ Connecting('gives up a socket that says nothing for long (F3)', () => {
   assert.is(world.kind, 'reconnecting');
 });
 
-Connecting('waits longer each time, up to ten seconds, and by chance (F1)', () => {
+Connecting('backs off exponentially up to ten seconds, with jitter', () => {
   const delaysOf = (dice: number): number[] => {
     const world = aFeed(dice);
     const delays: number[] = [];
@@ -125,7 +125,7 @@ Connecting('waits longer each time, up to ten seconds, and by chance (F1)', () =
   assert.equal(delaysOf(0), [125, 250, 500, 1000, 2000, 4000, 5000, 5000]);
 });
 
-Connecting('begins with short waits again after a greeting, and says again what it wants', () => {
+Connecting('resets the backoff after a hello, and subscribes again', () => {
   const world = aFeed();
   for (let i = 0; i < 4; i++) {
     world.sockets.at(-1)?.closed();
@@ -140,7 +140,7 @@ Connecting('begins with short waits again after a greeting, and says again what 
   assert.is(wanted(world), 200);
 });
 
-Connecting('takes nothing from a socket that it has left', () => {
+Connecting('ignores a socket that it has abandoned', () => {
   const world = aFeed();
   world.hello();
   const old = world.sockets[0];
@@ -152,7 +152,7 @@ Connecting('takes nothing from a socket that it has left', () => {
   assert.is(world.sockets.length, 2);
 });
 
-Connecting('wants nothing while the page is hidden, and is not stale then (F2)', () => {
+Connecting('requests nothing while the page is hidden, and does not go stale', () => {
   const world = aFeed();
   world.hello();
   world.feed.hide(true);
@@ -166,7 +166,7 @@ Connecting('wants nothing while the page is hidden, and is not stale then (F2)',
   assert.is(world.kind, 'stale');
 });
 
-Connecting('stops for good at a node of another version', () => {
+Connecting('stops for good if the node has a different version', () => {
   const world = aFeed();
   world.hello(99);
   assert.equal(world.states.at(-1), { kind: 'mismatch', version: 99 });

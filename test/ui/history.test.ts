@@ -1,4 +1,4 @@
-/** Older messages for whoever scrolls back, the search of the whole log, and the small lines beside figures. */
+/** Loading older messages on scroll, searching the whole log, and the sparklines next to metrics. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { MessageView } from '../../actors/observation.ts';
@@ -8,7 +8,7 @@ import { sparkline } from '../../ui/overview/sparkline.ts';
 import { aMessage } from '../support/fakeFeed.ts';
 import { inWorld } from '../support/httpWorld.ts';
 
-/** A log whose answers wait until they are let go, unless it is told to answer at once. */
+/** A fake log that answers at once, unless `holds` is set. Then reads wait until `release` is called. */
 function aLog(content = (id: number): string => `message ${id}`, lamport = (id: number): number => id * 10) {
   const asked: (readonly [number, number])[] = [];
   const waiting: (() => void)[] = [];
@@ -35,7 +35,7 @@ const idsOf = (rows: readonly MessageView[]): readonly number[] => rows.map(({ i
 
 const Older = suite('older messages');
 
-Older('come page by page, each before the one that is there, down to the first', async () => {
+Older('load page by page, going back to the first message', async () => {
   const log = aLog();
   const older = new OlderRows(log.read);
   await older.more(251);
@@ -51,7 +51,7 @@ Older('come page by page, each before the one that is there, down to the first',
   await older.more(251);
   assert.is(log.asked.length, 3, 'there is nothing before the first');
 });
-Older('are asked for once at a time; a failure can be tried again; what is forgotten does not come back', async () => {
+Older('load one page at a time, can be retried after a failure, and stay cleared after `forget`', async () => {
   const log = aLog();
   const older = new OlderRows(log.read);
   log.fails = true;
@@ -76,7 +76,7 @@ Older('are bounded, and say so', async () => {
   }
   assert.equal([older.value.peek().rows.length, older.value.peek().state], [olderMost, 'full']);
 });
-Older('stand between the rows and a violation that stayed from before them, each once', () => {
+Older('go between an older retained violation and the current rows, without duplicates', () => {
   const wrong = (id: number) => aMessage(id, { violation: true });
   const rows = [wrong(3), wrong(12), aMessage(20), aMessage(21)];
   assert.equal(idsOf(withOlder([], rows)), [3, 12, 20, 21]);
@@ -87,7 +87,7 @@ Older.run();
 
 const Reading = suite('reading the log');
 
-/** As a node answers GET /messages; every tenth message was written down as older than the one before it. */
+/** Fakes GET /messages. Every tenth message has a lower Lamport time than its predecessor. */
 async function withNode(bytes: number, body: () => Promise<void>): Promise<void> {
   const { fetch } = globalThis;
   globalThis.fetch = async (url) => {
@@ -109,7 +109,7 @@ async function withNode(bytes: number, body: () => Promise<void>): Promise<void>
 }
 const wrongIn = (rows: readonly MessageView[]): readonly number[] => idsOf(rows.filter(({ violation }) => violation));
 
-Reading('judges the first message of a page by the one in front of it', () =>
+Reading('checks the first message of a page against its predecessor', () =>
   withNode(10, async () => {
     const rows = await readRange(19, 30);
     assert.equal([rows.length, rows[0]?.id, wrongIn(rows)], [11, 20, [20, 30]]);
@@ -118,7 +118,7 @@ Reading('judges the first message of a page by the one in front of it', () =>
     assert.equal(idsOf(await readRange(0, 2)), [1, 2]);
   }),
 );
-Reading('gets on with messages of which one alone fills an answer', () =>
+Reading('makes progress when a single message fills a response', () =>
   withNode(600 * 1024, async () => {
     assert.equal(wrongIn(await readRange(8, 11)), [10]);
     assert.equal(idsOf(await readBacklog(39)), [40]);
@@ -126,9 +126,9 @@ Reading('gets on with messages of which one alone fills an answer', () =>
 );
 Reading.run();
 
-const Searching = suite('search of the log');
+const Searching = suite('log search');
 
-Searching('goes from the newest to the first, says how far it came, and keeps what matches in order', async () => {
+Searching('goes from newest to oldest, reports the range it covered, and keeps matches in order', async () => {
   const log = aLog((id) => (id % 1000 === 7 ? 'NEEDLE' : 'hay'));
   const search = new LogSearch(log.read);
   await search.search({ text: 'needle', onlyViolations: false }, 2500);
@@ -137,7 +137,7 @@ Searching('goes from the newest to the first, says how far it came, and keeps wh
   assert.equal([found?.from, found?.to, found?.state], [1, 2500, 'done']);
   assert.equal(idsOf(found?.rows ?? []), [7, 1007, 2007]);
 });
-Searching('stops at a bound, at a failure and when told to, and never says more than it looked at', async () => {
+Searching('stops at the limit, on failure and on request, and never claims more than it searched', async () => {
   const log = aLog(() => 'needle');
   const search = new LogSearch(log.read);
   await search.search({ text: 'needle', onlyViolations: false }, 5000);
@@ -157,8 +157,8 @@ Searching('stops at a bound, at a failure and when told to, and never says more 
   search.forget();
   assert.is(search.value.peek(), null);
 });
-Searching('finds violations by what is before them, also on an earlier page, and says how far it came', async () => {
-  // 1003 is written down as older than 999, and so, while it lasts, is 1004.
+Searching('finds violations against earlier messages, across pages, and reports the range it covered', async () => {
+  // 1003 has a lower Lamport time than 999. 1004 is still below the highest time so far, so it is a violation too.
   const late = new Map([[1003, 9985], [1004, 9990], [2200, 40]]); // biome-ignore format: one line
   const log = aLog(
     (id) => `message ${id}`,
@@ -178,7 +178,7 @@ Searching('finds violations by what is before them, also on an earlier page, and
   assert.equal([search.value.peek()?.state, search.value.peek()?.to], ['failed', 0], 'it has looked at none');
 });
 Searching(
-  'passes over what a rescue has left out, as scrolling back does, without asking for a billion messages',
+  'skips the id gap of a rescue, as scrolling back does, without requesting a billion messages',
   inWorld(async ({ url, node }) => {
     node.fill(Array.from({ length: 150 }, (_, i) => `old ${i}`));
     node.configure({ gap: { firstId: 151, nextId: 1_000_000_000, wallTime: 1 } });
@@ -205,8 +205,8 @@ Searching(
 
 Searching.run();
 
-const Sparks = suite('small lines');
-Sparks('end at the right edge and reach as high as the most; without anything behind there is none', () => {
+const Sparks = suite('sparklines');
+Sparks('end at the right edge, scale to the maximum, and are omitted without data', () => {
   assert.equal(sparkline([0, null, 0], 60, 16), []);
   assert.equal(sparkline([], 60, 16), []);
   assert.is(sparkline([1, 2, null, null, 3], 60, 16).length, 2, 'no line leads across what nobody knows');

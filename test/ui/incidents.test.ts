@@ -1,4 +1,4 @@
-/** The page of incidents without a browser: its address, what it draws and says, and files that somebody opens. */
+/** The Incidents page without a browser: its URL, its drawings and text, and opening saved files. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { causeWords, sentence } from '../../http/incidents/words.ts';
@@ -20,9 +20,9 @@ import { readSaved, type Unreadable } from '../../ui/incidents/reading.ts';
 import { incidentWords } from '../../ui/incidents/words.ts';
 import { threeOClock, exampleIncidents as view } from '../support/incidents.ts';
 
-const Address = suite('address of a time');
+const Address = suite('the URL of a time range');
 
-Address('holds the time and what is chosen in it, and is read again as it was written', () => {
+Address('round-trips the range and the selection', () => {
   for (const text of [
     '',
     '/1h',
@@ -38,7 +38,7 @@ Address('holds the time and what is chosen in it, and is read again as it was wr
   });
 });
 
-Address('means the last ten minutes when it is nonsense, and never more than nodes keep', () => {
+Address('falls back to the last ten minutes if invalid, and never exceeds what nodes retain', () => {
   for (const text of ['timeline', '2026-12-20T03:00:00Z', '%', '2026-99-99T03:00:00Z/2026-12-20T03:00:00Z', '../..'])
     assert.equal(placeIn(text), { asked: { lastMs: 600_000 }, chosen: null }, text);
   assert.equal(placeIn('99999d').asked, { lastMs: longestMs });
@@ -46,7 +46,7 @@ Address('means the last ten minutes when it is nonsense, and never more than nod
   assert.equal('to' in backwards && backwards.to - backwards.from, longestMs);
 });
 
-const Drawing = suite('line of time');
+const Drawing = suite('timeline');
 const span = { from: view.from, to: view.to };
 const [first, second, third] = view.nodes as [
   (typeof view.nodes)[number],
@@ -54,7 +54,7 @@ const [first, second, third] = view.nodes as [
   (typeof view.nodes)[number],
 ];
 
-Drawing('loses no peak by drawing less than there is', () => {
+Drawing('keeps every peak when downsampling', () => {
   const week = { from: view.to - longestMs, to: view.to };
   const columns = columnsOf(second.slices, 'writes', week);
   assert.ok(columns.length <= 2);
@@ -63,7 +63,7 @@ Drawing('loses no peak by drawing less than there is', () => {
   assert.is(topOf([columns], ['writes']), 1000);
 });
 
-Drawing('takes the highest peak where somebody points, and nothing where nobody asked for anything', () => {
+Drawing('picks the highest peak under the pointer, and nothing where there were no requests', () => {
   const columns = columnsOf(second.slices, 'writes', span);
   assert.is(peakAt(columns, 'writes', span, shareOf(span, view.from + 76_500))?.writes.max_ms, 912);
   const reads = columnsOf(second.slices, 'reads', span);
@@ -72,7 +72,7 @@ Drawing('takes the highest peak where somebody points, and nothing where nobody 
   assert.is(line.match(/M/g)?.length, 12, 'no line leads across a time without requests');
 });
 
-Drawing('has a lane for each node with the times in which it led, and one for a link that was slow', () => {
+Drawing('has a lane per node with its leader terms, and one for a slow link', () => {
   const lanes = lanesOf(view);
   assert.equal(
     lanes.map(({ name }) => name),
@@ -96,13 +96,13 @@ Drawing('has no more marks in a lane than can be told apart', () => {
   assert.equal(drawnOf(bars, { from: 0, to: 1 }), []);
 });
 
-Drawing('says of which times a node tells nothing', () => {
+Drawing('shows the periods for which a node has no data', () => {
   assert.is(untoldOf(first, span), null);
   assert.equal(untoldOf({ ...first, since: view.from + 1000 }, span), { from: view.from, to: view.from + 1000 });
   assert.equal(untoldOf({ ...first, since: null }, span), span);
 });
 
-Drawing('marks round times of the reader’s clock', () => {
+Drawing("puts ticks at round times in the user's time zone", () => {
   assert.equal(
     ticksOf(span, 5, 0).map((at) => at - view.from),
     [0, 30_000, 60_000, 90_000, 120_000],
@@ -112,9 +112,9 @@ Drawing('marks round times of the reader’s clock', () => {
   for (const at of ticksOf(day, 5, zoneMs)) assert.is((at + zoneMs) % 21_600_000, 0);
 });
 
-const Answers = suite('answer of the page');
+const Answers = suite('explanations');
 
-Answers('is one sentence about the peak that was chosen, or that nothing known explains it', () => {
+Answers('give one sentence on the selected peak, or say that its cause is unknown', () => {
   const say = (node: number, seconds: number): string => {
     const answer = answerFor(view, { kind: 'writes', node, at: view.from + seconds * 1000 });
     return answer ? sentence(answer.incident) : '';
@@ -124,7 +124,7 @@ Answers('is one sentence about the peak that was chosen, or that nothing known e
   assert.is(say(8004, 30), '');
 });
 
-Answers('is found again by the name of each thing that happened', () => {
+Answers('can be looked up by the name of each incident', () => {
   for (const incident of view.incidents) {
     const found = answerFor(view, nameOf(incident, view.nodes))?.incident;
     assert.is(found?.kind, incident.kind);
@@ -133,7 +133,7 @@ Answers('is found again by the name of each thing that happened', () => {
   }
 });
 
-Answers('are many where all is slow for a moment: those of less than a second are asked for', () => {
+Answers('of sub-second slowness appear only on request, unless clients were affected', () => {
   assert.equal(view.incidents.filter(isBrief), [], 'a link that was a little slow for ten seconds is shown at once');
   const brief = view.incidents.filter((one) => isBrief({ ...one, to: one.from + 400 })).map(({ kind }) => kind);
   assert.equal(brief, ['node_paused', 'link_slow'], 'and so is what clients felt, however short');
@@ -148,7 +148,7 @@ Answers('exist in both languages', () => {
   assert.match(causeWords(cause, incidentWords.es.sentences), /^nadie lideró durante 2,1 s, porque el proceso de 8003/);
 });
 
-const Files = suite('saved time');
+const Files = suite('a saved incident file');
 const text = JSON.stringify(view);
 const bytesOf = (said: string): Uint8Array => new TextEncoder().encode(said);
 const whyNot = (bytes: Uint8Array): string => {
@@ -156,7 +156,7 @@ const whyNot = (bytes: Uint8Array): string => {
   return `${read.why} ${read.detail}`.trim();
 };
 
-Files('reads as it was saved, also when an editor has saved it again in its own way', () => {
+Files('loads as it was saved, even after an editor changed its encoding or formatting', () => {
   assert.equal(readSaved(bytesOf(text)), readSaved(bytesOf(`\uFEFF${JSON.stringify(view, null, 2)}\r\n`)));
   const wide = Buffer.from(`\uFEFF${text}`, 'utf16le');
   const read = readSaved(wide);
@@ -168,7 +168,7 @@ Files('reads as it was saved, also when an editor has saved it again in its own 
   );
 });
 
-Files('of a later release is read without what this one does not know', () => {
+Files('from a later release loads without the parts that this release does not know', () => {
   const later = {
     ...view,
     mood: 'good',
@@ -179,7 +179,7 @@ Files('of a later release is read without what this one does not know', () => {
   assert.ok('incidents' in read && read.incidents.length > 5);
 });
 
-Files('is refused by the cause: cut off, of something else, packed, empty, no text', () => {
+Files('is rejected with a reason: truncated, foreign, compressed, empty, not text', () => {
   assert.match(whyNot(bytesOf(text.slice(0, 5000))), /^damaged ./);
   assert.is(whyNot(bytesOf('{"hello":1}')), 'foreign node');
   assert.is(whyNot(bytesOf('[1,2]')), 'foreign node');

@@ -1,4 +1,4 @@
-/** The page of incidents in a real browser, in front of nodes that say what the test wants. */
+/** The Incidents page in a real browser, against scripted fake nodes. */
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -7,13 +7,13 @@ import { onPage, see } from '../support/dashboardPage.ts';
 import { fakeFeed } from '../support/fakeFeed.ts';
 import { exampleIncidents } from '../support/incidents.ts';
 
-const Incidents = suite('page of incidents');
+const Incidents = suite('the Incidents page');
 const test = hasBrowser() ? Incidents : Incidents.skip;
 const time = 'incidents/2026-12-20T03:00:00Z/2026-12-20T03:02:00Z';
 const why =
   /Writes at 8001 took up to 262 ms: nobody led for 263 ms, because the process of 8003 stood still for 2.0 s/;
 
-test('says in one sentence why a peak was, by mouse, by keyboard, and to whoever gets the link', async () => {
+test('explains a peak in one sentence, by mouse, by keyboard and through a shared link', async () => {
   await onPage(
     await fakeFeed(),
     async ({ page, feed, faults }) => {
@@ -42,7 +42,7 @@ test('says in one sentence why a peak was, by mouse, by keyboard, and to whoever
   );
 });
 
-test('saves what it shows, opens it again without those nodes, and says why it does not open something else', async () => {
+test('saves its data to a file, reopens it without the cluster, and says why it rejects other files', async () => {
   await onPage(
     await fakeFeed(),
     async ({ page, feed, faults }) => {

@@ -1,4 +1,4 @@
-/** What the network page draws: the cells of the heat map, the links of the graph. */
+/** What the Network page draws: the heat map's cells and the graph's links. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Member } from '../../ui/cluster.ts';
@@ -25,7 +25,7 @@ Links('are all ordered pairs, each as its first node measures it', () => {
   assert.equal([rttOf(8001, 8002), rttOf(8002, 8001), rttOf(8002, 8002)], [3, 5, 'self']);
 });
 
-Links('are cut with the error, or unknown where nobody can say', () => {
+Links('are shown as cut with their error, or as unknown without data', () => {
   const cut = member(8001, [{ peer: 8002, up: false, error: 'connection refused' }]);
   assert.equal(cellOf(cut, 8002), { kind: 'cut', error: 'connection refused' });
   assert.equal(cellOf(member(8001, [], 'unheard'), 8002), { kind: 'unknown' });
@@ -33,7 +33,7 @@ Links('are cut with the error, or unknown where nobody can say', () => {
   assert.equal(cellOf({ ...member(8001, [], 'unknown'), view: null }, 8002), { kind: 'unknown' });
 });
 
-Links('are one line for both directions, cut when either says so', () => {
+Links('are one line for both directions, cut if either side reports it', () => {
   const edges = edgesOf([
     member(8001, [
       { peer: 8002, rttMs: 2 },
@@ -49,7 +49,7 @@ Links('are one line for both directions, cut when either says so', () => {
   assert.is(edges[0]?.rttMs, 3);
 });
 
-Links('get warmer with the round trip', () => {
+Links('get warmer colours as the round trip grows', () => {
   assert.equal([0.3, 1, 20, 60, 250].map(warmthOf), [0, 1, 2, 3, 4]);
 });
 

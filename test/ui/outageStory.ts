@@ -1,8 +1,8 @@
 /**
- * Outages with their witnesses: a writer at each node, the nodes' logs, and two pages of node 1 in a browser.
+ * Runs outages and observes them through a writer at each node, the nodes' logs, and two browser pages of node 1.
  *
- * What the pages say is judged. How exactly the times agree depends on the machine: that is told. DASHBOARD_PICTURES names a folder
- * for pictures.
+ * The pages' text is asserted. How closely the times agree depends on the machine, so that is only printed.
+ * Set DASHBOARD_PICTURES to a folder to save screenshots.
  */
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -11,7 +11,7 @@ import type { IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
 import { pause, type RealCluster, type RealNode, tell, until } from '../support/realCluster.ts';
 
-/** One write after the other, each waited for. */
+/** Writes one message at a time, and records each latency. */
 class Writer {
   readonly #waits: { readonly endedAt: number; readonly ms: number }[] = [];
   readonly #done: Promise<void>;
@@ -37,7 +37,7 @@ class Writer {
   }
 }
 
-/** Each leader that the head of the page names, however shortly, and since when. */
+/** A page script that records each leader that the header shows, however briefly, and when. */
 const keepLeaders = `(() => {
   const named = (window.leadersNamed = []);
   const header = document.querySelector('header');
@@ -90,7 +90,7 @@ export class Story {
     await Promise.all([...this.#writers.values()].map((writer) => writer.stop()));
   }
 
-  /** Once it is over, the page of its time must offer `explained`, and say that when it is chosen. */
+  /** Runs an outage. Afterwards the Incidents page for that period must list `explained`, and show it when it is selected. */
   async outage(name: string, explained: RegExp, act: () => Promise<void>): Promise<IncidentsView> {
     const page = this.incidents;
     const from = Date.now();
@@ -112,7 +112,7 @@ export class Story {
     return view;
   }
 
-  /** The page of incidents goes with the time again. */
+  /** Switches the Incidents page back to following the current time. */
   async follow(): Promise<void> {
     await this.incidents.evaluate(`location.hash = '#incidents'`);
   }
@@ -140,7 +140,7 @@ export class Story {
     }
   }
 
-  /** It has named no leader but those that its node has followed, in their order, and none too soon. */
+  /** Checks that the overview showed only leaders that its node followed, in order, and none before its election. */
   async #judgeOverview(): Promise<void> {
     const named = await this.overview.evaluate<{ leader: number; at: number }[]>('leadersNamed');
     await until(`the log of 1 to have ${JSON.stringify(named)}`, () => {

@@ -1,4 +1,4 @@
-/** Ten outages of real processes, as dashboards show them: while they last, and afterwards (outageStory.ts). */
+/** Ten outages of real processes as the dashboard shows them, during and afterwards (outageStory.ts). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Cause, Incident, IncidentsView } from '../../http/incidents/view.ts';
@@ -166,7 +166,7 @@ async function comingsAndGoings(story: Story): Promise<void> {
 
   const fourth = await cluster.join(4);
   fourth.start();
-  // Whoever is asked to let it vote must hear it.
+  // The node that gets the request to promote 4 must be connected to it.
   await untilTrue('4 to copy', async () => {
     const views = await Promise.all([1, 2, 3].map((id) => cluster.node(id).call('/cluster')));
     return views.every(({ body }) => /"role":"copies"[^}]*"is_up":true/.test(`${body}`));

@@ -1,14 +1,14 @@
-/** What the page keeps: the order of its messages, and what it says about those that it does not show. */
+/** The dashboard's ring buffers: the order of messages, and what it reports about those that it does not show. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { columnsOf, compareRows, MessageRing, PointRing, sampleOf } from '../../ui/rings.ts';
 import { SeededDice } from '../support/dice.ts';
 import { aMessage } from '../support/fakeFeed.ts';
 
-const Ring = suite('ring of messages');
+const Ring = suite('message ring');
 const ids = (ring: MessageRing): number[] => ring.rows.map(({ id }) => id);
 
-Ring('holds the order of the log however the rows come in (U1)', () => {
+Ring('keeps log order, whatever order the rows arrive in', () => {
   const dice = new SeededDice(7);
   const rows = Array.from({ length: 400 }, (_, i) => aMessage(i + 1));
   const ring = new MessageRing(1000);
@@ -27,7 +27,7 @@ Ring('orders by Lamport time before the id', () => {
   assert.ok(compareRows(aMessage(1, { lamport: 5 }), aMessage(2, { lamport: 5 })) < 0);
 });
 
-Ring('takes a message once, whoever shows it again', () => {
+Ring('stores a message once, however often it is received', () => {
   const ring = new MessageRing(10);
   assert.is(ring.add([aMessage(1), aMessage(2)]), true);
   assert.is(ring.add([aMessage(2), aMessage(1)]), false);
@@ -51,7 +51,7 @@ Ring('is bounded, and drops the oldest', () => {
   assert.equal(ids(ring), [5, 6, 7, 8, 9]);
 });
 
-Ring('keeps violations when it drops the oldest, up to half of its room', () => {
+Ring('keeps violations when it drops the oldest, up to half its capacity', () => {
   const ring = new MessageRing(6);
   const wrong = (id: number) => aMessage(id, { violation: true });
   ring.add([wrong(1), aMessage(2), wrong(3)]);
@@ -61,7 +61,7 @@ Ring('keeps violations when it drops the oldest, up to half of its room', () => 
   assert.equal(ids(ring), [3, 19, 20, 21, 22, 23]);
 });
 
-Ring('leaves the rows that somebody reads as they were', () => {
+Ring('does not mutate rows that it has already returned', () => {
   const ring = new MessageRing(5);
   ring.add([aMessage(1)]);
   const read = ring.rows;
@@ -82,7 +82,7 @@ Sample('is "1 of N" of the messages from the oldest row to the end of the log', 
   assert.equal(sampleOf([keptFromBefore, aMessage(80), inPlace, aMessage(82)]), { rows: 3, span: 3, oneOf: 1 });
 });
 
-const Points = suite('points of a chart');
+const Points = suite('chart points');
 const point = (wallMs: number, perSecond = 1): Parameters<PointRing['add']>[0] => ({
   wallMs,
   perSecond,
@@ -90,7 +90,7 @@ const point = (wallMs: number, perSecond = 1): Parameters<PointRing['add']>[0] =
   p95Ms: 3,
 });
 
-Points('come once a second, and the oldest go', () => {
+Points('are kept once a second, and the oldest are dropped', () => {
   const ring = new PointRing(3);
   const taken = [0, 200, 1000, 1400, 2000, 3000].map((wallMs) => ring.add(point(wallMs)));
   assert.equal(taken, [true, false, true, false, true, true]);

@@ -1,4 +1,4 @@
-/** The dashboard of a node that shows nothing without its token, in a browser: asked for once, then known. */
+/** The dashboard of a node that requires a token for everything, in a browser. It asks once and then remembers the sign-in. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser, inBrowser } from '../support/browser.ts';

@@ -1,4 +1,4 @@
-/** What the page knows, and what it concludes: who is up, who leads, what it says aloud. */
+/** The dashboard's state and what it infers: which nodes are up, which one leads, and what it announces to screen readers. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StoryView } from '../../actors/observation.ts';
@@ -29,9 +29,9 @@ const story = (wallMs: number, leader: number | null, round = 5): StoryView => (
   leader,
 });
 
-const State = suite('state of the page');
+const State = suite('dashboard state');
 
-State('keeps what was shown over a new greeting, and takes nothing twice (S2)', () => {
+State('keeps its messages across a new hello, without duplicates', () => {
   const state = new LiveState();
   state.take(aHello({ history: { messages: [aMessage(1), aMessage(2)] } }), 0);
   tick(state, 100, aView(8001, { messages: [aMessage(3)] }), aView(8002, { messages: [aMessage(3), aMessage(4)] }));
@@ -42,7 +42,7 @@ State('keeps what was shown over a new greeting, and takes nothing twice (S2)', 
   );
 });
 
-State('begins its messages anew when the log is another one (S2)', () => {
+State('clears its messages when they conflict with a different log', () => {
   const state = new LiveState();
   state.take(aHello({ history: { messages: [aMessage(1), aMessage(2)] } }), 0);
   state.take(aHello({ history: { messages: [aMessage(2, { lamport: 7 })] } }), 100);
@@ -52,7 +52,7 @@ State('begins its messages anew when the log is another one (S2)', () => {
   );
 });
 
-State('begins its messages anew when its node has another log, though that has fewer of them (S2)', () => {
+State('clears its messages when its node has a different log, even a shorter one', () => {
   const state = new LiveState();
   const of = (log: string | null, boot: number, ...ids: readonly number[]): LiveView =>
     aView(8001, { boot, status: { log }, messages: ids.map((id) => aMessage(id)) });
@@ -67,7 +67,7 @@ State('begins its messages anew when its node has another log, though that has f
   assert.equal(shown(), [1, 2]);
 });
 
-State('lets no older view replace a newer one', () => {
+State('never replaces a view with an older one', () => {
   const state = new LiveState();
   state.take(aHello({ views: [] }), 0);
   tick(state, 100, aView(8002, { boot: 2, seq: 5, status: { lamport: 50 } }));
@@ -78,7 +78,7 @@ State('lets no older view replace a newer one', () => {
   assert.is(state.nodes.value.get(8002)?.view.status.lamport, 10);
 });
 
-State('adds the stories of a node over its lives, each once', () => {
+State("merges a node's events across restarts, without duplicates", () => {
   const state = new LiveState();
   state.take(aHello({ history: { stories: [[8001, [story(1, 8003), story(2, null)]]] } }), 0);
   tick(state, 100, aView(8001, { boot: 2, story: [story(2, null), story(3, 8003, 6)] }));
@@ -88,7 +88,7 @@ State('adds the stories of a node over its lives, each once', () => {
   );
 });
 
-State('gives each message to who keeps more, until that is taken back', () => {
+State('passes each feed message to a subscriber until it unsubscribes', () => {
   const state = new LiveState();
   const heard: string[] = [];
   const stop = state.onMessage(({ type }) => heard.push(type));
@@ -99,7 +99,7 @@ State('gives each message to who keeps more, until that is taken back', () => {
   assert.equal(heard, ['hello', 'tick']);
 });
 
-const Cluster = suite('cluster as the page sees it');
+const Cluster = suite("the dashboard's view of the cluster");
 const member = (node: number, leader: number | null, round = 5): Member => ({
   node,
   standing: leader === node ? 'leading' : 'follower',
@@ -108,7 +108,7 @@ const member = (node: number, leader: number | null, round = 5): Member => ({
   heardBy: [],
 });
 
-Cluster('has all voters, also those of whom nothing is known', () => {
+Cluster('includes all voters, even those without data', () => {
   const nodes = new Map([[8001, { view: aView(8001), madeAtMs: 1000 }]]);
   const members = membersOf({ self: 8001, voters: [8003, 8001, 8002], nodes, asOfMs: 1000, sinceMs: 0 });
   assert.equal(
@@ -121,7 +121,7 @@ Cluster('has all voters, also those of whom nothing is known', () => {
   );
 });
 
-Cluster('has whom the serving node knows by now, whatever it began with', () => {
+Cluster('includes the nodes that the serving node knows now, not the initial ones', () => {
   const own = aView(8001);
   const links = own.links
     .flatMap((link) => [link, { ...link, peer: link.peer + 2 }])
@@ -134,7 +134,7 @@ Cluster('has whom the serving node knows by now, whatever it began with', () => 
   );
 });
 
-Cluster('names who only copies the log behind those that vote', () => {
+Cluster('lists learners after voters', () => {
   const own = aView(8001, { status: { trouble: 'NOT_A_VOTER' } });
   const nodes = new Map([[8001, { view: own, madeAtMs: 1000 }]]);
   const members = membersOf({ self: 8001, voters, nodes, asOfMs: 1000, sinceMs: 0 });
@@ -144,7 +144,7 @@ Cluster('names who only copies the log behind those that vote', () => {
   );
 });
 
-Cluster('shows who follows without a vote as copying', () => {
+Cluster('shows a follower without a vote as a learner', () => {
   const standingWith = (trouble: string | null): string => standingOf(aView(8001, { status: { trouble } }).status);
   assert.equal([null, 'NOT_A_VOTER', 'IDENTITY_LOST', 'DAMAGED'].map(standingWith), [
     'follower',
@@ -154,7 +154,7 @@ Cluster('shows who follows without a vote as copying', () => {
   ]);
 });
 
-Cluster('does not hear a node whose view is old or whose link is cut, and keeps its last figures', () => {
+Cluster('marks a node unreachable if its view is old or its link is cut', () => {
   const down = { peer: 8002, up: false };
   const nodes = (madeAtMs: number, isCut: boolean) =>
     new Map([
@@ -166,11 +166,11 @@ Cluster('does not hear a node whose view is old or whose link is cut, and keeps 
   assert.is(standingOf(9900, false), 'follower');
   assert.is(standingOf(6000, false), 'unheard');
   assert.is(standingOf(8500, true), 'unheard');
-  // A view that came another way proves that it lives.
+  // A view that arrived by another route proves that the node is alive.
   assert.is(standingOf(9900, true), 'follower');
 });
 
-Cluster('calls nobody silent who was not listened to: after a break three seconds begin anew', () => {
+Cluster('does not blame nodes for a gap in its own feed: the three-second timeout restarts', () => {
   const state = new LiveState();
   const standings = (): readonly string[] => {
     const [nodes, asOfMs, sinceMs] = [state.nodes.value, state.heardAtMs.value, state.heardSinceMs.value];
@@ -187,7 +187,7 @@ Cluster('calls nobody silent who was not listened to: after a break three second
   assert.equal(standings(), ['follower', 'follower', 'unheard'], 'now it has been silent');
 });
 
-Cluster('disagrees when two are called leader, not when one knows none', () => {
+Cluster('reports disagreement when two leaders are named, but not when a node knows none', () => {
   assert.equal(disagreement([member(8001, 8003), member(8002, 8003), member(8003, 8003)]), []);
   assert.equal(disagreement([member(8001, 8003), member(8002, null), member(8003, 8003)]), []);
   const split = disagreement([member(8001, 8003), member(8002, 8002, 6), member(8003, 8003)]);
@@ -202,7 +202,7 @@ Cluster('disagrees when two are called leader, not when one knows none', () => {
   assert.equal(disagreement([member(8001, 8003), { ...member(8002, 8002), standing: 'unheard' }]), []);
 });
 
-Cluster('knows that others hear whom the serving node does not, and whom they follow', () => {
+Cluster('shows which nodes hear a peer that the serving node does not, and which leader they follow', () => {
   const isUp = (peer: number, up: boolean) => ({ peer, up });
   const seenAt = (madeAtMs: number, othersHear: boolean): readonly Member[] =>
     membersOf({
@@ -223,7 +223,7 @@ Cluster('knows that others hear whom the serving node does not, and whom they fo
   assert.equal(seenAt(18_500, true)[2]?.heardBy, [], 'it may stand still, and 8002 will miss it in a moment');
 });
 
-Cluster('counts the time without a leader from the loss, whenever somebody came to look', () => {
+Cluster('counts the time without a leader from its loss, not from when the page was opened', () => {
   const told = (event: string, wallMs: number, leader: number | null) => ({ ...story(wallMs, leader), event });
   const past = [told('follows', 1000, 8003), told('lost the leader', 5000, null), told('campaigns', 6000, null)];
   const view = (leader: number | null, uptimeSeconds: number) =>
@@ -234,7 +234,7 @@ Cluster('counts the time without a leader from the loss, whenever somebody came 
   assert.is(leaderlessSince([], view(null, 3)), 6000);
 });
 
-Cluster('counts epochs by their rounds', () => {
+Cluster('numbers epochs by their round', () => {
   assert.is(roundOf(epochOf(5, 8003)), 5);
   assert.is(roundOf(0), 0);
 });
@@ -244,7 +244,7 @@ const calm: Picture = { connection: 'live', leader: 8003, unheard: [], violation
 const said = (after: Partial<Picture>, before: Partial<Picture> = {}): readonly string[] =>
   announcements({ ...calm, ...before }, { ...calm, ...after }, words.en);
 
-Aloud('says who leads, who is heard, violations, and the connection', () => {
+Aloud('announces the leader, unreachable nodes, violations and the connection state', () => {
   assert.equal(said({}), []);
   assert.equal(said({ leader: 8002 }), ['Node 8002 leads']);
   assert.equal(said({ leader: null }), ['This node knows no leader']);

@@ -1,4 +1,4 @@
-/** Words, numbers and what people wrote: dictionary, formats, rows of the table, commands to copy, answers of the API. */
+/** Text handling: translations, number formats, table rows, commands to copy, and API errors. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
@@ -14,9 +14,9 @@ import { curlOf, quoted, typed, unsent } from '../../ui/overview/send.ts';
 import { languageFrom, words } from '../../ui/words.ts';
 import { aMessage } from '../support/fakeFeed.ts';
 
-const Words = suite('words');
+const Words = suite('translations');
 
-Words('are the same keys in both languages, none of them empty', () => {
+Words('have the same keys in both languages, and none is empty', () => {
   for (const { en, es } of [words, networkWords, messageWords, clusterWords])
     assert.equal(Object.keys(en).sort(), Object.keys(es).sort());
   for (const dictionary of [words, networkWords, messageWords, clusterWords].flatMap(({ en, es }) => [en, es])) {
@@ -24,14 +24,14 @@ Words('are the same keys in both languages, none of them empty', () => {
   }
 });
 
-Words('are in the language that the browser likes best of ours', () => {
+Words("use the browser's most preferred supported language", () => {
   assert.is(languageFrom(['es-MX', 'en']), 'es');
   assert.is(languageFrom(['fr', 'en-GB']), 'en');
   assert.is(languageFrom(['fr']), 'en');
   assert.is(languageFrom([]), 'en');
 });
 
-Words('are quoted by the guide as the page says them', () => {
+Words('are quoted exactly in the dashboard guide', () => {
   const guide = readFileSync(new URL('../../../docs/dashboard.md', import.meta.url), 'utf8');
   const { newestOf, someOf, sampled } = words.en;
   assert.ok(guide.includes(`\`${newestOf('152', '161')}\``));
@@ -46,13 +46,13 @@ Formats('write numbers as each language does', () => {
   assert.is(formats('es').count(1234), '1.234');
 });
 
-Formats('give durations the digits that mean something', () => {
+Formats('show durations with a useful precision', () => {
   const { duration, span } = formats('en');
   assert.equal([0.4234, 4.26, 42.6, 4260].map(duration), ['0.42 ms', '4.3 ms', '43 ms', '4.3 sec']);
   assert.equal([1234, 42_000, 600_000, 10_800_000].map(span), ['1.2 sec', '42 sec', '10 min', '3 hr']);
 });
 
-Formats('are made when they are first used: to make all of them holds up the first paint', () => {
+Formats('are created on first use, because creating all of them delays the first paint', () => {
   const { NumberFormat } = Intl;
   let made = 0;
   Intl.NumberFormat = class extends NumberFormat {
@@ -70,20 +70,20 @@ Formats('are made when they are first used: to make all of them holds up the fir
   }
 });
 
-Formats('keep one place behind the point of "1 of N" while it matters', () => {
+Formats('keep one decimal place in "1 of N" while N is small', () => {
   assert.equal([1.26, 30.8, 1250].map(formats('en').ratio), ['1.3', '31', '1,250']);
 });
 
-const Rows = suite('rows of the table');
+const Rows = suite('table rows');
 
-Rows('are drawn only where they can be seen, and a few beside', () => {
+Rows('are rendered only in the viewport, plus a small margin', () => {
   assert.equal(rowWindow(0, 320, 32, 5000), { first: 0, end: 18 });
   assert.equal(rowWindow(32_000, 320, 32, 5000), { first: 992, end: 1018 });
   assert.equal(rowWindow(32_000, 320, 32, 3), { first: 0, end: 3 });
   assert.equal(rowWindow(0, 320, 32, 0), { first: 0, end: 0 });
 });
 
-Rows('are walked by keys, from the first that is seen, and never past an end', () => {
+Rows('are navigated by keyboard from the first visible one, and never past either end', () => {
   const list = { top: 3200, height: 320, row: 32, rows: 1000 };
   const walk = (from: number | null, ...keys: readonly string[]): readonly (number | null)[] =>
     keys.map((key) => nextRow(key, from, list));
@@ -104,7 +104,7 @@ Rows('are found by content, id or node, and by violation', () => {
   assert.equal(found(String(rows[0]?.origin)).includes(17), true);
 });
 
-Rows('show what would hide or turn the text around it, and leave markup as it is', () => {
+Rows('reveal control and bidirectional characters, and leave markup as it is', () => {
   assert.is(oneLine('a\tb\u0000c\r\nd'), 'a⟨U+0009⟩b⟨U+0000⟩c↵d');
   assert.is(manyLines('a\tb\u0000c\r\nd\n\u202Ee'), 'a\tb⟨U+0000⟩c\nd\n⟨U+202E⟩e');
   assert.is(oneLine('safe\u202Egpj.exe'), 'safe⟨U+202E⟩gpj.exe');
@@ -112,9 +112,9 @@ Rows('show what would hide or turn the text around it, and leave markup as it is
   assert.is(oneLine('árbol 🌳 שלום'), 'árbol 🌳 שלום');
 });
 
-const Backlog = suite('messages from before');
+const Backlog = suite('backlog messages');
 
-Backlog('are lines of NDJSON, cut as the feed cuts them; anything else is left out', () => {
+Backlog('are parsed from NDJSON and truncated as in the feed; other lines are skipped', () => {
   const line = (content: string): string =>
     JSON.stringify({ id: 7, content, lamport_timestamp: 70, node_id: 2, seen: 6 });
   const message = messageOf(line('🌳'.repeat(300)));
@@ -123,7 +123,7 @@ Backlog('are lines of NDJSON, cut as the feed cuts them; anything else is left o
   for (const text of ['', '{', 'null', '[]', '{"id":"7"}', '{"error":"x"}']) assert.is(messageOf(text), null);
 });
 
-Backlog('are asked for only where some are missing, and only the newest', () => {
+Backlog('are requested only if some are missing, and only the newest', () => {
   assert.is(backlogAfter(0, 0), null);
   assert.is(backlogAfter(5, 5), null);
   assert.is(backlogAfter(5, 0), 0);
@@ -133,7 +133,7 @@ Backlog('are asked for only where some are missing, and only the newest', () => 
 
 const Command = suite('command to copy');
 
-Command('means the message to a shell, whatever is in it', () => {
+Command('quotes any message correctly for a shell', () => {
   for (const text of ["it's", '$(rm -rf ~)', '`id`', '"', '\\', "''", 'a\nb', '-x', '@file', '!']) {
     const { stdout } = spawnSync('sh', ['-c', `printf %s ${quoted(text)}`], { encoding: 'utf8' });
     assert.is(stdout, text);
@@ -144,17 +144,17 @@ Command('means the message to a shell, whatever is in it', () => {
   );
 });
 
-Command('is of what a person sees: a byte order mark that was pasted is gone', () => {
+Command('drops a pasted byte order mark', () => {
   assert.is(typed('\ufeffhello\ufeff '), 'hello\ufeff ');
 });
 
-Command('names the token and does not show it', () => {
+Command("refers to the token's variable instead of its value", () => {
   assert.ok(curlOf('http://n1', 'x', true).includes('Bearer $API_TOKEN'));
 });
 
-const Answer = suite('answer of the API');
+const Answer = suite('an API error');
 
-Answer('that is none says what became of the message', () => {
+Answer('says whether the message may have been written', () => {
   const details = { outcome: 'unknown', hint: 'Retry.' } as const;
   assert.equal(unsent(new LogError('OUTCOME_UNKNOWN', 'Outcome unknown', details)), {
     kind: 'failed',
@@ -173,7 +173,7 @@ Answer('that is none says what became of the message', () => {
   });
 });
 
-Rows('knows a message that is cut, in every script', () => {
+Rows('detect a truncated message in any writing system', () => {
   for (const content of ['', 'plain', 'añ', '日本語', '😀 and more', '\u{10ffff}']) {
     const bytes = Buffer.byteLength(content);
     assert.is(isCut({ content, bytes }), false, content);

@@ -1,4 +1,4 @@
-/** What the space-time diagram is made of: the record, causal order, the axis, who led, and the picture as data. */
+/** The parts of the space-time diagram: the record, causal order, the axis, leader terms, and the scene as data. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { TraceEvent } from '../../actors/observation.ts';
@@ -34,7 +34,7 @@ const marked = (record: TraceRecord, node = 1): number[] =>
 
 const Recording = suite('trace record');
 
-Recording('keeps events once and in order, also when a hello tells them again', () => {
+Recording('keeps events once and in order, even when a hello repeats them', () => {
   const record = new TraceRecord();
   record.note(told(1, [1, 2, 3]));
   record.note(told(1, [2, 3, 4]));
@@ -49,7 +49,7 @@ Recording('keeps events once and in order, also when a hello tells them again', 
 });
 
 Recording(
-  'marks where something may be missing: a jump, a view that was missed, events left out, another sampling',
+  'marks possible holes: a sequence jump, a missed view, dropped events, a change of sampling',
   () => {
     const record = new TraceRecord();
     record.note(told(1, [1, 2, 3], { viewSeq: 1 }));
@@ -66,7 +66,7 @@ Recording(
   },
 );
 
-Recording('begins a lane anew with another life of its node, and keeps the one before', () => {
+Recording('starts a new sequence when a node restarts, and keeps the earlier one', () => {
   const record = new TraceRecord();
   record.note(told(1, [1, 2, 3]));
   record.note(told(1, [1, 2], { boot: 2 }));
@@ -84,7 +84,7 @@ Recording('begins a lane anew with another life of its node, and keeps the one b
   assert.is(record.find('nonsense'), undefined);
 });
 
-Recording('forgets the oldest of the busiest node, and never more than it must', () => {
+Recording("evicts the busiest node's oldest events, and no more than necessary", () => {
   const record = new TraceRecord();
   record.note(told(2, range(0, 50)));
   record.note(told(1, range(0, maxRecorded + 1000)));
@@ -92,7 +92,7 @@ Recording('forgets the oldest of the busiest node, and never more than it must',
   assert.is(record.lanes().get(2)?.length, 50, 'who is quiet is kept');
   assert.is(record.lanes().get(1)?.at(-1)?.seq, maxRecorded + 999);
 });
-Recording('keeps elections and faults when frames about messages take all the room, and marks the hole', () => {
+Recording('keeps elections and faults when replication frames fill it up, and marks the hole', () => {
   const record = new TraceRecord(100);
   const frame = (seq: number): TraceEvent => ({ ...plain(seq), kind: 'send', what: 'append', group: 'replication' });
   record.note({ ...told(1, [1, 2]), events: [plain(1), frame(2), plain(3)] });
@@ -107,7 +107,7 @@ Recording('keeps elections and faults when frames about messages take all the ro
   assert.is((record.lanes().get(1) ?? []).at(-1)?.seq, 2199, 'not at the cost of what is new');
   assert.ok(record.size <= 100);
 });
-Recording('says once more what is there when nothing has happened for a while', () => {
+Recording('bumps its version once after a quiet period', () => {
   const record = new TraceRecord();
   record.note(told(1, [1]));
   const { version } = record;
@@ -123,7 +123,7 @@ const Causal = suite('causal order');
 const isBefore = (a: ReadonlyMap<number, number>, b: ReadonlyMap<number, number>): boolean =>
   [...a].every(([node, count]) => count <= (b.get(node) ?? 0));
 
-Causal('is what vector clocks say, for every pair of events', () => {
+Causal('agrees with vector clocks for every pair of events', () => {
   for (const seed of [1, 2, 3]) {
     const { record, events, clocks } = aTruth(seed);
     const graph = new CausalGraph(record.lanes());
@@ -153,7 +153,7 @@ Causal('puts every event after its causes, whatever its Lamport time says', () =
   }
 });
 
-Causal('names a cycle', () => {
+Causal('reports a cycle', () => {
   const lanes = lanesOf([
     traced(1, 1, { kind: 'receive', frame: '2>1:9' }),
     traced(1, 2, { kind: 'send', frame: '1>2:9' }),
@@ -163,7 +163,7 @@ Causal('names a cycle', () => {
   assert.equal(new CausalGraph(lanes).cycle.map(({ id }) => id).sort(), ['1:1:1', '1:1:2', '2:1:1', '2:1:2']);
 });
 
-Causal('calls a frame lost only if its arrival would have been told', () => {
+Causal('treats a frame as lost only if its arrival would have been reported', () => {
   const send = traced(1, 10, { kind: 'send', frame: '1>2:10' });
   const fateWith = (...receiver: Parameters<typeof traced>[]): Fate =>
     new CausalGraph(lanesOf([send, ...receiver.map((event) => traced(...event))])).fate(send);
@@ -179,7 +179,7 @@ Causal('calls a frame lost only if its arrival would have been told', () => {
   assert.is(fateWith([2, 5, {}], [2, 6, { ...muchLater, hole: true }]), 'unseen');
 });
 
-Causal('ends every frame: who has not told of it for long, while others go on, may never have got it', () => {
+Causal('gives up on a frame when its receiver stays silent while others continue', () => {
   const send = traced(1, 10, { kind: 'send', frame: '1>2:10' });
   const soon = send.wallMs + lostAfterMs;
   const fate = (untilMs: number, ...others: Traced[]): Fate =>
@@ -191,7 +191,7 @@ Causal('ends every frame: who has not told of it for long, while others go on, m
   assert.is(fate(0, before, traced(1, 11, { wallMs: soon + 1 })), 'unseen', 'the sender goes on');
 });
 
-Causal('knows each fate of a whole run', () => {
+Causal('determines the fate of every frame in a run', () => {
   for (const seed of [5, 6]) {
     const { record, events, lost } = aTruth(seed, 200);
     const graph = new CausalGraph(record.lanes());
@@ -201,7 +201,7 @@ Causal('knows each fate of a whole run', () => {
       const fate = graph.fate(event);
       if (received.has(event.frame)) assert.is(fate, 'arrived');
       else if (fate === 'lost') seen++;
-      // What is still on its way may be taken for lost only after the wait.
+      // A frame that is still in flight may be treated as lost only after the timeout.
       if (fate === 'lost' && !lost.has(event.frame!))
         assert.ok(events.some((other) => other.node === event.peer && other.wallMs > event.wallMs + lostAfterMs));
     }
@@ -209,7 +209,7 @@ Causal('knows each fate of a whole run', () => {
   }
 });
 
-Causal('tells a chain: of a receipt its sending, of the rest what concerned the same messages', () => {
+Causal('builds a chain: a receive leads to its send, other events to those about the same messages', () => {
   const events = [
     traced(1, 1, { what: 'accept', group: 'client', ids: [7, 7] }),
     traced(1, 2, { what: 'unrelated', group: 'fault' }),
@@ -237,7 +237,7 @@ Causal.run();
 
 const Axis = suite('axis');
 
-Axis('by Lamport order has equal steps, one row a time, and every receipt below its sending', () => {
+Axis('by Lamport order has equal steps, one row per time, and every receive below its send', () => {
   for (const seed of [7, 8]) {
     const graph = new CausalGraph(aTruth(seed).record.lanes());
     const axis = axisOf('lamport', graph.order, graph);
@@ -255,7 +255,7 @@ Axis('by Lamport order has equal steps, one row a time, and every receipt below 
   }
 });
 
-Axis('compresses a gap to one mark that says how long it was', () => {
+Axis('compresses a gap to one mark that shows its length', () => {
   const graph = new CausalGraph(
     lanesOf([
       traced(1, 1, { lamport: 10 }),
@@ -281,7 +281,7 @@ Axis('compresses a gap to one mark that says how long it was', () => {
   assert.ok(wall.length < 5, 'five seconds take little room');
 });
 
-Axis('by wall clock goes down with the clocks, skewed or not, and sets no two events of a node on one place', () => {
+Axis('by wall clock follows the clocks, even skewed ones, and never overlaps two events of a node', () => {
   const { record } = aTruth(9);
   const skewed = new Map(
     [...record.lanes()].map(([node, events]) => [node, events.map((e) => ({ ...e, wallMs: e.wallMs - node * 700 }))]),
@@ -314,7 +314,7 @@ function aScene(seed: number, selected: string | null = null, part?: readonly [n
 }
 
 Picture(
-  'keeps the band of a dead leader on the picture as long as its time is, down to where it was last heard',
+  "shows a dead leader's band while its term is in view, down to where it was last heard",
   () => {
     const events = [1, 2, 3, 4, 5, 6].map((at) => traced(at <= 3 ? 1 : 2, at, { lamport: at * 10 }));
     const graph = new CausalGraph(lanesOf(events));
@@ -337,7 +337,7 @@ Picture(
     }
   },
 );
-Picture('fits into its size with every part, wherever the window is cut', () => {
+Picture('fits entirely within its size, wherever the window is cut', () => {
   for (const part of [undefined, [20, 60], [50, 52], [0, 1], [3, 3]] as const) {
     const [scene] = aScene(11, null, part);
     const inside = (x: number, y: number) => x >= 0 && x <= size.width && y >= 0 && y <= size.height;
@@ -347,7 +347,7 @@ Picture('fits into its size with every part, wherever the window is cut', () => 
   }
 });
 
-Picture('joins send and receive of each frame by one arrow, and cuts those of which an end is outside', () => {
+Picture("joins each frame's send and receive with one arrow, cut off if one end is outside", () => {
   const [scene, graph] = aScene(11, null, [20, 60]);
   const dots = new Map(scene.dots.map((dot) => [dot.event.id, dot]));
   assert.ok(scene.arrows.some(({ fate }) => fate === 'cutOff'));
@@ -382,7 +382,7 @@ Picture('with an event selected dims what is concurrent to it and nothing else',
   }
 });
 
-Picture('finds the dot under a finger, and none where there is none', () => {
+Picture('finds the dot under the pointer, if there is one', () => {
   const [scene] = aScene(11, null, [20, 60]);
   const dot = scene.dots[7]!;
   assert.is(dotAt(scene, dot.x + 3, dot.y - 2)?.event.id, dot.event.id);

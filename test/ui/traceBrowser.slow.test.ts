@@ -1,4 +1,4 @@
-/** The space-time page in a real browser: seen, read aloud, and walked by keyboard. */
+/** The space-time page in a real browser: contrast, screen reader announcements and keyboard navigation. */
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -18,7 +18,7 @@ const readers = [
   { width: 1280, colorScheme: 'dark', locale: 'en-GB' },
 ] as const;
 
-/** Of every colour that covers some pixels the contrast against the ground, by the formula of WCAG; and how many pixels. */
+/** For each colour on the canvas, its WCAG contrast against the background and its pixel count. */
 const contrasts = (page: Page): Promise<readonly (readonly [contrast: number, pixels: number])[]> =>
   page.evaluate(`(() => {
     const canvas = document.querySelector('canvas.space-time');
@@ -44,7 +44,7 @@ const contrasts = (page: Page): Promise<readonly (readonly [contrast: number, pi
     });
   })()`);
 
-test('draws what stands out from its ground, by day and night', async () => {
+test('draws with enough contrast in light and dark themes', async () => {
   const feed = await fakeFeed(aTracedHello(11));
   try {
     await inBrowser(async (browser) => {
@@ -52,7 +52,7 @@ test('draws what stands out from its ground, by day and night', async () => {
         const label = Object.values(reader).join(' ');
         const { page, faults, close } = await visitOf(browser, `${feed.url}#trace`, reader);
         await page.locator('.events tbody tr').first().waitFor();
-        // Drawn a frame after the table.
+        // The canvas is drawn one frame after the table.
         const found = await until('the picture', async () => {
           const drawn = await contrasts(page);
           return drawn.length > 0 ? drawn : undefined;
@@ -74,7 +74,7 @@ test('draws what stands out from its ground, by day and night', async () => {
 
 const chosen = (page: Page): Promise<string> => page.locator('tr[aria-current]').innerText();
 
-test('is walked by keyboard: the table shows what is chosen, the address names it, and it is said aloud', async () => {
+test('works by keyboard: the selection appears in the table and the URL, and is announced', async () => {
   const feed = await fakeFeed(aTracedHello(11));
   try {
     await inBrowser(async (browser) => {
@@ -102,7 +102,7 @@ test('is walked by keyboard: the table shows what is chosen, the address names i
       assert.is(await page.locator('tr[aria-current]').count(), 0);
       assert.is(new URL(page.url()).hash, '#trace');
 
-      // The same keys in the table, and the pointer on the canvas.
+      // The same keys work in the table.
       await page.locator('.sideways').focus();
       await page.keyboard.press('e');
       assert.match(await chosen(page), /epoch/);
@@ -124,7 +124,7 @@ test('is walked by keyboard: the table shows what is chosen, the address names i
   }
 });
 
-test('stands still while somebody looks, says what the nodes left out, and gives its record away', async () => {
+test('can be paused, reports events that the nodes dropped, and exports its record', async () => {
   const feed = await fakeFeed(aTracedHello(11));
   const traceOf = (dropped: number): NodeView['trace'] => ({
     oneOf: 16,

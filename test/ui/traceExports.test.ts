@@ -1,6 +1,6 @@
 /**
- * Exports of the space-time diagram. What ShiViz demands of a log is written here once more, from its own parser
- * (js/model/parser.js, modelGraph.js), so that a log it would turn away fails here.
+ * Exports of the space-time diagram. ShiViz's rules for a valid log are reimplemented here from its parser
+ * (js/model/parser.js, modelGraph.js), so that a log that it would reject fails these tests.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -17,7 +17,7 @@ interface Loaded {
   readonly clock: Readonly<Record<string, number>>;
 }
 
-/** Reads a log as ShiViz reads an uploaded file, or throws what it would complain of. */
+/** Parses a log as ShiViz parses an uploaded file, and throws where ShiViz would report an error. */
 function loadedByShiViz(file: string): Loaded[] {
   const [pattern = '', delimiter, ...rest] = file.split('\n');
   if (delimiter !== '') throw new Error('a delimiter was not expected');
@@ -55,7 +55,7 @@ function loadedByShiViz(file: string): Loaded[] {
   return loaded;
 }
 
-/** The text of an export, which must not be a refusal. */
+/** The text of an export. Throws if the export is refused. */
 function textOf(events: readonly Traced[]): string {
   const made = shivizOf(events);
   if (made.kind !== 'text') throw new Error('refused');
@@ -66,7 +66,7 @@ const inOrder = (events: readonly Traced[]): readonly Traced[] => graphOf(events
 
 const ShiViz = suite('ShiViz export');
 
-ShiViz('loads, and its clocks order exactly what causality orders', () => {
+ShiViz('loads, and its vector clocks match the causal order exactly', () => {
   for (const seed of [1, 2]) {
     const { events } = aTruth(seed);
     const loaded = loadedByShiViz(textOf(events));
@@ -89,7 +89,7 @@ ShiViz('loads wherever the window is cut', () => {
       assert.is(loadedByShiViz(textOf(order.slice(from, to))).length, to - from);
 });
 
-ShiViz('loads with events that were sampled or went missing, in any order they come', () => {
+ShiViz('loads with sampled or missing events, in any order', () => {
   for (const seed of [4, 5, 6]) {
     const dice = new SeededDice(seed);
     const { events } = aTruth(seed);
@@ -99,7 +99,7 @@ ShiViz('loads with events that were sampled or went missing, in any order they c
   }
 });
 
-ShiViz('draws as many messages as have both their ends in the window, and says so of receipts that have not', () => {
+ShiViz('marks receives whose send is outside the window', () => {
   const order = inOrder(aTruth(7).events);
   const window = order.slice(30, 90);
   const sent = new Set(window.filter(({ kind }) => kind === 'send').map(({ frame }) => frame));
@@ -110,7 +110,7 @@ ShiViz('draws as many messages as have both their ends in the window, and says s
   assert.is(text.split('(sent outside this export)').length - 1, orphans.length);
 });
 
-ShiViz('tells of an event what it was, in one line whatever its name holds', () => {
+ShiViz('describes an event on one line, whatever its name contains', () => {
   const events = [
     traced(1, 1, { kind: 'send', what: 'app\nend', frame: '1>2:1', peer: 2, ids: [3, 9], violation: true }),
     traced(2, 8, { kind: 'receive', what: 'app\u2028end', frame: '1>2:1', peer: 1, lamport: 2 }),
@@ -135,7 +135,7 @@ ShiViz('refuses a causal cycle, and names its events', () => {
   assert.equal(made.kind === 'cycle' && made.events.map(linkOf).sort(), ['1:1', '1:2', '2:1', '2:2']);
 });
 
-ShiViz('keeps the newest where there are more than ShiViz can draw, and says how many it left out', () => {
+ShiViz('keeps the newest events if there are more than ShiViz can draw, and says how many it left out', () => {
   const events = Array.from({ length: maxExported + 7 }, (_, seq) => traced(1, seq));
   const made = shivizOf(events);
   assert.equal(made.kind === 'text' && [made.events, made.leftOut], [maxExported, 7]);
@@ -143,7 +143,7 @@ ShiViz('keeps the newest where there are more than ShiViz can draw, and says how
   assert.not.match(textOf(events), /L=6\n/);
 });
 
-ShiViz('would be turned away with a hole in its clocks: the rules above do bite', () => {
+ShiViz('is rejected if its clocks have a hole, so the checks above do work', () => {
   const text = textOf(aTruth(1).events);
   const lines = text.split('\n');
   assert.throws(() => loadedByShiViz([...lines.slice(0, 2), ...lines.slice(4)].join('\n')), /monotonically|no event/);
@@ -153,7 +153,7 @@ ShiViz.run();
 
 const Others = suite('other exports');
 
-Others('as JSON lines begin with what the whole is, and give each event as it was recorded', () => {
+Others('as JSON lines start with a header, and give each event as it was recorded', () => {
   const { events } = aTruth(8, 40);
   const text = jsonLinesOf(events, { oneOf: 10, dropped: 3 });
   assert.ok(text.endsWith('\n'));
@@ -197,7 +197,7 @@ Others('for Perfetto give each event a slice that ends before the next of its tr
   }
 });
 
-Others('for Perfetto join both ends of a message by a flow of one name, kind and id, each inside a slice', () => {
+Others('for Perfetto join both ends of a message with a flow of matching name, category and id, inside slices', () => {
   const [made, events] = chromeEvents('lamport');
   const starts = made.filter(({ ph }) => ph === 's');
   const ends = new Map(made.filter(({ ph }) => ph === 'f').map((end) => [end.id, end]));
@@ -214,7 +214,7 @@ Others('for Perfetto join both ends of a message by a flow of one name, kind and
   }
 });
 
-Others('for Perfetto show who led as spans that begin and end', () => {
+Others('for Perfetto show leader terms as spans with a start and an end', () => {
   const [made] = chromeEvents('wall');
   const begun = made.filter(({ ph }) => ph === 'b');
   assert.ok(begun.length > 0);

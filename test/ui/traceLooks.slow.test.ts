@@ -1,4 +1,4 @@
-/** The space-time page and the page of the actors for everybody: axe, cut-off texts, phones, day and night, both languages. */
+/** The Trace and Actors pages: accessibility (axe) and clipped text, on phones, in both themes and both languages. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { accessFaults, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
@@ -6,7 +6,7 @@ import { fakeFeed } from '../support/fakeFeed.ts';
 import { anActorsHello } from './actorsWorld.ts';
 import { aTracedHello } from './traceWorld.ts';
 
-const Looks = suite('looks of trace and actors');
+const Looks = suite('Trace and Actors layouts');
 const test = hasBrowser() ? Looks : Looks.skip;
 
 const readers = [
@@ -24,7 +24,7 @@ for (const { hash, ...reader } of readers) {
     try {
       await inBrowser(async (browser) => {
         const { page, faults, close } = await visitOf(browser, `${feed.url}${hash}`, reader);
-        // Actors are drawn one node a frame.
+        // The page draws one node per animation frame.
         if (hash !== '#trace') await page.locator('.at-node').nth(2).waitFor();
         else {
           await page.locator('.events tbody tr').first().waitFor();

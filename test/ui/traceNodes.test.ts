@@ -1,4 +1,4 @@
-/** What the diagram says of the nodes themselves: who led, who was away, and up to when all have told. */
+/** What the diagram shows about nodes: leader terms, downtime, and how far all nodes have reported. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StoryView } from '../../actors/observation.ts';
@@ -7,12 +7,12 @@ import { patienceMs, toldByAll } from '../../ui/trace/edge.ts';
 import { reignsOf } from '../../ui/trace/leadership.ts';
 import { lanesOf, startMs, traced } from './traceWorld.ts';
 
-const Reigns = suite('reigns');
+const Reigns = suite('leader terms');
 const local = (seq: number, what: string, rest = {}) => traced(1, seq, { what, group: 'election', epoch: 9, ...rest });
 const bounds = (events: Parameters<typeof lanesOf>[0], leader: number | null = null) =>
   reignsOf(lanesOf(events), leader).map(({ from, to }) => [from?.lamport ?? null, to?.lamport ?? null]);
 
-Reigns('last from the word that a node leads to the word that it does not, or to its end', () => {
+Reigns('last from when a node starts leading until it stops or restarts', () => {
   assert.equal(bounds([local(1, 'campaigns'), local(2, 'leads'), local(5, 'steps down')]), [[2, 5]]);
   assert.equal(bounds([local(2, 'leads'), local(4, 'hands over'), local(5, 'follows'), local(7, 'leads')], 1), [
     [2, 5],
@@ -21,7 +21,7 @@ Reigns('last from the word that a node leads to the word that it does not, or to
   assert.equal(bounds([local(2, 'leads'), local(1, 'starts', { boot: 2 })]), [[2, 2]], 'a restart ends it');
 });
 
-Reigns('reach back before the record if only that explains it', () => {
+Reigns('extend back before the record if nothing else explains the events', () => {
   assert.equal(bounds([local(4, 'steps down')]), [[null, 4]]);
   assert.equal(bounds([local(4, 'hands over'), local(6, 'follows')]), [[null, 6]]);
   assert.equal(bounds([local(4, 'note')], 1), [[null, null]], 'it leads now and nothing was said');
@@ -30,7 +30,7 @@ Reigns('reach back before the record if only that explains it', () => {
 });
 
 Reigns(
-  'of which the record has forgotten the beginning are known from the story, and end where a node was last heard',
+  'whose start was evicted are recovered from the event history, and end where the node was last heard',
   () => {
     const told = (wallMs: number, lamport: number, event: string): StoryView => ({
       wallMs: startMs + wallMs,
@@ -68,7 +68,7 @@ const Away = suite('absence');
 const awayOf = (...given: Parameters<typeof absencesOf>): unknown =>
   absencesOf(...given).map(({ node, from, to }) => [node, from?.lamport ?? null, to?.lamport ?? null]);
 
-Away('lasts from the last sign of a life to the beginning of the next, or to now (V1)', () => {
+Away("lasts from a node's last sign of life until its restart, or until now", () => {
   const lanes = lanesOf([traced(1, 3), traced(1, 7), traced(1, 20, { boot: 2 }), traced(2, 9)]);
   assert.equal(awayOf(lanes, new Set()), [[1, 7, 20]]);
   assert.equal(awayOf(lanes, new Set([2])), [
@@ -79,12 +79,12 @@ Away('lasts from the last sign of a life to the beginning of the next, or to now
   assert.equal(awayOf(lanesOf([traced(2, 9)]), new Set([2]), new Map([[2, { story: [], heard }]])), [[2, 30, null]]);
   assert.equal(awayOf(new Map(), new Set([3])), [[3, null, null]], 'never heard');
 });
-Away('is also known from the story, when a new life has no event yet', () => {
+Away('is also found in the event history, if the restarted node has no trace event yet', () => {
   const started = { event: 'started', words: '', epoch: 9, leader: null, lamport: 30, wallMs: startMs + 30 };
   const known = new Map([[1, { story: [started], heard: null }]]);
   assert.equal(awayOf(lanesOf([traced(1, 7)]), new Set(), known), [[1, 7, 30]]);
 });
-Away('ends by Lamport time when the clock of the new life moves, by wall clock when it begins (V2)', () => {
+Away("ends in Lamport time when the restarted node's clock advances, and in wall time when it starts", () => {
   const tell = (event: string, at: number, lamport: number): StoryView => {
     return { event, words: '', epoch: 9, leader: null, lamport, wallMs: startMs + at };
   };
@@ -99,10 +99,10 @@ Away('ends by Lamport time when the clock of the new life moves, by wall clock w
 });
 Away.run();
 
-const Edge = suite('newest end');
+const Edge = suite('the newest edge');
 const ids = (lanes: ReturnType<typeof toldByAll>): unknown => [...lanes.values()].flat().map(({ id }) => id);
 
-Edge('is where all have told, each by its own clock; who is silent is not waited for (E1)', () => {
+Edge('is how far all nodes have reported, each by its own clock, ignoring silent nodes', () => {
   const lanes = lanesOf([traced(1, 10), traced(1, 50), traced(2, 1010), traced(2, 1060)]);
   // The clock of node 2 is a second ahead.
   const tellings = (first: number, second: number) =>

@@ -1,4 +1,4 @@
-/** The space-time page, its pure parts: what keys do, how much is asked for, what is said, what the pen is told. */
+/** The pure parts of the space-time page: keyboard commands, sampling, text, and drawing calls. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { TraceEvent } from '../../actors/observation.ts';
@@ -15,7 +15,7 @@ import { aView } from '../support/fakeFeed.ts';
 import { aTruth, lanesOf, traced } from './traceWorld.ts';
 
 const Keys = suite('viewing');
-/** Nodes 1, 2, 3 in turn; a violation at 30 and 70, elections told at 20 and 60. */
+/** Events cycle through nodes 1, 2 and 3, with violations at 30 and 70 and election events at 20 and 60. */
 const events = Array.from({ length: 100 }, (_, at) =>
   traced((at % 3) + 1, at, {
     violation: at === 30 || at === 70,
@@ -28,7 +28,7 @@ const after = (...commands: Command[]): Viewing =>
   commands.reduce<Viewing>((viewing, command) => obey(command, viewing, events, size), following);
 const place = ({ selected }: Viewing): number => events.findIndex(({ id }) => id === selected);
 
-Keys('follows the newest until somebody pauses, scrolls or chooses', () => {
+Keys('follows the newest until the user pauses, scrolls or selects', () => {
   assert.is(firstOf(following, 100, size), 70);
   assert.is(firstOf(following, 5, size), 0);
   assert.is(after('pause').first, 70);
@@ -39,7 +39,7 @@ Keys('follows the newest until somebody pauses, scrolls or chooses', () => {
   assert.equal([after('first').first, after('first', 'last').first], [0, 70]);
 });
 
-Keys('goes from event to event, and the window goes with it', () => {
+Keys('steps from event to event, and the window follows', () => {
   assert.is(place(after('up')), 99);
   assert.is(place(after('up', 'up')), 98);
   assert.is(place(after('first', 'down', 'down')), 1);
@@ -48,14 +48,14 @@ Keys('goes from event to event, and the window goes with it', () => {
   assert.ok(far.first! <= 40 && 40 < far.first! + size);
 });
 
-Keys('stays where it is when there is nothing that way', () => {
+Keys('stays in place when there is nothing in that direction', () => {
   const last = after('up');
   assert.is(obey('down', last, events, size), last, 'the newest is the end');
   const violated = after('first', 'nextViolation');
   assert.is(obey('previousViolation', violated, events, size), violated);
 });
 
-Keys('goes to the nearest event of the next node to a side', () => {
+Keys('moves sideways to the nearest event of the neighbouring node', () => {
   const middle = after('nextViolation', 'right');
   assert.equal([events[70]!.node, events[place(middle)]!.node], [2, 3]);
   assert.is(Math.abs(place(middle) - 70), 1);
@@ -72,7 +72,7 @@ Keys('jumps to violations and elections, in both directions', () => {
   assert.is(after('previousViolation', 'deselect').selected, null);
 });
 
-Keys('knows its keys by what they write', () => {
+Keys('maps keys to commands by the character they produce', () => {
   assert.equal(['[', ']', 'e', 'E', 'PageUp', 'x', 'constructor'].map(commandOf), [
     'previousViolation',
     'nextViolation',
@@ -87,7 +87,7 @@ Keys.run();
 
 const Sample = suite('sampling');
 
-Sample('asks for fewer at once when something was left out, and for more after a calm time', () => {
+Sample('requests fewer events as soon as some are dropped, and more after a quiet period', () => {
   const sampling = new Sampling();
   const note = (dropped: number, told: number, nowMs: number) =>
     sampling.note({ dropped, events: told, oneOf: sampling.oneOf }, nowMs);
@@ -103,7 +103,7 @@ Sample('asks for fewer at once when something was left out, and for more after a
   assert.not.ok(sampling.note({ dropped: 5, events: 9, oneOf: 1 }, 99_999), 'a view of another share says nothing');
 });
 
-Sample('asks for fewer when it is crowded for a second, not for one burst', () => {
+Sample('requests fewer events after a second of high volume, but not after one burst', () => {
   const sampling = new Sampling();
   const note = (events: number, nowMs: number) => sampling.note({ dropped: 0, events, oneOf: sampling.oneOf }, nowMs);
   assert.not.ok(note(200, 0));
@@ -114,11 +114,11 @@ Sample('asks for fewer when it is crowded for a second, not for one burst', () =
   assert.is(sampling.oneOf, 4);
 });
 
-Sample('is content with what fits into 60 kB a second, beside all that three nodes tell anyway', () => {
+Sample('accepts a volume that fits in 60 kB a second, including the regular views of three nodes', () => {
   const ticksASecond = 5;
   const nodes = 3;
   const epoch = 65_536 * 12 + 8003;
-  // Ids and Lamport times of a log of a thousand million messages, and no two events in a row of one kind.
+  // Use the ids and Lamport times of a log with a billion messages, and never two events of the same kind in a row.
   const event = (_: unknown, i: number): TraceEvent => ({
     seq: 9_000_000 + 7 * i,
     lamport: 3_000_000_000 + 64 * i,
@@ -144,14 +144,14 @@ Sample('has a limit', () => {
 });
 Sample.run();
 
-const Said = suite('words of the trace');
+const Said = suite('trace descriptions');
 const saying = (language: 'en' | 'es'): Saying => ({
   language,
   words: traceWords[language],
   count: (value) => formats(language).count(value),
 });
 
-Said('tell an event as a sentence, in both languages', () => {
+Said('give an event as a sentence, in both languages', () => {
   const append = traced(1, 1, {
     kind: 'send',
     what: 'append',
@@ -172,7 +172,7 @@ Said('tell an event as a sentence, in both languages', () => {
   assert.is(sayEvent(strange, saying('es')), 'nodo 3 toString, Lamport 5');
 });
 
-Said('tell how a node knows that it may commit: a follower need not hear that the leader has (R8a)', () => {
+Said("explain why a node may commit: a follower need not wait for the leader's commit (R8a)", () => {
   const commits = (node: number) => traced(node, 1, { what: 'commits', ids: [7, 9], epoch: 65_536 + 3, lamport: 5 });
   assert.is(
     sayEvent(commits(1), saying('en')),
@@ -195,7 +195,7 @@ interface Stroke {
   readonly dash: readonly number[];
   readonly alpha: number;
 }
-/** Notes what it is told to draw. */
+/** A pen that records its drawing calls. */
 class NotingPen implements Pen {
   readonly strokes: Stroke[] = [];
   fillStyle = '';
@@ -283,7 +283,7 @@ function drawn(graph: CausalGraph, rest: Partial<Parameters<typeof sceneOf>[0]> 
 
 const Painted = suite('painted diagram');
 
-Painted('draws each arrow from its sending to its receipt, in the colour of its group', () => {
+Painted("draws each arrow from send to receive, in its group's colour", () => {
   const graph = new CausalGraph(aTruth(12, 60).record.lanes());
   const [pen, scene] = drawn(graph);
   const lines = pen.strokes.filter(({ what }) => what === 'stroke line');
@@ -303,7 +303,7 @@ Painted('draws each arrow from its sending to its receipt, in the colour of its 
   }
 });
 
-Painted('shows a violation dashed, in its own colour and with a word; a lost frame ends in a cross', () => {
+Painted('shows a violation dashed, coloured and labelled, and ends a lost frame in a cross', () => {
   const graph = new CausalGraph(
     lanesOf([
       traced(1, 1, { kind: 'send', frame: '1>2:1', peer: 2 }),
@@ -330,7 +330,7 @@ Painted('shows a violation dashed, in its own colour and with a word; a lost fra
   );
 });
 
-Painted('draws what is concurrent hollow and faint, the rest full, and rings the chosen event', () => {
+Painted('draws concurrent events hollow and faint and the rest solid, and circles the selected one', () => {
   const graph = new CausalGraph(aTruth(11).record.lanes());
   const selected = graph.order[60]!;
   const [pen, scene] = drawn(graph, { selected });
@@ -343,7 +343,7 @@ Painted('draws what is concurrent hollow and faint, the rest full, and rings the
   assert.ok(scene.arrows.some(({ dim }) => dim) && scene.arrows.some(({ dim }) => !dim));
 });
 
-Painted('writes who leads beside the band, gaps with their size, and times that do not run into each other', () => {
+Painted('labels leader bands and gap sizes, and keeps time labels from overlapping', () => {
   const graph = new CausalGraph(
     lanesOf([
       traced(1, 1, { what: 'leads', group: 'election', epoch: 7 }),
@@ -361,7 +361,7 @@ Painted('writes who leads beside the band, gaps with their size, and times that 
   const times = dense.strokes.filter(({ what }) => /^L\d/.test(what)).map(({ at }) => at[1]!);
   for (const [at, y] of times.entries()) if (at > 0) assert.ok(y - times[at - 1]! >= 14);
 });
-Painted('dashes the line of a node while it was away, says so, and goes on when it is back', () => {
+Painted("dashes and labels a node's line while it is down, and resumes it afterwards", () => {
   const graph = new CausalGraph(
     lanesOf([
       traced(1, 1, {}),
@@ -386,7 +386,7 @@ Painted('dashes the line of a node while it was away, says so, and goes on when 
   assert.ok(pen.strokes.some(({ what }) => what === 'started'));
 });
 
-Painted('writes beside each square of an election what it was, over nothing else, on wide and narrow pictures', () => {
+Painted('labels each election square without overlaps, on wide and narrow diagrams', () => {
   const whats = ['campaigns', 'lost the leader', 'cut', 'follows'];
   const squares = [1, 2, 3].flatMap((node) =>
     whats.map((what, i) => traced(node, i + 1, { what, group: 'election', lamport: i + 1 })),

@@ -1,4 +1,4 @@
-/** Recorded traces made from a seed: nodes that send, receive and lose frames, with the vector clocks that are the truth. */
+/** Generates traces from a seed: nodes send, receive and lose frames, and vector clocks give the ground truth. */
 import type { TraceEvent } from '../../actors/observation.ts';
 import { packed } from '../../http/live/packedTrace.ts';
 import type { Hello } from '../../http/live/protocol.ts';
@@ -9,7 +9,7 @@ import { aHello, voters } from '../support/fakeFeed.ts';
 export interface Truth {
   readonly record: TraceRecord;
   readonly events: readonly Traced[];
-  /** By event id: how many events of each node are in its past, itself included. */
+  /** The vector clock of each event, by id: how many events of each node are in its past, including itself. */
   readonly clocks: ReadonlyMap<string, ReadonlyMap<number, number>>;
   /** Frames that were lost on the way. */
   readonly lost: ReadonlySet<string>;
@@ -25,7 +25,7 @@ export function aTruth(seed: number, steps = 120, nodes: readonly number[] = [1,
   const lanes = new Map<number, TraceEvent[]>(nodes.map((node) => [node, []]));
   const clocks = new Map<string, ReadonlyMap<number, number>>();
   const lost = new Set<string>();
-  /** Links keep the order of their frames. */
+  /** Frames in flight on each link, in FIFO order. */
   const links = new Map<
     string,
     { frame: string; lamport: number; group: TraceEvent['group']; clock: ReadonlyMap<number, number> }[]
