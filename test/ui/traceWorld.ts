@@ -79,7 +79,7 @@ export function aTruth(seed: number, steps = 120, nodes: readonly number[] = [1,
   return { record, events: [...record.lanes().values()].flat(), clocks, lost };
 }
 
-/** An event of a record by hand. */
+/** Builds a single recorded event. */
 export const traced = (node: number, seq: number, event: Partial<Traced> = {}): Traced => ({
   id: `${node}:${event.boot ?? 1}:${seq}`,
   node,
@@ -100,7 +100,7 @@ export function lanesOf(events: readonly Traced[]): ReadonlyMap<number, readonly
   return lanes;
 }
 
-/** The hello of a cluster that recorded such a truth, and a violation, a leader and a lost leader with it. */
+/** The hello message of a cluster that recorded a generated trace. The first node's last receive is marked as a violation. */
 export function aTracedHello(seed: number, steps = 260): Hello {
   const nodes = voters;
   const { record } = aTruth(seed, steps, nodes);

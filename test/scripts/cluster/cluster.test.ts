@@ -30,17 +30,17 @@ const faultsOf = (...words: string[]): readonly string[] => {
   return 'faults' in parsed ? parsed.faults : [];
 };
 
-Arguments('start three nodes when there are none', () => {
+Arguments('default to three nodes', () => {
   assert.equal(optionsOf(), defaultOptions);
 });
 
-Arguments('come as two words or with an equals sign', () => {
+Arguments('take a value after a space or an equals sign', () => {
   const expected = { ...defaultOptions, nodes: 5, firstPort: 8101, dataDir: '/tmp/x y', chaos: true };
   assert.equal(optionsOf('--nodes', '5', '--port', '8101', '--data', '/tmp/x y', '--chaos'), expected);
   assert.equal(optionsOf('--nodes=5', '--port=8101', '--data=/tmp/x y', '--chaos'), expected);
 });
 
-Arguments('that are wrong are all told together', () => {
+Arguments('that are invalid are all reported together', () => {
   const faults = faultsOf('--nodes', '4', '--port', '80', '--loud', '--fresh=1', 'five', '--data');
   assert.equal(
     faults.map((fault) => fault.split(':')[0]),
@@ -49,7 +49,7 @@ Arguments('that are wrong are all told together', () => {
   assert.match(faults[2] ?? '', '--nodes N, --port N');
 });
 
-Arguments('do not take the next option for a value', () => {
+Arguments('do not mistake the next option for a value', () => {
   assert.equal(faultsOf('--nodes', '--fresh'), ['--nodes: (nothing given); accepted: integer 1..7']);
 });
 
@@ -58,7 +58,7 @@ Arguments('leave room for the peer ports', () => {
   assert.equal(faultsOf('--port', '64533').length, 0);
 });
 
-Arguments('start one node alone only if it is of the cluster, and never afresh', () => {
+Arguments('accept --only for a member of the cluster, and never with --fresh', () => {
   assert.is(optionsOf('--only', '8002').only, 8002);
   assert.equal(faultsOf('--only', '8004').length, 1);
   assert.equal(faultsOf('--only', '8002', '--fresh').length, 1);
@@ -106,7 +106,7 @@ Planning('gives each node an environment that is a valid configuration', () => {
   }
 });
 
-Planning('shows what the actors do unless the environment says otherwise; contents only when asked for', () => {
+Planning('shows actors unless the environment says otherwise, and message contents only on request', () => {
   const inspectOf = (words: readonly string[], env: Record<string, string>): unknown => {
     const options = optionsOf(...words);
     const plan = planOf(options, 'logs');
@@ -118,7 +118,7 @@ Planning('shows what the actors do unless the environment says otherwise; conten
   assert.is(inspectOf(['--inspect'], { INSPECT: 'off' }), 'all');
 });
 
-Planning('gives the one that is to lead a higher priority than the others, whatever the environment says', () => {
+Planning('gives the chosen leader a higher priority, whatever the environment says', () => {
   const prioritiesOf = (...words: string[]): number[] => {
     const options = optionsOf(...words);
     const plan = planOf(options, 'logs');
@@ -134,7 +134,7 @@ Planning('gives the one that is to lead a higher priority than the others, whate
   assert.is(restartCommand(optionsOf('--leader=8002'), 8001), 'npm start -- --leader 8002 --only 8001');
 });
 
-Planning('brings a node back by a command that means the same cluster', () => {
+Planning('prints a restart command that refers to the same cluster', () => {
   assert.is(restartCommand(defaultOptions, 8002), 'npm start -- --only 8002');
   assert.is(startCommand(defaultOptions), 'npm start');
   const options = optionsOf('--nodes', '5', '--port', '8101', '--data', 'my data', '--memory', '--chaos', '--fresh');
@@ -145,7 +145,7 @@ Planning('brings a node back by a command that means the same cluster', () => {
   assert.equal(again, { ...options, fresh: false, only: 8103 });
 });
 
-Planning('a word is quoted as the shell of the system wants it', () => {
+Planning("quotes words for the platform's shell", () => {
   assert.equal(
     ['C:\\a b\\', 'C:\\data', "it's"].map((word) => quoted(word, 'win32')),
     ['"C:\\a b\\\\"', 'C:\\data', `"it's"`],
@@ -172,7 +172,7 @@ const nodeFolder = (data: string, id: number, ...files: string[]): void => {
   for (const file of files) writeFileSync(join(data, `${id}`, file), '');
 };
 
-Folder('that cannot be used is refused in words, and a log folder told of', () => {
+Folder('that is unusable is refused with a reason; an unusable log folder gets a warning', () => {
   const { options, prepare, data } = aFolder();
   writeFileSync(data, '');
   assert.match(prepare(), /^refused: (EEXIST|ENOTDIR): .*: choose another folder$/);
@@ -180,7 +180,7 @@ Folder('that cannot be used is refused in words, and a log folder told of', () =
   assert.match(line, /^there will be no logs: (EEXIST|ENOTDIR): .*: choose another folder$/);
 });
 
-Folder('gets one secret, readable by its owner only, that stays', () => {
+Folder('gets one lasting secret that only its owner can read', () => {
   const { prepare, data } = aFolder();
   assert.is(prepare(), 'ready: ');
   const path = join(data, 'cluster-secret');
@@ -201,7 +201,7 @@ Folder('is emptied by --fresh, which says what it removes', () => {
   assert.is(prepare('--fresh'), 'ready: nothing to remove');
 });
 
-Folder('loses nothing that is not of a node', () => {
+Folder('never loses files that do not belong to a node', () => {
   const { prepare, data } = aFolder();
   prepare();
   nodeFolder(data, 8001, 'identity');
@@ -210,7 +210,7 @@ Folder('loses nothing that is not of a node', () => {
   assert.equal(readdirSync(join(data, '8001')), ['identity']);
 });
 
-Folder('keeps a log on disk from a start with --memory', () => {
+Folder('protects a log on disk from a start with --memory', () => {
   const { prepare, data } = aFolder();
   prepare();
   nodeFolder(data, 8001, 'identity');
@@ -238,7 +238,7 @@ Folder('keeps the set of nodes', () => {
   assert.match(prepare('--nodes', '5', '--fresh'), /^ready/);
 });
 
-Folder('takes one node alone only into its own cluster', () => {
+Folder('accepts --only for a node of its own cluster', () => {
   const { prepare } = aFolder();
   assert.match(prepare('--only', '8002'), /^refused: .*npm start/);
   prepare();

@@ -1,4 +1,4 @@
-/** Faults on purpose: what is broken, until when, and that links keep their promise while they are cut. */
+/** Fault injection: what is broken and until when, and that links honour their contract while they are cut. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection, ConnectionHandlers, Links } from '../../../actors/ports.ts';
@@ -6,7 +6,7 @@ import type { ActiveFault } from '../../../http/live/protocol.ts';
 import { type FaultHands, Faults } from '../../../scripts/cluster/faults.ts';
 import { CuttableLinks } from '../../../scripts/node/cuttableLinks.ts';
 
-/** Hands that only note what they are told. */
+/** Builds `Faults` with actions that only record their calls. */
 function aTown(refuse: Partial<Record<string, string>> = {}) {
   const done: string[] = [];
   let told: readonly ActiveFault[] = [];
@@ -48,7 +48,7 @@ Fault('heal by themselves, each in its way', async () => {
   assert.equal(done.sort(), ['cut 2 3', 'kill 1', 'mend 2 3', 'pause 2', 'resume 2', 'revive 1']);
   assert.equal(told(), []);
 });
-Fault('that kill heal also when the end of the node is noticed only after its time', async () => {
+Fault("that kill heal even if the node's exit is noticed after they expire", async () => {
   const { faults, done, refuse } = aTown({ 'revive 1': '1 runs' });
   faults.order({ what: 'kill', node: 1, ms: 20 });
   await inMs(200);
@@ -58,7 +58,7 @@ Fault('that kill heal also when the end of the node is noticed only after its ti
   await healed(faults);
   assert.equal(done, ['kill 1', 'revive 1']);
 });
-Fault('of the same kind take each other’s place, and the new one’s time counts', async () => {
+Fault('of the same kind replace each other, and the newer duration applies', async () => {
   const { faults, done } = aTown();
   faults.order({ what: 'pause', node: 2, ms: 20 });
   faults.order({ what: 'pause', node: 2, ms: 60_000 });
@@ -71,7 +71,7 @@ Fault('of the same kind take each other’s place, and the new one’s time coun
   faults.resumeAll();
   assert.is(done.at(-1), 'resume 2');
 });
-Fault('that cannot be done are not active, and say why', () => {
+Fault('that cannot be injected do not become active, and give a reason', () => {
   const { faults, told } = aTown({ 'pause 2': '2 does not run here', 'revive 1': '1 runs' });
   assert.is(faults.order({ what: 'pause', node: 2, ms: 1000 }), '2 does not run here');
   assert.is(faults.order({ what: 'revive', node: 1 }), '1 runs');
@@ -79,7 +79,7 @@ Fault('that cannot be done are not active, and say why', () => {
   assert.is(faults.order({ what: 'heal', id: null }), undefined);
   assert.equal(told(), []);
 });
-Fault('tell of a node that ended by itself, which nobody revives unasked', async () => {
+Fault('include a node that exited by itself, which is restarted only on request', async () => {
   const { faults, done } = aTown();
   faults.order({ what: 'pause', node: 3, ms: 60_000 });
   faults.ended(3);
@@ -144,7 +144,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 const Cuts = suite('links that can be cut');
 
-Cuts('pass on all while they are whole', () => {
+Cuts('forward everything while they are not cut', () => {
   const hand = new HandLinks();
   const links = new CuttableLinks(hand);
   const dialler = aDialler();
@@ -157,7 +157,7 @@ Cuts('pass on all while they are whole', () => {
   assert.equal([sent, dialler.heard], [['out'], ['in', 'closed false gone']]);
   assert.is(dialler.opened().receivedBytes, 7);
 });
-Cuts('have no connection: open ones close, others are refused, dials fail later', async () => {
+Cuts('close open connections, refuse new ones and fail dials asynchronously', async () => {
   const hand = new HandLinks();
   const links = new CuttableLinks(hand);
   const dialler = aDialler();
@@ -195,7 +195,7 @@ Cuts('close a connection that opens in the middle of a cut', () => {
   hand.dials[0]?.opened(connection);
   assert.is(closed.length, 1);
 });
-Cuts('of one way lose what is said, hear on, and say nothing behind a hole', () => {
+Cuts('cut one way drop outgoing frames, keep receiving, and send nothing after a dropped frame', () => {
   const hand = new HandLinks();
   const links = new CuttableLinks(hand);
   const [spoke, silent] = [aDialler(), aDialler()];

@@ -1,4 +1,4 @@
-/** What `npm start` says of ports that are taken. */
+/** What `npm start` reports about ports that are in use. */
 import { createServer } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -7,9 +7,9 @@ import { takenPorts } from '../../../scripts/cluster/ports.ts';
 import { portAdvice } from '../../../scripts/node/portAdvice.ts';
 import { freePort } from '../../support/clusterScript.ts';
 
-const Ports = suite('ports of a cluster');
+const Ports = suite('cluster ports');
 
-Ports('that a node holds are told as that, also where it is slow to answer', async () => {
+Ports('held by a node are reported as such, even if it is slow to respond', async () => {
   const firstPort = await freePort();
   const options = { ...defaultOptions, nodes: 1, firstPort };
   const node = createServer((_, response) => {
@@ -22,7 +22,7 @@ Ports('that a node holds are told as that, also where it is slow to answer', asy
   assert.match(advice, 'Stop that cluster');
 });
 
-Ports('that Windows keeps for itself are told apart from those that only root may use', () => {
+Ports('reserved by Windows are distinguished from privileged ports', () => {
   const denied = Object.assign(new Error('listen EACCES'), { code: 'EACCES' });
   assert.match(portAdvice(denied, '127.0.0.1', 8001) ?? '', /reserved by the system.*excludedportrange.*another PORT/);
   assert.match(portAdvice(denied, '127.0.0.1', 80) ?? '', 'set a PORT of 1024 or more');

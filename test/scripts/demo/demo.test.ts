@@ -16,7 +16,7 @@ import { languages, numbersOf, type Words, words } from '../../../scripts/demo/w
 const Arguments = suite('demo arguments');
 const Programs = suite('demo programs');
 const Pace = suite('demo pace');
-const Film = suite('demo film');
+const Film = suite('demo video');
 const Captions = suite('demo captions');
 const Script = suite('video script');
 const Stage = suite('demo stage');
@@ -29,7 +29,7 @@ const wantedBy = (line: string): Wanted | null => {
 
 // -------------------------------------------------------------------------------------------------------- arguments
 
-Arguments('that are not given make a film in Spanish, without a window', () => {
+Arguments('default to a Spanish video, without a window', () => {
   assert.equal(wantedBy(''), { language: 'es', out: 'results/demo', headed: false, speed: 1 });
 });
 
@@ -39,7 +39,7 @@ Arguments('choose language, folder, window and speed', () => {
   assert.is(wantedBy('--no-record')?.out, null);
 });
 
-Arguments('that are wrong are told together', () => {
+Arguments('that are invalid are reported together', () => {
   const understood = asked('--lang fr --speed 0 --out= --no-record');
   const faults = understood.kind === 'faulty' ? understood.faults : [];
   assert.is(faults.length, 4, faults.join('\n'));
@@ -58,7 +58,7 @@ const both = '/bin/chromium /bin/ffmpeg'.split(' ');
 const among = (there: readonly string[]) => (path: string) => there.includes(path);
 const full = (): string => ' V..... libvpx-vp9 \n V..... libwebp_anim \n';
 
-Programs('are found by the first name that any folder of the path has', () => {
+Programs('are found by the first name that exists anywhere on the PATH', () => {
   const isThere = among(['/b/chromium', '/a/google-chrome']);
   assert.is(whereIs(['chromium', 'google-chrome'], '/a:/b', isThere), '/b/chromium');
   assert.is(whereIs(['firefox'], '/a:/b', isThere), undefined);
@@ -74,12 +74,12 @@ Programs('that are missing are all named, with what to install', () => {
   assert.match(told[1], '--no-record');
 });
 
-Programs('are no more than what the film needs', () => {
+Programs('include ffmpeg only when recording', () => {
   assert.equal(toolsFor(true, '/bin', among(both), full), { chromium: '/bin/chromium', ffmpeg: '/bin/ffmpeg' });
   assert.equal(toolsFor(false, '/bin', among(['/bin/chromium']), full), { chromium: '/bin/chromium', ffmpeg: null });
 });
 
-Programs('that cannot write the film are no good', () => {
+Programs('that lack a required codec are rejected', () => {
   const told = toolsFor(true, '/bin', among(both), () => ' V..... libvpx-vp9 \n');
   assert.equal(told, ["/bin/ffmpeg cannot write libwebp_anim: Debian's ffmpeg can"]);
 });
@@ -101,14 +101,14 @@ Programs('that are missing end the command before anything is started', () => {
 
 // ------------------------------------------------------------------------------------------------------------- pace
 
-Pace('gives long texts more time than short ones, and pictures at least their own', () => {
+Pace("gives long texts more time than short ones, and respects a scene's minimum time", () => {
   assert.ok(readingMs('a'.repeat(100)) > readingMs('a'.repeat(50)));
   assert.is(holdMs('short', 9_000, 1), 9_000);
   assert.is(holdMs('a'.repeat(180), 0, 1), 11_000);
   assert.is(holdMs('a'.repeat(180), 0, 10), 1_100);
 });
 
-Pace('joins stretches that touch, and puts them in order', () => {
+Pace('merges and sorts adjacent time ranges', () => {
   const stretches = [
     { fromMs: 50, toMs: 60 },
     { fromMs: 0, toMs: 10 },
@@ -121,7 +121,7 @@ Pace('joins stretches that touch, and puts them in order', () => {
   ]);
 });
 
-Pace('cuts the loop from before the death to after the return, without the wait between', () => {
+Pace('cuts the loop from before the kill to after the return, without the wait in between', () => {
   const loop = loopOf({ killed: 60_000, recovered: 60_500, reviving: 80_000, back: 95_000 });
   assert.is(loop.length, 3);
   const inside = (at: number): boolean => loop.some(({ fromMs, toMs }) => fromMs <= at && at <= toMs);
@@ -139,7 +139,7 @@ const pictures = [
   { file: 'c', atMs: 5_000 },
 ];
 
-Film('shows each picture until the next one came', () => {
+Film('shows each frame until the next one', () => {
   assert.equal(cut(pictures, [{ fromMs: 1_000, toMs: 6_000 }]), [
     { file: 'a', ms: 400 },
     { file: 'b', ms: 3_600 },
@@ -147,7 +147,7 @@ Film('shows each picture until the next one came', () => {
   ]);
 });
 
-Film('begins a stretch with what was seen then, and is as long as its stretches', () => {
+Film('starts a range with the frame visible at that time, and is as long as its ranges', () => {
   const shown = cut(pictures, [
     { fromMs: 1_300, toMs: 1_500 },
     { fromMs: 4_000, toMs: 5_500 },
@@ -161,7 +161,7 @@ Film('begins a stretch with what was seen then, and is as long as its stretches'
   assert.is(lengthMs(shown), 1_700);
 });
 
-Film('is told to ffmpeg as a list with times, the last picture twice', () => {
+Film('is passed to ffmpeg as a list with durations, with the last frame repeated', () => {
   const list = listOf([
     { file: '000000.jpg', ms: 83.4 },
     { file: '000001.jpg', ms: 1_000 },
@@ -172,7 +172,7 @@ Film('is told to ffmpeg as a list with times, the last picture twice', () => {
   );
 });
 
-Film('is VP9, its loop WebP without end, and neither is longer than what was shown', () => {
+Film('is VP9, its loop is an endless WebP, and both are limited to the recorded length', () => {
   for (const [made, codec] of [
     [filmArguments('list', 90_500, 'out'), 'libvpx-vp9'],
     [loopArguments('list', 90_500, 'out'), 'libwebp_anim'],
@@ -183,7 +183,7 @@ Film('is VP9, its loop WebP without end, and neither is longer than what was sho
   assert.match(loopArguments('list', 1, 'out').join(' '), '-loop 0');
 });
 
-Film('tells how far it is', () => {
+Film('reports encoding progress', () => {
   assert.is(doneMs('out_time_us=1500000'), 1_500);
   assert.is(doneMs('out_time=00:00:01.5'), undefined);
   assert.is(doneMs('out_time_us=N/A'), undefined);
@@ -191,7 +191,7 @@ Film('tells how far it is', () => {
 
 // --------------------------------------------------------------------------------------------------------- captions
 
-/** Everything that is ever said at the bottom, with figures as long as they get. */
+/** All captions, with the longest numbers that they can contain. */
 const captionsOf = (w: Words): readonly string[] => [
   w.three(8003),
   w.typing(8001),
@@ -206,10 +206,10 @@ const captionsOf = (w: Words): readonly string[] => [
   w.failover,
   w.actors,
 ];
-/** Two lines of the stage. */
+/** A caption must fit on two lines. */
 const captionMax = 160;
 
-Captions('fit, are read in time, and are sentences', () => {
+Captions('fit, can be read in time, and are sentences', () => {
   for (const language of languages) {
     for (const caption of captionsOf(words[language])) {
       assert.ok(caption.length <= captionMax, `${caption.length}: ${caption}`);
@@ -219,7 +219,7 @@ Captions('fit, are read in time, and are sentences', () => {
   }
 });
 
-Captions('are said in each language, with the same figures in them', () => {
+Captions('exist in each language, with the same numbers', () => {
   assert.equal(Object.keys(words.es), Object.keys(words.en));
   const figures = (language: 'es' | 'en'): readonly string[] =>
     captionsOf(words[language]).map((caption) =>
@@ -231,7 +231,7 @@ Captions('are said in each language, with the same figures in them', () => {
   assert.equal(figures('es'), figures('en'));
 });
 
-Captions('write numbers as their readers do', () => {
+Captions('format numbers for each language', () => {
   const [es, en] = [numbersOf('es'), numbersOf('en')];
   assert.equal([es.seconds(432), en.seconds(432)], ['0,43 s', '0.43 s']);
   assert.equal([es.seconds(996), es.seconds(12_340)], ['1,0 s', '12,3 s']);
@@ -244,7 +244,7 @@ Captions('write numbers as their readers do', () => {
 const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..', '..');
 const spoken = readFileSync(join(root, 'report', 'video-script.md'), 'utf8');
 
-Script('names files and functions that there are', () => {
+Script('names only files and functions that exist', () => {
   const named = [...spoken.matchAll(/`([^`\s]+)`/g)].map(([, name = '']) => name);
   const files = named.filter((name) => name.includes('/'));
   assert.ok(files.length > 5);
@@ -258,7 +258,7 @@ Script('names files and functions that there are', () => {
   }
 });
 
-Script('says no measured figure: each mark has its row and column in the table of results', () => {
+Script('contains no measured number: each placeholder points to a row and column of the results table', () => {
   const rows = new Map([...spoken.matchAll(/^\| (C\d+) \| (.+?) \| (.+?) \|$/gm)].map(([, mark, ...at]) => [mark, at]));
   const marks = new Set([...spoken.matchAll(/\*\*\[(C\d+)\]\*\*/g)].map(([, mark]) => mark));
   assert.equal([...rows.keys()], [...marks]);
@@ -277,7 +277,7 @@ Script('says no measured figure: each mark has its row and column in the table o
   assert.not.match(said.join(' ').replaceAll(/\b(?:800\d|1978)\b|\[C\d+\]/g, ''), /\d/);
 });
 
-Script('is said in the time that each part has', () => {
+Script('can be spoken in the time allotted to each part', () => {
   const wordsPerMinute = 150;
   const parts = spoken.split(/^## /m).filter((part) => /^\d\./.test(part));
   assert.is(parts.length, 4);
@@ -296,7 +296,7 @@ Script('is said in the time that each part has', () => {
 
 // ------------------------------------------------------------------------------------------------------------ stage
 
-Stage('has a heading and a dashboard for each node, and one over all', () => {
+Stage('has a heading and a dashboard for each node, plus a wide view', () => {
   const page = stagePage(
     [8001, 8002, 8003].map((node) => ({ node, url: `http://127.0.0.1:${node}/dashboard` })),
     'http://127.0.0.1:8001/dashboard#trace',
@@ -309,7 +309,7 @@ Stage('has a heading and a dashboard for each node, and one over all', () => {
   assert.ok(page.includes('name="wide" src="http://127.0.0.1:8001/dashboard#trace"'));
 });
 
-Stage('heads a node by what it says of itself', () => {
+Stage('labels a node by its own health report', () => {
   const health = (leader: number | null) => ({ id: 8001, healthy: leader !== null, leader });
   assert.equal(
     [health(8001), health(8002), health(null), undefined].map((each) => standingOf(8001, each)),

@@ -1,4 +1,4 @@
-/** Experiments against clusters that answer in unexpected ways, and the command itself. */
+/** Experiments against clusters that respond unexpectedly, and the command itself. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
@@ -25,12 +25,12 @@ const bodyOf = async (request: IncomingMessage): Promise<string> => {
   return text;
 };
 
-/** Answers like a node of a healthy cluster that acknowledges all it gets, and shows what it likes to. */
+/** Options for a fake healthy node that acknowledges every write, but returns only the messages that `shows` accepts. */
 interface Fake {
   readonly voters?: number;
   readonly log?: Message[];
   readonly shows?: (each: Message) => boolean;
-  /** What it tells of its peers when it is asked for the nth time. */
+  /** The peer metrics that it returns for the nth request. */
   readonly peers?: (id: number, asked: number) => string;
 }
 async function fakeNode(id: number, { voters = 3, log = [], shows = () => true, peers = () => '' }: Fake = {}) {
@@ -81,12 +81,12 @@ const whyNot = async (act: () => Promise<unknown>): Promise<string> => {
   }
 };
 
-Clusters('that are started here ask for no token, also where one is set for others', () => {
+Clusters('started by the experiment require no token, even if the environment sets one', () => {
   const env = { PATH: '/bin', API_TOKEN: 'secret', API_TOKEN_FOR: 'all', API_TOKEN_FILE: '/token' };
   assert.equal(environmentOf(env), { PATH: '/bin' });
 });
 
-Clusters('are refused with every URL where no node answers', async () => {
+Clusters('are refused, listing every URL where no node answers', async () => {
   await withNodes([await fakeNode(1)], async ([url = '']) => {
     const why = await whyNot(() => clusterAt([url, 'http://127.0.0.1:1', 'http://127.0.0.1:2'], 'local'));
     assert.match(why, 'http://127.0.0.1:1: no node answers there');
@@ -94,7 +94,7 @@ Clusters('are refused with every URL where no node answers', async () => {
   });
 });
 
-Clusters('are refused where they are too small, not all named, or one is named twice', async () => {
+Clusters('are refused if they are too small, or a node is missing or listed twice', async () => {
   await withNodes(await three({ voters: 1 }), async (urls) => {
     assert.match(await whyNot(() => clusterAt(urls, 'local')), 'a cluster of 1: experiments need at least 3 nodes');
   });
@@ -106,7 +106,7 @@ Clusters('are refused where they are too small, not all named, or one is named t
   });
 });
 
-Clusters('are refused for faults where chaos is off', async () => {
+Clusters('are refused for fault experiments if chaos is off', async () => {
   await withNodes(await three(), async (urls) => {
     const cluster = await clusterAt(urls, 'local');
     assert.match(await whyNot(() => checkChaos(cluster)), 'chaos is off, or this machine may not order it. Start');
@@ -114,7 +114,7 @@ Clusters('are refused for faults where chaos is off', async () => {
   });
 });
 
-Clusters('that are gone for good keep no client that was told to stop', async () => {
+Clusters('that are gone for good do not keep a client from stopping', async () => {
   const gone = await withNodes(await three(), (urls) => clusterAt(urls, 'local'));
   const options = { name: 'x', homes: [1, 2], moves: true, timeoutMs: 10_000, thinkMs: 0 };
   const load = new Load(gone, () => performance.now(), options).start();
@@ -138,7 +138,7 @@ function experiment(...args: readonly string[]): Promise<{ readonly code: number
   });
 }
 
-Clusters('that lose an acknowledged message are found out: exit code 1, and the run is kept', async () => {
+Clusters('that lose an acknowledged message are detected: exit code 1, and the run is saved', async () => {
   const log: Message[] = [];
   await withNodes(await three({ log, shows: ({ id }) => id !== 7 }), async (urls) => {
     const out = mkdtempSync(join(tmpdir(), 'experiment-'));
@@ -153,8 +153,8 @@ Clusters('that lose an acknowledged message are found out: exit code 1, and the 
   });
 });
 
-Clusters('are measured by single pings, with what they vary by: not by what nodes smooth', async () => {
-  // A ping comes back between every other two questions; the nth takes 10 n ms.
+Clusters('are measured by individual pings and their variance, not by the smoothed round trip', async () => {
+  // A new ping result appears on every second request. The nth ping takes 10 n ms.
   const peers = (id: number, asked: number): string =>
     [1, 2, 3]
       .filter((peer) => peer !== id)
@@ -183,7 +183,7 @@ Clusters('are measured by single pings, with what they vary by: not by what node
   });
 });
 
-Clusters('and arguments that are wrong end with exit code 2', async () => {
+Clusters('that are unreachable, and invalid arguments, give exit code 2', async () => {
   const unknown = await experiment('leadership');
   assert.is(unknown.code, 2);
   assert.match(unknown.output, 'there is no such experiment');

@@ -1,4 +1,4 @@
-/** What experiments make of their samples: figures, promises, decisions; and their arguments. */
+/** What experiments derive from their samples (statistics, guarantees, decisions), and their arguments. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { auditOf, promisesOf } from '../../../scripts/experiment/audit.ts';
@@ -16,31 +16,31 @@ import { spellsTold } from '../../../scripts/experiment/watch.ts';
 
 const Statistics = suite('experiment statistics');
 const Arguments = suite('experiment arguments');
-const Promises = suite('experiment promises');
+const Promises = suite('experiment guarantees');
 const Decisions = suite('experiment decisions');
 
 // ------------------------------------------------------------------------------------------------------- statistics
 
-Statistics('name measured values as percentiles, and the deviation of a sample', () => {
+Statistics('use measured values as percentiles, and the sample standard deviation', () => {
   const spread = spreadOf([4, 1, 3, 2]);
   assert.equal(spread, { count: 4, average: 2.5, min: 1, p50: 2, p95: 4, p99: 4, max: 4, stdev: 1.291 });
   const hundred = spreadOf(Array.from({ length: 100 }, (_, i) => i + 1));
   assert.equal([hundred.p50, hundred.p95, hundred.p99], [50, 95, 99]);
 });
 
-Statistics('of nothing are zeros, and of one value have no deviation', () => {
+Statistics('are zero without samples, and have no deviation for one', () => {
   assert.equal(spreadOf([]), { count: 0, average: 0, min: 0, p50: 0, p95: 0, p99: 0, max: 0, stdev: 0 });
   assert.is(spreadOf([7]).stdev, 0);
 });
 
-Statistics('tell the share that each value does not exceed', () => {
+Statistics('give the cumulative distribution', () => {
   assert.equal(distributionOf([3, 1]), [
     [1, 0.5],
     [3, 1],
   ]);
 });
 
-Statistics('find the gap around a moment and not a longer one beside it, also at either end', () => {
+Statistics('find the gap around a moment rather than a longer one nearby, including at either end', () => {
   assert.equal(gapAround([-30, 8, 32, 45], 26, -1000, 90), { fromMs: 8, ms: 24 });
   assert.equal(gapAround([60, 70], 50, 0, 80), { fromMs: 0, ms: 60 });
   assert.equal(gapAround([10], 50, 0, 100), { fromMs: 10, ms: 90 });
@@ -55,7 +55,7 @@ const faultsOf = (line: string): string => {
   return understood.kind === 'faulty' ? understood.faults.join('\n') : '';
 };
 
-Arguments('are the parameters of the plan where nothing is said', () => {
+Arguments('default to the parameters of the plan', () => {
   const understood = words('all');
   assert.is(understood.kind, 'run');
   if (understood.kind !== 'run') return;
@@ -68,7 +68,7 @@ Arguments('are the parameters of the plan where nothing is said', () => {
   );
 });
 
-Arguments('name the label of a cluster by where it is', () => {
+Arguments('label a cluster by where it runs', () => {
   const labelOf = (line: string): string => {
     const understood = words(line);
     return understood.kind === 'run' ? understood.wanted.label : '';
@@ -77,7 +77,7 @@ Arguments('name the label of a cluster by where it is', () => {
   assert.is(labelOf('latency --label cloud --urls http://a,http://b,http://c'), 'cloud');
 });
 
-Arguments('that are wrong are told together', () => {
+Arguments('that are invalid are reported together', () => {
   const faults = faultsOf('leader --messages 0 --urls http://a,ftp://b --label moon --out= --node x extra');
   for (const found of [
     /^extra: one experiment at a time/m,
@@ -100,7 +100,7 @@ Arguments('that exclude each other are refused', () => {
   assert.match(faultsOf('--unknown'), /--unknown/);
 });
 
-// --------------------------------------------------------------------------------------------------------- promises
+// ------------------------------------------------------------------------------------------------------- guarantees
 
 const write = (id: number, more: Partial<WriteSample> = {}): WriteSample => ({
   client: 1,
@@ -133,11 +133,11 @@ Promises('hold where all logs have every acknowledged write once', () => {
   assert.equal(brokenBy(goodWrites, goodLog, goodLog, goodLog), []);
 });
 
-Promises('fail when something acknowledged is in one log only', () => {
+Promises('fail when an acknowledged write is in only one log', () => {
   assert.equal(brokenBy(goodWrites, goodLog, goodLog.slice(0, 2)), ['nothing acknowledged is', 'all nodes hold']);
 });
 
-Promises('fail when something is there twice', () => {
+Promises('fail when a message is duplicated', () => {
   const twice = [...goodLog, message(6, { content: 'm4' })];
   assert.equal(brokenBy(goodWrites, twice, twice), ['nothing acknowledged is']);
 });
@@ -147,7 +147,7 @@ Promises('fail when something was acknowledged under another id', () => {
   assert.equal(brokenBy(goodWrites, moved, moved), ['nothing acknowledged is']);
 });
 
-Promises('fail when something refused is in a log, unless it was tried again', () => {
+Promises('fail when a refused write is in a log, unless it was retried', () => {
   const refused = write(5, { outcome: 'refused', code: 'NO_LEADER' });
   assert.equal(brokenBy([write(3), write(4), refused], goodLog), ['nothing refused is']);
   assert.equal(brokenBy([...goodWrites, refused], goodLog), []);
@@ -182,12 +182,12 @@ Decisions('name a leader only when a majority does', () => {
   assert.is(leaderNamed([3, undefined, undefined], 2), null);
 });
 
-Decisions('cut the leader off with as many as are no majority', () => {
+Decisions('isolate the leader with the largest possible minority', () => {
   assert.equal(sidesOf([1, 2, 3], 3, 2), { minority: [3], majority: [1, 2] });
   assert.equal(sidesOf([1, 2, 3, 4, 5], 4, 3), { minority: [4, 1], majority: [2, 3, 5] });
 });
 
-Decisions('take a node for dead that was silent after the kill, also when it had been slow to answer before', () => {
+Decisions('treat a node as dead if it is silent after the kill, even if it was slow before', () => {
   const spell = (node: number, fromMs: number, toMs: number, leader: LeaderSpell['leader']): LeaderSpell => ({
     node,
     fromMs,
@@ -205,7 +205,7 @@ Decisions('take a node for dead that was silent after the kill, also when it had
   assert.equal([...diedOf(spells, 2_000)], [1, 2]);
 });
 
-Decisions('have spells from a node itself once it tells, and by asking before and where it does not', () => {
+Decisions("take a node's leader periods from its events where available, and from polling otherwise", () => {
   const spell = (node: number, fromMs: number, toMs: number, leader: LeaderSpell['leader']): LeaderSpell => ({
     node,
     fromMs,
@@ -236,7 +236,7 @@ Decisions('have spells from a node itself once it tells, and by asking before an
   ]);
 });
 
-Decisions('take a write without a clear answer for unknown', () => {
+Decisions('treat a write without a clear answer as unknown', () => {
   const answer = (status: number, body: object): ReturnType<typeof writtenIn> =>
     writtenIn({ status, headers: {}, text: JSON.stringify(body) });
   assert.equal(writtenIn(undefined), { outcome: 'unknown', code: 'NO_ANSWER' });
@@ -254,7 +254,7 @@ Decisions('read metrics with their labels', () => {
   assert.equal([found.get('dlog_voters'), found.get('dlog_peer_rtt_seconds{peer="2"}')], [3, 0.0015]);
 });
 
-Decisions('take each ping once, none from before, and no more than wanted', () => {
+Decisions('record each ping once, skip earlier ones, and stop at the requested count', () => {
   const pings = new PairPings({ source: 1, target: 2 }, 3);
   const told = (ping: number, seconds: number): ReadonlyMap<string, number> =>
     metricsIn(`dlog_peer_pings_answered_total{peer="2"} ${ping}\ndlog_peer_last_rtt_seconds{peer="2"} ${seconds}\n`);
@@ -271,7 +271,7 @@ Decisions('take each ping once, none from before, and no more than wanted', () =
   assert.ok(pings.isDone);
 });
 
-Decisions('go on with the pings of a node that was started again, and of one whose peer was not there yet', () => {
+Decisions('keep recording pings after a restart, and when the peer appears late', () => {
   const pings = new PairPings({ source: 1, target: 2 }, 3);
   pings.look(metricsIn('dlog_peer_pings_answered_total{peer="2"} 0\n'), 0);
   for (const [atMs, ping] of [1, 1, 9].entries()) {
@@ -283,7 +283,7 @@ Decisions('go on with the pings of a node that was started again, and of one who
   assert.equal(pings.samples.map(({ ms }) => ms), [500, 500, 250]); // biome-ignore format: one line
 });
 
-Decisions('know of each message what its writer had read', () => {
+Decisions("know what each message's writer had read", () => {
   const one = { client: '', node: 1, id: 1, lamport: 1, seen: 0, sentAtMs: 0, acknowledgedAtMs: 1 };
   const pairs = happenedIn(
     [
@@ -298,7 +298,7 @@ Decisions('know of each message what its writer had read', () => {
   ]);
 });
 
-Decisions('know how long light takes between regions, and that one machine is in none', () => {
+Decisions('know the speed-of-light round trip between regions, and give a local cluster no regions', () => {
   const known = lightRoundTripMs('us', 'eu') ?? 0;
   assert.ok(known > 65 && known < 80, `${known} ms`); // 7,300 km at 204 km/ms, there and back.
   assert.is(lightRoundTripMs('us', 'eu'), lightRoundTripMs('eu', 'us'));

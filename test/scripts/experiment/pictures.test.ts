@@ -189,7 +189,7 @@ const textsIn = (svg: string): string => [...svg.matchAll(/<text[^>]*>([^<]*)</g
 const drawn = (name: ExperimentName, language: 'en' | 'es' = 'en'): Record<string, string> =>
   Object.fromEntries(picturesOf(runOf(name), language).map((picture) => [picture.name, picture.svg]));
 
-Pictures('are whole: SVG without holes, on white', () => {
+Pictures('are complete SVGs without missing values, on a white background', () => {
   for (const name of names) {
     const pictures = picturesOf(runOf(name), 'en');
     assert.ok(pictures.length > 0, name);
@@ -202,7 +202,7 @@ Pictures('are whole: SVG without holes, on white', () => {
   }
 });
 
-Pictures('are sharp as pixels: three for one', () => {
+Pictures('are rendered to PNG at three times their size', () => {
   const png = pngOf(drawn('causality')['space-time'] ?? '');
   const view = new DataView(png.buffer, png.byteOffset);
   assert.is(view.getUint32(0), 0x89504e47);
@@ -210,7 +210,7 @@ Pictures('are sharp as pixels: three for one', () => {
   assert.throws(() => pngOf('<svg'), /parsing failed/);
 });
 
-Pictures('say what they show, with units', () => {
+Pictures('are labelled, with units', () => {
   const overTime = textsIn(drawn('concurrency')['latency-over-time'] ?? '');
   for (const found of ['latency (ms)', 'time since the first message (ms)', 'average 20 ms', 'network alone 15 ms'])
     assert.match(overTime, found);
@@ -226,7 +226,7 @@ Pictures('say what they show, with units', () => {
   assert.match(textsIn(drawn('causality')['space-time'] ?? ''), /Ana.*concurrent|concurrent.*Ana/);
 });
 
-Pictures('speak Spanish, with decimal commas', () => {
+Pictures('are translated to Spanish, with decimal commas', () => {
   assert.match(textsIn(drawn('latency', 'es')['heat-map'] ?? ''), /20,0.*± 10,0.*10,0–30,0/);
   assert.match(textsIn(drawn('leader-failure', 'es').failover ?? ''), 'caída del líder');
   const [english, spanish] = [words('en'), words('es')];
@@ -234,7 +234,7 @@ Pictures('speak Spanish, with decimal commas', () => {
   assert.equal(same, []);
 });
 
-Pictures('mark the time without acknowledgements where it was', () => {
+Pictures('mark the period without acknowledgements in the right place', () => {
   const svg = drawn('leader-failure').failover ?? '';
   const band = /<polygon points="([\d.]+) [^"]*" fill="rgb\(213,94,0\)" fill-opacity="0\.18"/.exec(svg);
   const kill = /<path d="M([\d.]+) [\d.]+L[\d.]+ [\d.]+" fill="none" stroke="#D55E00" stroke-width="1\.8"/.exec(svg);
@@ -242,7 +242,7 @@ Pictures('mark the time without acknowledgements where it was', () => {
   assert.ok(Number(band?.[1]) > Number(kill?.[1]), 'it begins 10 ms after the kill');
 });
 
-Pictures('of a run in which nothing worked are drawn all the same', () => {
+Pictures('are drawn even for a run in which nothing worked', () => {
   const nothing = { ...own.concurrency, samples: [], figures: { ...own.concurrency.figures, latencyMs: spreadOf([]) } };
   const run = { ...runOf('concurrency'), ...nothing } as Run;
   for (const { svg } of picturesOf(run, 'en')) assert.not.match(svg, /NaN|Infinity/);
@@ -254,7 +254,7 @@ Pictures('begin and end their axes with a round number', () => {
   assert.equal(roundAxis(0, 6), { min: 0, max: 6, interval: 1 });
 });
 
-Pictures('show the round in the middle', () => {
+Pictures('show the median round', () => {
   const [round] = own['leader-failure'].samples;
   assert.ok(round);
   const rounds = [5, 1, 3].map((gap) => ({ ...round, gap: { fromMs: 0, ms: gap } }));
@@ -262,7 +262,7 @@ Pictures('show the round in the middle', () => {
   assert.is(typicalRound([]), undefined);
 });
 
-Pictures('leave out what follows from nearer arrows', () => {
+Pictures('omit arrows that follow by transitivity', () => {
   const last = said('c2', 'Cleo', ['a1', 'b1', 'c1'], 60);
   assert.equal(nearest(last, [...messages, last]), ['b1', 'c1']);
 });
@@ -271,7 +271,7 @@ Pictures('leave out what follows from nearer arrows', () => {
 
 const folder = (): string => mkdtempSync(join(tmpdir(), 'experiment-'));
 
-Files('hold the whole run, a sample a line', () => {
+Files('hold the whole run, one sample per line', () => {
   for (const name of names) {
     const run = runOf(name);
     assert.equal(JSON.parse(textOf(run)), JSON.parse(JSON.stringify(run)), name);
@@ -280,7 +280,7 @@ Files('hold the whole run, a sample a line', () => {
   assert.is(lines.filter((line) => line.includes('"outcome"')).length, 2);
 });
 
-Files('of latencies are a table too', () => {
+Files('of latencies are also written as CSV', () => {
   const run = runOf('latency');
   assert.ok(run.experiment === 'latency');
   assert.is(
@@ -289,7 +289,7 @@ Files('of latencies are a table too', () => {
   );
 });
 
-Files('are read again: of each experiment and label the newest, and nothing else', () => {
+Files('are read back: only the newest for each experiment and label', () => {
   const out = folder();
   for (const run of [
     runOf('latency', 'wan', '2026-11-23T12:00:00.000Z'),
@@ -304,7 +304,7 @@ Files('are read again: of each experiment and label the newest, and nothing else
   assert.equal(newestRuns(join(out, 'nowhere')), []);
 });
 
-Files('that are published have names that stay', () => {
+Files('get stable names when published', () => {
   const [from, out] = [folder(), folder()];
   for (const name of names) saveRun(from, stemOf(runOf(name)), runOf(name));
   const lines: string[] = [];
@@ -321,7 +321,7 @@ Files('that are published have names that stay', () => {
 
 // ------------------------------------------------------------------------------------------------------------ table
 
-Table('sets the plan beside the newest runs, and what the network leaves', () => {
+Table("compares the plan with the newest runs and the network's lower bound", () => {
   const out = folder();
   for (const name of names) {
     for (const label of ['local', 'wan'] as const) saveRun(out, stemOf(runOf(name, label)), runOf(name, label));
@@ -352,7 +352,7 @@ Table('needs results', () => {
   assert.throws(() => summarise(folder()), /holds no results yet: npm run experiment -- all/);
 });
 
-Table('has for a floor the way to the leader, and from it to the nearest majority', () => {
+Table('takes its lower bound from the round trips to the leader and to its nearest majority', () => {
   const rtts = new Map([
     [
       1,

@@ -1,4 +1,4 @@
-/** `npm run image`: its options, its plan, and the script run against commands that only write down what they are told. */
+/** `npm run image`: its options, its plan, and the script itself, run against stubs that record their calls. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -42,7 +42,7 @@ Options('have defaults for all but the command and the project', () => {
   assert.is(options('build', {}).registry, null);
 });
 
-Options('are taken with a space and with an equals sign', () => {
+Options('take a value after a space or an equals sign', () => {
   const given = options(
     'push --engine docker --tag=v1.2 --base node:22-alpine --registry=eu.gcr.io/other-project/log --dry-run',
   );
@@ -53,7 +53,7 @@ Options('are taken with a space and with an equals sign', () => {
   assert.is(given.dryRun, true);
 });
 
-Options('tell all faults at once, each with what is accepted', () => {
+Options('report all errors at once, each with the accepted values', () => {
   const told = faults([
     'push',
     'twice',
@@ -94,7 +94,7 @@ const lines = (steps: Parameters<typeof script>[0]): string[] =>
     .split('\n')
     .filter((line) => !line.startsWith('#'));
 
-Plan('builds with either engine, with what each of them needs', () => {
+Plan('builds with either engine, using the flags that each needs', () => {
   const { engine: _, ...parts } = options('build --base node:22-alpine --npmrc my/npmrc --tag t1');
   assert.equal(lines(buildSteps(parts, { engine: 'podman' })), [
     'set -eu -o pipefail',
@@ -115,7 +115,7 @@ const gcrRepository = [
 ];
 const scratchLines = ['SCRATCH=$(mktemp --directory)', `trap 'rm -rf "$SCRATCH"' EXIT`];
 
-Plan('pushes to Google with a token by stdin and log-ins of its own, and ends with the digest', () => {
+Plan('pushes to Google with a token on stdin and a temporary login, then prints the digest', () => {
   assert.equal(lines(pushSteps(registry, 'latest', { engine: 'podman' })), [
     'set -eu -o pipefail',
     ...scratchLines,
@@ -142,7 +142,7 @@ Plan('pushes to Google with a token by stdin and log-ins of its own, and ends wi
   ]);
 });
 
-Plan('pushes elsewhere with the log-ins that are there', () => {
+Plan('pushes to other registries with the existing logins', () => {
   assert.equal(lines(pushSteps('docker.io/team/log', 'latest', { engine: 'docker' })).slice(1), [
     'docker version',
     "docker image inspect '--format={{.Id}}' distributed-log:latest",
@@ -152,7 +152,7 @@ Plan('pushes elsewhere with the log-ins that are there', () => {
   ]);
 });
 
-Plan('knows whose repository a name of Google means, and where it is', () => {
+Plan('derives project, repository and location from a Google registry name', () => {
   const at = (name: string): unknown => googleRepository(name);
   assert.equal(at('gcr.io/p/log'), { host: 'gcr.io', project: 'p', repository: 'gcr.io', location: 'us' });
   assert.equal(at('eu.gcr.io/p/log'), { host: 'eu.gcr.io', project: 'p', repository: 'eu.gcr.io', location: 'europe' });
@@ -169,7 +169,7 @@ Plan('finds the digest of this registry among others', () => {
   assert.is(pushedName(registry, 'nothing'), undefined);
 });
 
-Plan('is quoted so that a shell reads each word as it was', () => {
+Plan('is quoted so that a shell reads each word unchanged', () => {
   const words = ['plain', 'a b', "it's", '$HOME', '', '*', 'a"b\\n', '{{.Id}}'];
   const { stdout } = spawnSync('sh', ['-c', shellText({ argv: ['printf', '%s\\n', ...words] })], { encoding: 'utf8' });
   assert.equal(stdout, `${words.join('\n')}\n`);
@@ -180,7 +180,7 @@ Plan('is quoted so that a shell reads each word as it was', () => {
 const imageScript = fileURLToPath(new URL('../../../scripts/image/main.js', import.meta.url));
 const digest = `sha256:${'c'.repeat(64)}`;
 
-/** Stands for podman and gcloud: writes down its arguments and what it reads, and answers as they do. */
+/** A stub for podman and gcloud. It records its arguments and input, and responds as they would. */
 const fake = `#!/bin/sh
 line="\${0##*/} $*"
 input=
@@ -201,7 +201,7 @@ interface Call {
   readonly input: string;
 }
 
-/** Runs the script with only these commands on the PATH beside the shell's. */
+/** Runs the script with only these stubs and a shell on the PATH. */
 function runImage(args: readonly string[], fakes: readonly string[], env: Record<string, string> = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-image-'));
   const calls = join(folder, 'calls');
@@ -241,7 +241,7 @@ Running('builds, shows its progress on stderr, and says what it built', () => {
   assert.equal(verbs, ['podman version', 'podman build', 'podman image']);
 });
 
-Running('pushes with a token that is in no argument and in no file afterwards', () => {
+Running('pushes without putting the token in an argument or leaving it in a file', () => {
   const { status, stdout, stderr, calls, verbs } = runImage(['push'], ['podman', 'gcloud'], project);
   assert.is(status, 0, stderr);
   assert.is(stdout, `${registry}@${digest}\n`);
@@ -261,7 +261,7 @@ Running('pushes with a token that is in no argument and in no file afterwards', 
   for (const file of files) assert.not(existsSync(file));
 });
 
-Running('makes the repository only when it is missing, and stops at any other answer', () => {
+Running('creates the repository only if it is missing, and stops on any other error', () => {
   const missing = runImage(['push'], ['podman', 'gcloud'], {
     ...project,
     DESCRIBE: 'NOT_FOUND: Requested entity was not found.',
@@ -298,7 +298,7 @@ Running('names the command that failed, what it said, and what to do', () => {
   assert.match(absent.stderr, /\nBuild it first: npm run image -- build --tag v9\n$/);
 });
 
-Running('says before anything happens what is missing', () => {
+Running('reports missing prerequisites before it does anything', () => {
   const nothing = runImage(['build'], []);
   assert.is(nothing.status, 1);
   assert.match(nothing.stderr, /^neither podman nor docker is installed: install/);
@@ -338,11 +338,11 @@ Running('does what its dry run prints', () => {
 
 // ---------------------------------------------------------------------------------------------------------- gcloud
 
-const Gcloud = suite('the commands of gcloud');
+const Gcloud = suite('the gcloud commands');
 const reason = pathOf('gcloud') === undefined ? 'gcloud is not there to judge its commands' : undefined;
 const judged = allowed(reason) ? Gcloud : Gcloud.skip;
 
-judged('are valid ones', () => {
+judged('are valid', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-gcloud-'));
   const steps = pushSteps(registry, 'latest', { engine: 'podman' });
   const commands = steps

@@ -38,7 +38,7 @@ const readFrom =
     return text;
   };
 
-Reading('needs no more than an id and the peers', () => {
+Reading('needs only an id and the peers', () => {
   const config = configOf({});
   assert.is(config.nodeId, 8001);
   assert.is(config.port, 8001);
@@ -59,14 +59,14 @@ Reading('needs no more than an id and the peers', () => {
   assert.equal(config.timing, { heartbeatMs: 50, suspectMs: 250, staggerMs: 40, handoverMs: 300, stableMs: 2000 });
 });
 
-Reading('takes the peers with and without the node itself', () => {
+Reading('accepts the peers with or without the node itself', () => {
   const without = configOf({ PEERS: '8003@127.0.0.1:9003, 8002@127.0.0.1:9002' });
   assert.equal(without.voters, configOf({}).voters);
   assert.equal(without.peers, configOf({}).peers);
   assert.is(without.peerPort, 9001);
 });
 
-Reading('listens for peers where the peers look for it', () => {
+Reading('listens for peers at its own address in PEERS', () => {
   assert.is(configOf({ PEERS: '8001@127.0.0.1:7777' }).peerPort, 7777);
   assert.is(configOf({ PEERS: '8001@127.0.0.1:7777', PEER_PORT: '7000' }).peerPort, 7000);
   const remote = configOf({
@@ -76,7 +76,7 @@ Reading('listens for peers where the peers look for it', () => {
   assert.is(remote.peerHost, '0.0.0.0');
 });
 
-Reading('tells the others where they reach it, as far as it knows that', () => {
+Reading('advertises its peer address as far as it is known', () => {
   const addressOf = (env: NodeJS.ProcessEnv): string => configOf({ CLUSTER_SECRET: secret, ...env }).peerAddress;
   assert.is(addressOf({ NODE_ID: '8002', PEERS: three }), '127.0.0.1:9002');
   assert.is(addressOf({ NODE_ID: '8004', PEERS: three }), '127.0.0.1:9004');
@@ -94,7 +94,7 @@ Reading('counts an empty variable as unset', () => {
   assert.is(configOf({ PORT: '', API_TOKEN: '', CHAOS: ' ' }).port, 8001);
 });
 
-Reading('reports all faults together, each with variable, value and what is accepted', () => {
+Reading('reports all errors together, each with variable, value and accepted values', () => {
   const faults = faultsOf({
     NODE_ID: '0',
     PORT: '80x',
@@ -131,7 +131,7 @@ Reading('reports all faults together, each with variable, value and what is acce
   assert.ok(lines.includes('INSPECT: 1; accepted: off, actors, all'));
 });
 
-Reading('takes the addresses of nodes for people: plain origins, each id once', () => {
+Reading('accepts NODE_URLS with plain URLs, each id once', () => {
   const { nodeUrls } = configOf({ NODE_URLS: '8001@http://127.0.0.1:8001, 8002@https://two.example' });
   assert.equal([...nodeUrls], [[8001, 'http://127.0.0.1:8001'], [8002, 'https://two.example']]); // biome-ignore format: one line
   assert.is(configOf({}).nodeUrls.size, 0);
@@ -149,13 +149,13 @@ Reading('takes the addresses of nodes for people: plain origins, each id once', 
     assert.equal(faulty({ NODE_URLS: wrong }), ['NODE_URLS'], wrong);
 });
 
-Reading('takes the format of log lines in any case, also where the rest is faulty', () => {
+Reading('reads the log format case-insensitively, even if other settings are invalid', () => {
   assert.is(configOf({}).logFormat, 'bunyan');
   assert.is(configOf({ LOG_FORMAT: 'GCP' }).logFormat, 'gcp');
   assert.equal([{ LOG_FORMAT: ' gcp' }, { LOG_FORMAT: 'xml' }, {}].map(logFormatOf), ['gcp', 'bunyan', 'bunyan']);
 });
 
-Reading('shows nobody the actors of a node that was started alone, unless it is told to', () => {
+Reading('turns actor inspection off by default', () => {
   assert.is(configOf({}).inspect, 'off');
   assert.is(configOf({ INSPECT: 'Actors' }).inspect, 'actors');
 });
@@ -168,7 +168,7 @@ Reading('says what is not set', () => {
   ]);
 });
 
-Reading('wants an odd number of voters, each id and each address once', () => {
+Reading('requires an odd number of voters, with unique ids and addresses', () => {
   assert.equal(faulty({ PEERS: '8001@127.0.0.1:9001,8002@127.0.0.1:9002' }), ['PEERS']);
   assert.equal(faulty({ PEERS: '8002@127.0.0.1:9002,8002@127.0.0.1:9003' }), ['PEERS']);
   assert.equal(faulty({ PEERS: '8002@127.0.0.1:9002,8003@127.0.0.1:9002' }), ['PEERS']);
@@ -183,16 +183,16 @@ Reading('has no default port for a small id', () => {
   assert.equal(faulty({ NODE_ID: '65000', PEERS: '2@127.0.0.1:9001,3@127.0.0.1:9002' }), ['PEER_PORT']);
 });
 
-Reading('wants two ports', () => {
+Reading('requires different client and peer ports', () => {
   assert.equal(faulty({ PORT: '9001' }), ['PEER_PORT']);
 });
 
-Reading('wants a suspicion to take at least three heartbeats', () => {
+Reading('requires the suspicion timeout to be at least three heartbeats', () => {
   assert.equal(faulty({ HEARTBEAT_MS: '100' }), ['SUSPECT_MS']);
   assert.is(configOf({ HEARTBEAT_MS: '100', SUSPECT_MS: '300' }).timing.suspectMs, 300);
 });
 
-Reading('wants a secret as soon as a peer is on another machine', () => {
+Reading('requires a secret if a peer is on another machine', () => {
   const PEERS = '8001@127.0.0.1:9001,8002@10.0.0.2:9002,8003@127.0.0.1:9003';
   assert.equal(faulty({ PEERS }), ['CLUSTER_SECRET']);
   assert.equal(faulty({ PEER_HOST: '0.0.0.0' }), ['CLUSTER_SECRET']);
@@ -201,7 +201,7 @@ Reading('wants a secret as soon as a peer is on another machine', () => {
   assert.is(configOf({ PEERS: three.replaceAll('127.0.0.1', 'localhost') }).clusterSecret, null);
 });
 
-Reading('takes two secrets while one takes the place of the other, on one line or on two', () => {
+Reading('accepts two secrets during a rotation, on one line or two', () => {
   const other = 'another-horse-battery';
   const both = `${secret} ${other}`;
   for (const text of [both, `${secret}\t ${other}`, `${secret}\n${other}`, `\ufeff\r\n${secret}\r\n\r\n${other}\r\n`]) {
@@ -214,7 +214,7 @@ Reading('takes two secrets while one takes the place of the other, on one line o
   assert.equal(faulty({ API_TOKEN: both }), ['API_TOKEN']);
 });
 
-Reading('takes a token out of a file however it was saved, and refuses what is no text', () => {
+Reading('reads a token file in any supported encoding, and refuses one that is not text', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-token-'));
   const env = { NODE_ID: '8001', PEERS: three, API_TOKEN_FILE: join(folder, 'token') };
   const read = (bytes: string | Buffer): string => {
@@ -249,14 +249,14 @@ Reading('names a secret file that cannot be read, and a secret given twice', () 
   assert.equal(faulty({ API_TOKEN: 'x', API_TOKEN_FILE: '/t' }, { '/t': 'x' }), ['API_TOKEN_FILE']);
 });
 
-Reading('has a token for writes or for all calls, and for all only where there is one', () => {
+Reading('requires the token for writes or for all calls, and for all only if a token is set', () => {
   assert.is(configOf({}).tokenFor, 'writes');
   assert.is(configOf({ API_TOKEN: 'x', API_TOKEN_FOR: 'all' }).tokenFor, 'all');
   assert.equal(faulty({ API_TOKEN_FOR: 'all' }), ['API_TOKEN_FOR']);
   assert.equal(faulty({ API_TOKEN: 'x', API_TOKEN_FOR: 'reads' }), ['API_TOKEN_FOR']);
 });
 
-Reading('gives a config that nobody can change', () => {
+Reading('is frozen', () => {
   const config = configOf({});
   assert.ok([config, config.peers, config.peers[0], config.voters, config.timing].every(Object.isFrozen));
 });

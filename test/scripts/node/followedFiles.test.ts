@@ -1,4 +1,4 @@
-/** Files of settings that change while a node runs. */
+/** Settings files that are reloaded while a node runs. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,15 +7,15 @@ import * as assert from 'uvu/assert';
 import { followFiles } from '../../../scripts/node/followedFiles.ts';
 import { until } from '../../support/httpWorld.ts';
 
-const Files = suite('files that are followed');
+const Files = suite('watched files');
 
-/** Two that belong together: they must hold the same. */
+/** Watches a pair of files that are valid only if their contents match. */
 async function withPair(
   body: (pair: {
     save(text: string, which?: 'a' | 'b'): void;
     remove(which: 'a'): void;
     readonly taken: string[];
-    /** What the log said last. */
+    /** Waits until the last log line matches. */
     told(pattern: RegExp): Promise<void>;
   }) => Promise<void>,
 ): Promise<void> {
@@ -48,7 +48,7 @@ async function withPair(
   }
 }
 
-Files('are taken at once, and again when they have changed', () =>
+Files('are loaded at once, and again when they change', () =>
   withPair(async ({ save, taken, told }) => {
     assert.equal(taken, ['one']);
     save('two');
@@ -59,7 +59,7 @@ Files('are taken at once, and again when they have changed', () =>
   }),
 );
 
-Files('that are half written, wrong or gone change nothing, and the log says why', () =>
+Files('that are half written, invalid or missing change nothing, and the log says why', () =>
   withPair(async ({ save, remove, taken, told }) => {
     save('two', 'a');
     await told(/^warn settings_refused the pair stay as they were: they differ$/);
@@ -72,7 +72,7 @@ Files('that are half written, wrong or gone change nothing, and the log says why
   }),
 );
 
-Files('that are wrong at the start are refused', () => {
+Files('that are invalid at startup are refused', () => {
   const take = (): never => {
     throw new Error('line 3: nonsense');
   };

@@ -6,7 +6,7 @@ import { liveUrl, troubleAt } from '../../../scripts/node/health.ts';
 
 const Health = suite('the health check of the image');
 
-Health('asks where the node of the same environment listens', () => {
+Health("derives its URL from the node's environment", () => {
   assert.is(liveUrl({ NODE_ID: '8001' }), 'http://127.0.0.1:8001/health/live');
   assert.is(liveUrl({ NODE_ID: '8001', PORT: ' 8080 ', HOST: '0.0.0.0' }), 'http://127.0.0.1:8080/health/live');
   assert.is(liveUrl({ PORT: '8080', HOST: '10.0.0.1' }), 'http://10.0.0.1:8080/health/live');
@@ -16,7 +16,7 @@ Health('asks where the node of the same environment listens', () => {
   assert.is(liveUrl({ PORT: '8080', HOST: '' }), 'http://127.0.0.1:8080/health/live');
 });
 
-Health('is content with 200 alone, and says what else it met', async () => {
+Health('accepts only 200, and reports anything else', async () => {
   let status = 200;
   const paths: (string | undefined)[] = [];
   const server = createServer((request, response) => {

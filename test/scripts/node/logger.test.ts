@@ -24,7 +24,7 @@ import { reasonAgainstTracing } from '../../torture/root/tracing.ts';
 const Lines = suite('logger');
 const Rotation = suite('log rotation');
 const Traced = allowed(reasonAgainstTracing()) ? Rotation : Rotation.skip;
-const Trouble = suite('log file trouble');
+const Trouble = suite('a log file error');
 const Unread = suite('unread stdout');
 
 type Line = Readonly<Record<string, unknown>>;
@@ -98,7 +98,7 @@ Lines('writes one JSON line to stdout and the same to the file', async () => {
   });
 });
 
-Lines('are on stdout as Cloud Logging reads them when that is asked for, and in the file as ever', async () => {
+Lines('uses the Cloud Logging format on stdout on request, and the usual format in the file', async () => {
   const { logger, shown, written } = aLogger({ format: 'gcp', level: 'debug' });
   logger.write('debug', 'a', 'one');
   logger.write('info', 'b', 'two', { epoch: 65_543, severity: 'mine', message: 'not this' });
@@ -145,7 +145,7 @@ Lines('asks for the Lamport time at each line', () => {
   );
 });
 
-Lines('names the part of the node that speaks', () => {
+Lines('names the module that logs', () => {
   const { logger, shown } = aLogger();
   logger.module('http').write('warn', 'slow_client', '');
   logger.write('info', 'vote_granted', '', { module: 'election' });
@@ -155,7 +155,7 @@ Lines('names the part of the node that speaks', () => {
   );
 });
 
-Lines('never lets a field of an event hide one of the line', () => {
+Lines("never lets an event's field overwrite a standard field", () => {
   const { logger, shown } = aLogger();
   logger.write('error', 'causality_violation', 'm', { node_id: 9, time: 1, msg: 'x', level: 1, lamport: 3, v: 5 });
   const [line = {}] = shown();
@@ -167,7 +167,7 @@ Lines('never lets a field of an event hide one of the line', () => {
   assert.is(line.msg, 'm');
 });
 
-Lines('keeps what is below the level to itself', () => {
+Lines('drops lines below the log level', () => {
   const { logger, shown } = aLogger({ level: 'warn' });
   for (const level of ['debug', 'info', 'warn', 'error'] as const) logger.write(level, level, '');
   logger.fatal('fatal', '');
@@ -177,20 +177,20 @@ Lines('keeps what is below the level to itself', () => {
   );
 });
 
-Lines('takes a message as it is, with percent signs and line breaks', () => {
+Lines('logs a message verbatim, including percent signs and line breaks', () => {
   const { logger, shown } = aLogger();
   logger.write('info', 'e', '100 %d\n%s', { text: 'a\nb' });
   assert.is(shown()[0]?.msg, '100 %d\n%s');
 });
 
-Lines('has what was written in the file when it is flushed, also behind a write under way', async () => {
+Lines('flushes all lines to the file, even while a write is in flight', async () => {
   const { logger, written } = aLogger();
   for (let n = 0; n < 3; n++) logger.write('info', `e${n}`, '');
   logger.flushSync();
   assert.equal([...new Set(written().map((line) => line.event))].sort(), ['e0', 'e1', 'e2']);
 });
 
-Rotation('starts a new file before one grows too large, and keeps so many', async () => {
+Rotation('starts a new file before one grows too large, and limits the number of files', async () => {
   const { logger, folder, written } = aLogger({ maxBytes: 2_000, maxFiles: 3 });
   for (let n = 0; n < 100; n++) logger.write('info', 'e', '', { n });
   await drained(logger);
@@ -223,7 +223,7 @@ Rotation('loses no line, however the lines arrive', async () => {
   );
 });
 
-Rotation('goes on in the file of an earlier run', async () => {
+Rotation('continues with the file of an earlier run', async () => {
   const { logger, folder, file, written } = aLogger({ maxBytes: 1_000, maxFiles: 3 });
   mkdirSync(folder);
   writeFileSync(file, `${JSON.stringify({ old: 'x'.repeat(900) })}\n`);
@@ -233,7 +233,7 @@ Rotation('goes on in the file of an earlier run', async () => {
   assert.is(written()[0]?.event, 'first');
 });
 
-Rotation('begins a new line behind one that a kill or a full disk cut short', async () => {
+Rotation('starts a new line after one that a kill or a full disk cut short', async () => {
   const { logger, folder, file } = aLogger({ maxBytes: 10_000, maxFiles: 3 });
   mkdirSync(folder);
   writeFileSync(file, '{"event":"cut sh');
@@ -243,7 +243,7 @@ Rotation('begins a new line behind one that a kill or a full disk cut short', as
   assert.equal([cut, JSON.parse(next).event], ['{"event":"cut sh', 'next']);
 });
 
-Traced('goes on in a file that cannot be renamed: on Windows while somebody reads it', () => {
+Traced('keeps writing to a file that cannot be renamed, as on Windows while it is being read', () => {
   const path = join(mkdtempSync(join(tmpdir(), 'logger-')), 'log');
   const program = `
     const { RotatingFile } = await import(${JSON.stringify(import.meta.resolve('../../../scripts/node/rotatingFile.js'))});
@@ -258,7 +258,7 @@ Traced('goes on in a file that cannot be renamed: on Windows while somebody read
   assert.is(readFileSync(path, 'utf8'), 'one\ntwo\nthree\nfour\n');
 });
 
-Rotation('takes a line larger than a file', async () => {
+Rotation('accepts a line larger than the file size limit', async () => {
   const { logger, folder, written } = aLogger({ maxBytes: 1_000, maxFiles: 3 });
   logger.write('info', 'small', '');
   logger.write('info', 'large', 'x'.repeat(5_000));
@@ -268,7 +268,7 @@ Rotation('takes a line larger than a file', async () => {
   assert.is(written('node_7.log.1')[0]?.event, 'large');
 });
 
-Trouble('is told once on stdout, and the node goes on', async () => {
+Trouble('is reported once on stdout, and the node keeps running', async () => {
   const { logger, folder, shown } = aLogger();
   writeFileSync(folder, 'a file stands where the folder should be');
   for (let n = 0; n < 5; n++) {
@@ -280,7 +280,7 @@ Trouble('is told once on stdout, and the node goes on', async () => {
   assert.is(events.filter((event) => event === 'e').length, 5);
 });
 
-Trouble('ends when the file takes lines again, which says how many are missing there', async () => {
+Trouble('ends when the file is writable again, with a count of the lost lines', async () => {
   const { logger, folder, file, shown } = aLogger();
   writeFileSync(folder, '');
   for (let n = 0; n < 3; n++) logger.write('info', 'lost', '');
@@ -293,7 +293,7 @@ Trouble('ends when the file takes lines again, which says how many are missing t
   assert.is(recovered?.lost, 3);
 });
 
-Trouble('of a full disk is survived', async () => {
+Trouble('from a full disk is survived', async () => {
   if (!existsSync('/dev/full')) return;
   const { logger, folder, file, shown } = aLogger();
   mkdirSync(folder);
@@ -319,7 +319,7 @@ for (const [what, command] of [
     (words: readonly string[]) => ['script', '--quiet', '--command', `${words.join(' ')} foreign`, '/dev/null'],
   ],
 ] as const) {
-  Unread(`lets nobody wait for ${what}, and says how many lines it has dropped meanwhile`, async () => {
+  Unread(`never blocks on ${what}, and reports how many lines it dropped`, async () => {
     const folder = mkdtempSync(join(tmpdir(), 'logger-'));
     const count = 8_000;
     const [name = '', ...words] = command([process.execPath, talker, folder, `${count}`]);

@@ -1,4 +1,4 @@
-/** A process that may open few files: what is left for clients, and that the log and the peers have theirs. */
+/** With a low limit on open files, the log and the peers get their share, and clients get the rest. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +32,7 @@ Files('give clients what the log and the peers leave', () => {
   assert.is(roomForClients(20, 2, 1024).maxConnections, 20);
 });
 
-Files('too few for a node are said when it starts', () => {
+Files('are reported at startup if the limit is too low', () => {
   const folder = mkdtempSync(join(tmpdir(), 'files-'));
   const main = fileURLToPath(new URL('../../../scripts/node/main.js', import.meta.url));
   const env = { NODE_ID: '8001', PEERS: '8002@127.0.0.1:9002,8003@127.0.0.1:9003', DATA_DIR: folder, LOG_DIR: folder };
@@ -42,7 +42,7 @@ Files('too few for a node are said when it starts', () => {
   rmSync(folder, { recursive: true });
 });
 
-Files('that are all taken for a moment are waited for', () => {
+Files('are waited for if they briefly run out', () => {
   const folder = mkdtempSync(join(tmpdir(), 'files-'));
   const disk = JSON.stringify(new URL('../../../storage/fileDisk.js', import.meta.url).href);
   const program = `

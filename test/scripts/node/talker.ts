@@ -1,6 +1,6 @@
 /**
- * A process that logs `lines` lines of a thousand bytes to stdout and into `folder`, and then makes the file `said` there; it
- * ends when its stdout has been read.
+ * A process that logs `lines` lines of 1,000 bytes to stdout and to `folder`, then creates the file `said` there. It exits once
+ * its stdout has been read.
  */
 import { fchmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,6 +23,6 @@ for (let n = 0; n < Number(lines); n++) {
   logger.write('info', 'said', 'x'.repeat(1000), { n });
   if (n % 100 === 0) await new Promise((resolve) => setImmediate(resolve));
 }
-// What a pipe has not taken yet, process.exit drops: the empty write is done behind all others.
+// process.exit drops output that a pipe has not accepted yet. The empty write completes after all earlier ones.
 stdout.once('drain', () => setImmediate(() => stdout.write('', () => logger.drained(() => process.exit(0)))));
 logger.drained(() => writeFileSync(join(folder, 'said'), ''));

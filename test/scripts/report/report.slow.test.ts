@@ -1,4 +1,4 @@
-/** Needs LaTeX, which no other test does: where it is missing these tests are skipped with a word, also in CI. */
+/** Needs LaTeX, unlike any other test. Without it these tests are skipped with a notice, even in CI. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,7 @@ function pdf(folder: string, name: string): Buffer {
   return readFileSync(out);
 }
 
-building('makes a PDF without faults, and the same one again', () => {
+building('builds a PDF without errors, reproducibly', () => {
   const folder = mkdtempSync(join(tmpdir(), 'report-'));
   try {
     const first = pdf(folder, 'one.pdf');

@@ -43,7 +43,7 @@ const messageOf = (work: () => unknown): string => {
 
 // ------------------------------------------------------------------------------------------------------------- asking
 
-Asking('asks for figures, excerpts and pictures, each with its place; comments ask for nothing', () => {
+Asking('requests figures, excerpts and pictures with their locations, ignoring comments', () => {
   const text = [
     'Hay \\dato{fact.seeds}{0} de \\dato{local.a.b}{s1}\\%. % \\dato{no}{0}',
     '\\figura{x}{y-z}',
@@ -82,7 +82,7 @@ const summary = {
 } as unknown as Summary;
 const sources = { summary, facts: { seeds: 6340 }, timing: { heartbeatMs: 50 } };
 
-Data('are found by name: of a run, of the table, facts and defaults', () => {
+Data('are found by name in a run, the table, the facts and the defaults', () => {
   assert.is(figureNamed(sources, 'local.concurrency.latencyMs.average'), 3.456);
   assert.is(figureNamed(sources, 'local.concurrency.began'), '2026-03-09T10:00:00.000Z');
   assert.is(figureNamed(sources, 'table.latency.us-eu.plan'), 112.5);
@@ -93,7 +93,7 @@ Data('are found by name: of a run, of the table, facts and defaults', () => {
   assert.is(figureNamed(sources, 'timing.heartbeatMs'), 50);
 });
 
-Data('that were not measured, or are not there, are faults and never blank', () => {
+Data('that are unmeasured or missing are errors, never blanks', () => {
   for (const name of [
     'local.concurrency.floorMs',
     'local.concurrency.latencyMs',
@@ -115,14 +115,14 @@ Data('that were not measured, or are not there, are faults and never blank', () 
   );
 });
 
-Data('are written as Spanish writes numbers', () => {
+Data('use Spanish number formatting', () => {
   assert.equal([3.456, 0, 9999, 38070, 1911923].map((value) => spanish(value, 0)), ['3', '0', '9999', '38\\,070', '1\\,911\\,923']); // biome-ignore format: one line
   assert.is(spanish(12345.678, 2), '12\\,345,68');
   assert.is(spanish(-0.04, 1), '0,0');
   assert.is(spanish(-2, 0), '\\textminus{}2');
 });
 
-Data('are written in the way that the text asks for', () => {
+Data('use the format that the text requests', () => {
   assert.is(written(1766.4, 's2'), '1,77');
   assert.is(written(12.5, 'g2'), '12,5');
   assert.is(written(12, 'g2'), '12');
@@ -133,18 +133,18 @@ Data('are written in the way that the text asks for', () => {
   assert.throws(() => written('x', 'date'), 'no date');
 });
 
-Data('escape all that LaTeX would take for itself', () => {
+Data("escape all of LaTeX's special characters", () => {
   assert.is(escaped('a_b & 5% of $x #1 {y} ~z ^w \\v'), 'a\\_b \\& 5\\% of \\$x \\#1 \\{y\\} \\textasciitilde{}z \\textasciicircum{}w \\textbackslash{}v'); // biome-ignore format: one line
 });
 
-Data('become definitions under the name and the way', () => {
+Data('become definitions keyed by name and format', () => {
   assert.is(
     definition('dato', 'fact.seeds', '0', '6340'),
     '\\expandafter\\def\\csname dato@\\detokenize{fact.seeds:0}\\endcsname{6340}\n',
   );
 });
 
-Data('of pages are read from what stands around them, and pages that no longer say so are named', () => {
+Data('from the docs are found by their surrounding text, and a page that no longer matches is named', () => {
   const facts = factsOf(file);
   assert.match(String(facts.etcdVersion), /^\d+\.\d+$/);
   const [http, socket] = [facts.clients64OursHttp, facts.clients64Ours].map((rate) => rate?.toLocaleString('en-US'));
@@ -155,7 +155,7 @@ Data('of pages are read from what stands around them, and pages that no longer s
   );
 });
 
-Data('of too much load are given as long as it elected nobody', () => {
+Data('about overload are given only if it caused no election', () => {
   assert.ok((factsOf(file).overloadPercent as number) > 50);
   const elected = (name: string): string => file(name).replaceAll('no election', '2 elections');
   assert.match(
@@ -164,7 +164,7 @@ Data('of too much load are given as long as it elected nobody', () => {
   );
 });
 
-Data('of a campaign are told in the page, and never of one that found something', () => {
+Data('from a simulation campaign are written into the page, unless it found a violation', () => {
   const figures = { from: 7, seeds: 1200, coreSeconds: 3590, simulatedHours: 12.6, crashes: 1, powerCuts: 2 };
   const more = { partitions: 3, elections: 4, acknowledged: 56789, reads: 6 };
   const campaign = campaignIn(JSON.stringify({ ...figures, ...more, violation: null }));
@@ -214,7 +214,7 @@ const list = [
 ];
 `;
 
-Excerpts('end with the statement, whatever brackets are in strings and comments, and lose their indent', () => {
+Excerpts('end with the statement, ignore brackets in strings and comments, and are dedented', () => {
   assert.is(excerptOf(source, 'one'), 'export const one = (a: number): number => a;');
   assert.is(
     excerptOf(source, 'open'),
@@ -228,7 +228,7 @@ Excerpts('end with the statement, whatever brackets are in strings and comments,
   );
 });
 
-Excerpts('that are not there, are there twice, or are not ASCII, are faults', () => {
+Excerpts('that are missing, ambiguous or not ASCII are errors', () => {
   assert.throws(
     () => excerptOf(source, 'two'),
     (error: unknown) => error instanceof ExcerptFault,
@@ -247,12 +247,12 @@ Excerpts('that are not there, are there twice, or are not ASCII, are faults', ()
 
 const good = 'Output written on report.pdf (6 pages, 318380 bytes).\n';
 
-Log('is good with six pages and small faults that nobody sees', () => {
+Log('passes with six pages and warnings too small to be visible', () => {
   const log = `Overfull \\hbox (0.3pt too wide) in paragraph\nUnderfull \\vbox (badness 10000)\n${good}`;
   assert.equal(judged(log, 6), { pages: 6, again: false, faults: [] });
 });
 
-Log('tells what is wrong with the pages', () => {
+Log('reports page and layout problems', () => {
   assert.equal(judged(good, 5).faults, ['6 pages; at most 5 are wanted']);
   for (const line of [
     'Overfull \\hbox (12.5pt too wide) in paragraph at lines 1--2',
@@ -265,20 +265,20 @@ Log('tells what is wrong with the pages', () => {
     assert.equal(judged(`${line}\n${good}`, 6).faults, [line]);
 });
 
-Log('of a run that stopped tells why, and nothing of what it did not come to', () => {
+Log('of an aborted run reports the cause, not the errors that follow from it', () => {
   const log =
     "LaTeX Warning: Citation `x' on page 1 undefined on input line 3.\n./a.tex:8: Undefined control sequence.\n";
   assert.equal(judged(log, 6).faults, ['./a.tex:8: Undefined control sequence.', 'no page was written']);
 });
 
-Log('asks for another run while references move', () => {
+Log('requests another run while references change', () => {
   const moved = 'LaTeX Warning: Label(s) may have changed. Rerun to get cross-references right.\n';
   assert.is(judged(`${moved}${good}`, 6).again, true);
 });
 
 // ------------------------------------------------------------------------------------------------------------ missing
 
-Missing('results names every figure, and the commands that make them', () => {
+Missing('results names every missing figure and the commands that produce them', () => {
   const asked = askedIn(
     new Map([['a.tex', '\\dato{wan.partition.lost}{0} \\dato{local.durability.lost}{0} \\dato{fact.no}{0}']]),
   );
@@ -296,7 +296,7 @@ Missing('results names every figure, and the commands that make them', () => {
   );
 });
 
-Missing('the code that it shows names the place, the file and what it looked for', () => {
+Missing('the quoted code names the location, the file and what it searched for', () => {
   const asked = askedIn(new Map([['a.tex', '\\codigo{actors/clock.ts}{noSuchThing}']]));
   const work = (): unknown => lookedUp(asked, sources, file);
   assert.throws(work, (error: unknown) => error instanceof Wanting);
@@ -318,7 +318,7 @@ Missing('LaTeX says what to install, and writes nothing', () => {
 
 // -------------------------------------------------------------------------------------------------------------- whole
 
-Whole('finds everything that its text asks for in the sources, pages and results that are there', () => {
+Whole('finds everything that its text requests in the current sources, docs and results', () => {
   const asked = askedIn(textsIn(join(root, 'report')));
   const { definitions, excerpts } = lookedUp(asked, sourcesOf(summaryIn(join(root, 'report', 'results')), file), file);
   assert.ok(asked.data.length > 80 && excerpts.length >= 6 && asked.pictures.length >= 6);
@@ -330,7 +330,7 @@ Whole('finds everything that its text asks for in the sources, pages and results
     );
 });
 
-Whole('has its references in the order in which they are cited first', () => {
+Whole('lists its references in order of first citation', () => {
   const texts = textsIn(join(root, 'report'));
   const textOf = (name: string): string => texts.get(`${name}.tex`) ?? '';
   const parts = [...textOf('report').matchAll(/\\input\{(\w+)\}/g)].map(([, name = '']) => textOf(name)).join('');

@@ -23,7 +23,7 @@ const Needs = suite('needs');
 
 const uvu = JSON.stringify(import.meta.resolve('uvu'));
 
-/** Runs a planted test file. */
+/** Writes a temporary test file and runs it. */
 function planted(body: string, timeoutMs = 60_000): Promise<FileOutcome> {
   const path = join(mkdtempSync(join(tmpdir(), 'planted-')), 'planted.mjs');
   const source = `import { suite } from ${uvu};\nconst S = suite('planted');\n${body}`;
@@ -69,11 +69,11 @@ Files('fail without a test', async () => {
   assert.is(counts(await planted('S.run();')), '0 1 0');
 });
 
-Files('fail when the process ends in the middle', async () => {
+Files('fail when the process exits early', async () => {
   assert.is(counts(await planted(`S('a', () => process.exit(0)); S.run();`)), '0 1 0');
 });
 
-Files('fail when the process ends badly after its tests', async () => {
+Files('fail when the process crashes after its tests', async () => {
   assert.is(
     counts(await planted(`S('a', () => { setTimeout(() => { throw new Error('late'); }, 50); }); S.run();`)),
     '1 1 0',
@@ -88,14 +88,14 @@ Files('fail when they hang', async () => {
 
 const alive = (pid: number): boolean => {
   try {
-    // A zombie is as good as gone.
+    // A zombie counts as gone.
     return !/^\S+ \(.*\) Z/.test(execFileSync('cat', [`/proc/${pid}/stat`], { encoding: 'utf8', stdio: 'pipe' }));
   } catch {
     return false;
   }
 };
 
-Files('leave no process behind, not even one of another group', async () => {
+Files('leave no process behind, even in another process group', async () => {
   const outcome = await planted(`
     import { spawn } from 'node:child_process';
     S('a', () => {
@@ -106,24 +106,24 @@ Files('leave no process behind, not even one of another group', async () => {
     S.run();`);
   const pid = Number(/pid=(\d+)/.exec(outcome.output)?.[1]);
   assert.ok(pid > 0);
-  await untilTrue('its death', () => !alive(pid)); // It has been killed, and may not have had the time to die.
+  await untilTrue('its death', () => !alive(pid)); // It has been killed, but may not have exited yet.
   assert.is(counts(outcome), '1 1 0');
   assert.match(outcome.troubles.join(), 'left 1 process behind');
 });
 
-Files('are looked through for suites that nobody runs', () => {
+Files('are scanned for suites that are never run', () => {
   assert.equal(suitesNotRun(`const A = suite('a');\nconst B = suite<{ x: 1 }>('b');\nA.run();`), ['B']);
   assert.equal(suitesNotRun(`const A = suite('a');\nfor (const each of [A]) each.run();`), []);
 });
 
-Tiers('are decided by the place of a file', () => {
+Tiers("are determined by a file's path", () => {
   assert.is(tierOf('test/actors/clock.test.ts'), 'quick');
   assert.is(tierOf('test/processes/kill.test.ts'), 'quick');
   assert.is(tierOf('test/processes/torture.slow.test.ts'), 'slow');
   assert.is(tierOf('test/simulation/seeds.slow.test.ts'), 'slow');
 });
 
-Tiers('try again only what drives programs of others', () => {
+Tiers('retry only tests that drive third-party programs', () => {
   const guests = [
     'ui/dashboard.slow',
     'http/docs/openapiBrowser.slow',
@@ -142,7 +142,7 @@ Tiers('try again only what drives programs of others', () => {
   for (const name of own) assert.not.ok(mayTryAgain(`test/${name}.test.ts`), name);
 });
 
-Tiers('leave out on Windows what needs a Unix system', () => {
+Tiers('skip Unix-only tests on Windows', () => {
   assert.equal(
     ['test/protocol/epoch.test.ts', 'test/processes/stop.test.ts'].map((path) => [
       runsOn('win32', path),
@@ -161,7 +161,7 @@ const plan = (args: string[], env: NodeJS.ProcessEnv = {}): TestPlan => {
   return planned;
 };
 
-Tiers('are all run with CI set or --full, the slow one not otherwise', () => {
+Tiers('include the slow one only with CI set or --full', () => {
   const slow = 'test/a.slow.test.ts';
   assert.not.ok(isWanted(slow, plan([])));
   assert.ok(isWanted(slow, plan(['--full'])));
@@ -181,7 +181,7 @@ Tiers('end with a line of counts', () => {
   assert.is(summaryLine(5, 1, 2), '5 passed, 1 failed, 2 skipped');
 });
 
-Needs('skips with a word what is missing, and fails it where CI is set', () => {
+Needs('skips with a notice if a program is missing, but fails if CI is set', () => {
   const nothing = { PATH: mkdtempSync(join(tmpdir(), 'empty-')) };
   const said: string[] = [];
   assert.is(

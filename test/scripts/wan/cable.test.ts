@@ -13,11 +13,11 @@ interface Line {
   readonly far: () => Socket;
   readonly heard: () => string;
   readonly resets: () => number;
-  /** Resolves when the far end has heard all that comes. */
+  /** Resolves when the far end has received the end of the stream. */
   readonly ended: Promise<void>;
 }
 
-/** A cable with one connection through it, whose far end notes what it hears. */
+/** A cable with one connection through it. The far end records what it receives. */
 async function withLine(use: (line: Line) => Promise<void>, chance?: () => number): Promise<void> {
   let far: Socket | undefined;
   let ended: () => void;
@@ -48,7 +48,7 @@ async function withLine(use: (line: Line) => Promise<void>, chance?: () => numbe
   }
 }
 
-Cables('that is silent one way passes the other, and brings everything, in order, when all is lifted', () =>
+Cables('that is silent one way passes the other, and delivers everything in order once all faults are lifted', () =>
   withLine(async ({ cable, near, far, heard }) => {
     const first = cable.impose({ silent: ['up'] });
     const second = cable.impose({ silent: ['up'], delayMs: 20 });
@@ -67,12 +67,12 @@ Cables('that is silent one way passes the other, and brings everything, in order
   }),
 );
 
-Cables('that is slow keeps the order, also when it gets fast again', () =>
+Cables('that is slow keeps the order, even when it gets fast again', () =>
   withLine(async ({ cable, near, heard }) => {
     const lift = cable.impose({ delayMs: 400 });
     const beganAt = performance.now();
     near.write('a');
-    await pause(150); // Until the cable has it.
+    await pause(150); // Wait until the cable has received it.
     lift();
     near.write('b');
     await until('both', () => (heard() === 'ab' ? true : undefined));
@@ -80,7 +80,7 @@ Cables('that is slow keeps the order, also when it gets fast again', () =>
   }),
 );
 
-Cables('that is long takes its time with each byte, and with the end', () =>
+Cables('with latency delays every byte, and the end of the stream', () =>
   withLine(async ({ cable, near, heard, ended }) => {
     cable.impose({ delayMs: 150 });
     const beganAt = performance.now();
@@ -96,7 +96,7 @@ Cables('that is long takes its time with each byte, and with the end', () =>
   }),
 );
 
-Cables('that is long tells of a process that died as late as of anything else', () =>
+Cables('with latency delays a reset like any other data', () =>
   withLine(async ({ cable, near, far, resets }) => {
     cable.impose({ delayMs: 150 });
     const beganAt = performance.now();
@@ -104,7 +104,7 @@ Cables('that is long tells of a process that died as late as of anything else', 
     await until('the reset', () => (resets() === 1 && far().destroyed ? true : undefined));
     assert.ok(performance.now() - beganAt >= 148);
     const again = connect({ port: cable.port, host: '127.0.0.1' });
-    again.on('error', () => {}); // The cable's own end.
+    again.on('error', () => {}); // Closing the cable resets this socket.
     const againAt = performance.now();
     again.write('hello');
     await until('nothing before the greeting of TCP', () => (far().bytesRead === 5 ? true : undefined));
@@ -113,7 +113,7 @@ Cables('that is long tells of a process that died as late as of anything else', 
   }),
 );
 
-Cables('closes what it resets, also while its end is being sent', () =>
+Cables('closes a socket that it resets, even while its end is being sent', () =>
   withLine(async ({ near }) => {
     near.end('the last');
     const closed = new Promise((resolve) => near.once('close', resolve));
@@ -136,11 +136,11 @@ Cables('that jitters keeps the order', () => {
       await until('all', () => (heard() === said ? true : undefined));
       assert.ok(draws > 5, 'each chunk draws its own');
     },
-    () => (draws++ % 2 === 0 ? 0.9 : 0), // Now long, now short.
+    () => (draws++ % 2 === 0 ? 0.9 : 0), // Alternate long and short delays.
   );
 });
 
-Cables('that loses a chunk stalls, and what is behind it waits', () => {
+Cables('that loses a chunk stalls, and later chunks wait for it', () => {
   const draws = [0.4, 0.5, 0.9, 0.9, 0.9, 0.9];
   return withLine(
     async ({ cable, near, heard }) => {
@@ -157,7 +157,7 @@ Cables('that loses a chunk stalls, and what is behind it waits', () => {
   );
 });
 
-Cables('that is long makes its sender wait for room on it, and has one timer for all that is under way', () =>
+Cables('with latency applies backpressure, and uses one timer for all data in flight', () =>
   withLine(async ({ cable, near, heard }) => {
     cable.impose({ delayMs: 60_000 });
     const bytes = 64 * 1024 * 1024;
@@ -170,7 +170,7 @@ Cables('that is long makes its sender wait for room on it, and has one timer for
   }),
 );
 
-Cables('that is throttled makes its sender wait', () =>
+Cables('that is throttled applies backpressure', () =>
   withLine(async ({ cable, near, heard }) => {
     const lift = cable.impose({ bytesPerSecond: 1024 * 1024 });
     const bytes = 32 * 1024 * 1024;
@@ -186,7 +186,7 @@ Cables('that is throttled makes its sender wait', () =>
   }),
 );
 
-Cables('that is cut tells both ends, and lets nobody through until it is mended', () =>
+Cables('that is cut resets both ends, and refuses connections until it is healed', () =>
   withLine(async ({ cable, near, far, resets }) => {
     const lift = cable.impose({ cut: true });
     await until('both ends to hear', () => (near.destroyed && far().destroyed ? true : undefined));
@@ -196,7 +196,7 @@ Cables('that is cut tells both ends, and lets nobody through until it is mended'
         const socket = connect({ port: cable.port, host: '127.0.0.1' });
         socket.on('error', () => resolve(false));
         socket.on('close', () => resolve(false));
-        // Twice: a process that had no processor finds its timer due before it hears what its sockets say.
+        // Wait twice: a process that was starved of CPU runs its due timers before it handles socket events.
         const isWhole = async (): Promise<boolean> => {
           for (let times = 0; times < 2; times++) await pause(150);
           return !socket.destroyed && socket.destroy() !== undefined;

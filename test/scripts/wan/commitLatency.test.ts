@@ -1,4 +1,4 @@
-/** Which node should lead: by what a commit would take. */
+/** Estimates the commit latency for each choice of leader. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { commitLatencies, type RoundTrips, writeLatency } from '../../../scripts/wan/commitLatency.ts';
@@ -21,7 +21,7 @@ Latency('of three nodes is the round trip to the nearest of the others', () => {
     { leader: 3, ms: 154 },
   ]);
 });
-Latency('of a write at a follower is the way to the leader and back, and one other fewer', () => {
+Latency('of a write at a follower is the round trip to the leader, plus the wait for one fewer peer', () => {
   const three = measured([1, 2, 100], [1, 3, 154], [2, 3, 252]);
   assert.equal([1, 2, 3].map((node) => writeLatency([1, 2, 3], three, 1, node)), [100, 100, 154]); // biome-ignore format: one line
   const five = measured([1, 2, 10], [1, 3, 20], [1, 4, 30], [1, 5, 40]);
@@ -32,10 +32,10 @@ Latency('of five nodes is the round trip to the second nearest', () => {
   const far = measured([1, 2, 10], [1, 3, 20], [1, 4, 30], [1, 5, 40]);
   assert.equal(of([1, 2, 3, 4, 5], far), [20, null, null, null, null]);
 });
-Latency('of one node is nothing', () => {
+Latency('of one node is zero', () => {
   assert.equal(of([7], measured()), [0]);
 });
-Latency('takes what the leader measured, and else what the other end did', () => {
+Latency("uses the leader's measurement, or the peer's if there is none", () => {
   assert.equal(of([1, 2, 3], measured([1, 2, 90], [2, 1, 110], [3, 1, 80])), [80, 110, 80]);
 });
 Latency('is not known while too few links have been measured', () => {

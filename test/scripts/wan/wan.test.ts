@@ -7,7 +7,7 @@ import { type WanOptions, wanArgumentsOf, wanHelp, wanPlanOf } from '../../../sc
 
 const Arguments = suite('wan arguments');
 const Planning = suite('wan plan');
-const Chance = suite('wan chance');
+const Chance = suite('wan randomness');
 
 function optionsOf(...words: string[]): WanOptions {
   const parsed = wanArgumentsOf(words);
@@ -19,7 +19,7 @@ const faultsOf = (...words: string[]): readonly string[] => {
   return 'faults' in parsed ? parsed.faults : [];
 };
 
-Arguments('are the published round trips, led from the us, when there are none', () => {
+Arguments('default to the published round trips, with the leader in the US', () => {
   const { links, jitterMs, lossPercent, cluster } = optionsOf();
   assert.equal(links.map(({ rttMs }) => rttMs), [100, 154, 252]); // biome-ignore format: one line
   assert.equal([jitterMs, lossPercent, cluster.leader, cluster.dataDir], [2, 0.01, 8001, 'data/wan']);
@@ -31,7 +31,7 @@ Arguments('change some of the round trips, named from either end', () => {
   assert.is(jitterMs, 0);
 });
 
-Arguments('that are wrong are all told together, its own and those of every cluster', () => {
+Arguments('that are invalid are all reported together, including the general cluster options', () => {
   const wrong = ['--leader', 'mars', '--rtt', 'us-eu=x', '--jitter', '-1', '--loss=101', '--seed='];
   assert.equal(
     faultsOf(...wrong, '--loud').map((fault) => fault.split(':')[0]),
@@ -49,7 +49,7 @@ Arguments('are all in the help', () => {
     assert.match(wanHelp, `--${name}`);
 });
 
-Planning('lays one cable for each pair, and the one that dials finds the other at its end', () => {
+Planning('has one cable per pair, and the dialler connects through it', () => {
   const plan = wanPlanOf(optionsOf(), 'logs');
   assert.equal(
     plan.cables.map(({ from, to, port, target, rttMs }) => [from, to, port, target, rttMs]),
@@ -69,14 +69,14 @@ Planning('lays one cable for each pair, and the one that dials finds the other a
   assert.equal(peersOf, ['8002:9002 8003:9003', '8001:10001 8003:9003', '8001:10002 8002:10003']);
 });
 
-Planning('says how far the regions are, and the least time of a commit by who leads', () => {
+Planning('prints the round trips, and the minimum commit latency for each leader', () => {
   const { about } = wanPlanOf(optionsOf('--rtt=us-asia=90', '--seed', 'seven'), 'logs');
   assert.match(about.join('\n'), 'us-eu 100 ms, us-asia 90 ms, eu-asia 252 ms');
   assert.match(about.join('\n'), 'seed seven');
   assert.match(about.join('\n'), 'us 90 ms, eu 100 ms, asia 90 ms');
 });
 
-Planning('brings a node back, or all, by a command that means the same', () => {
+Planning('prints equivalent commands to restart one node or all', () => {
   const words = ['--leader', 'eu', '--rtt', 'us-eu=80', '--chaos', '--port', '8101'];
   const options = optionsOf(...words);
   const plan = wanPlanOf(options, 'logs');
@@ -89,7 +89,7 @@ Planning('brings a node back, or all, by a command that means the same', () => {
   assert.equal(alone.started.map(({ id }) => id), [8103]); // biome-ignore format: one line
 });
 
-Chance('is repeated by its seed, and spread over [0, 1)', () => {
+Chance('is reproducible from its seed, and spread over [0, 1)', () => {
   const [a, b, c] = ['x', 'x', 'y'].map((seed) => {
     const chance = chanceOf(seed);
     return Array.from({ length: 1000 }, chance);
