@@ -1,4 +1,4 @@
-/** The real gcloud makes the load balancer on loopback, with known addresses only and HTTPS, finds it again, and removes it. */
+/** The real gcloud creates, finds and removes a load balancer with an allowlist and HTTPS, against a fake API on loopback. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { writeFiles } from '../../scripts/cloud/deploy.ts';
@@ -11,7 +11,7 @@ import { hasGcloud, thereAndBack, worldOf } from './realGcloud.ts';
 
 const Balancer = suite('load balancer by gcloud');
 
-(hasGcloud() ? Balancer : Balancer.skip)('is there once, and gone', async () => {
+(hasGcloud() ? Balancer : Balancer.skip)('is created once, and removed', async () => {
   const isMeant = ({ title }: { title: string }): boolean =>
     /internet|health check|group|policy|backend|may come|URL map|certificate|proxy|redirect|^port \d/.test(title) &&
     !title.startsWith('firewall');
@@ -22,7 +22,7 @@ const Balancer = suite('load balancer by gcloud');
   assert.equal(left, []);
   assert.ok(google.changes.some((change) => change.endsWith('backendServices/distributed-log/setSecurityPolicy')));
 });
-(hasGcloud() ? Balancer : Balancer.skip)('lets in whom a later deploy names, and nobody else', async () => {
+(hasGcloud() ? Balancer : Balancer.skip)('allows only the addresses of the latest deploy', async () => {
   const google = new FakeGoogle();
   await google.start();
   const runner = new Runner(worldOf(google), () => Promise.reject(new Error('no secret is asked for')));

@@ -1,4 +1,4 @@
-/** What a VM is told: that it can be read, that the node accepts it, and that its scripts do what they say. */
+/** A VM's cloud-init config: it parses, the node accepts it, and its scripts work. */
 import { spawn, spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -35,7 +35,7 @@ const paths = (config: CloudConfig): readonly string[] => config.write_files.map
 
 const Init = suite('cloud-init');
 
-Init('is YAML whose files come out as they are in gcp/', () => {
+Init('is YAML that reproduces the files in gcp/ exactly', () => {
   const config = configOf({ collector: true });
   for (const name of scripts.filter((one) => one !== 'send-metrics.sh'))
     assert.is(fileIn(config, name), readFileSync(join(gcp, name), 'utf8'), name);
@@ -58,12 +58,12 @@ Init('has a configuration that the node accepts', () => {
     }
   }
 });
-Init('names secrets and holds none, and not the image', () => {
+Init('names secrets, but contains neither their values nor the image', () => {
   const text = cloudInitOf({ ...given, token: true, collector: true });
   assert.match(text, "CLUSTER_SECRET_NAME='distributed-log-cluster-secret'");
   assert.not.match(text, /sha256:/);
 });
-Init('starts the node without waiting for it, and the sender of metrics or the collector', () => {
+Init('starts the node, and either the metrics sender or the collector', () => {
   const started = (config: CloudConfig): readonly string[] => config.runcmd.slice(1).map((words) => words.at(-1) ?? '');
   assert.equal(started(configOf()), ['distributed-log.service', 'distributed-log-metrics.timer']);
   assert.equal(started(configOf({ collector: true })), [
@@ -72,7 +72,7 @@ Init('starts the node without waiting for it, and the sender of metrics or the c
   ]);
   for (const name of started(configOf())) assert.ok(paths(configOf()).includes(`/etc/systemd/system/${name}`));
 });
-Init('has units whose commands are files that it brings', () => {
+Init('has units that run only scripts that it installs', () => {
   for (const collector of [true, false]) {
     const config = configOf({ collector });
     for (const { path, content } of config.write_files.filter(({ path: one }) => one.endsWith('.service'))) {
@@ -95,23 +95,23 @@ Init('fits into the metadata of a VM', () => {
 });
 Init.run();
 
-const Shell = suite('scripts of a VM');
+const Shell = suite('VM scripts');
 
-Shell('are bash that parses', () => {
+Shell('are valid bash', () => {
   for (const name of scripts) assert.is(spawnSync('bash', ['-n', join(gcp, name)]).status, 0, name);
 });
-(needs('shellcheck') ? Shell : Shell.skip)('have no fault that shellcheck finds', () => {
-  // 1090, 1091: what they source is made for each VM.
+(needs('shellcheck') ? Shell : Shell.skip)('pass shellcheck', () => {
+  // SC1090, SC1091: the file that they source is generated for each VM.
   const { stdout } = spawnSync('shellcheck', ['--exclude=SC1090,SC1091', ...scripts.map((name) => join(gcp, name))]);
   assert.is(String(stdout), '');
 });
 
-/** The scripts with settings of their own, stubs in front of the commands that need a VM, and Google on loopback. */
+/** Runs the scripts with their own settings, stubs for commands that need a VM, and a fake Google API on loopback. */
 class Machine {
   readonly folder = mkdtempSync(join(tmpdir(), 'vm-'));
   readonly asked: { readonly url: string; readonly headers: IncomingMessage['headers']; readonly body: string }[] = [];
   answers: Readonly<Record<string, string>> = {};
-  /** Nobody listens where the node should. */
+  /** Simulates a node that does not respond. */
   isSilent = false;
   readonly #server = createServer((req, res) => {
     if (this.isSilent) return req.destroy();
@@ -145,7 +145,7 @@ class Machine {
     this.#server.close();
     rmSync(this.folder, { recursive: true, force: true });
   }
-  /** A command that notes how it was called. */
+  /** Installs a stub command that records its calls. */
   stub(name: string, body: string): void {
     const path = join(this.folder, 'bin', name);
     writeFileSync(path, `#!/bin/bash\necho "${name} $*" >> ${this.folder}/calls\n${body}\n`);
@@ -179,7 +179,7 @@ const onMachine = (body: (machine: Machine) => Promise<void>) => async () => {
   }
 };
 const attributes = '/computeMetadata/v1/instance';
-/** Google's JSON has a space behind its colons. */
+/** Google's JSON has a space after each colon. */
 const tokenAnswer = {
   [`${attributes}/service-accounts/default/token`]: '{\n  "access_token": "ya29.x",\n  "expires_in": 3599\n}',
 };
@@ -188,7 +188,7 @@ const secretAnswer = (name: string, value: string): Record<string, string> => ({
 });
 
 Shell(
-  'fetch secrets by the identity of the VM, into files that only the node can read',
+  "fetch secrets with the VM's identity, into files that only the node can read",
   onMachine(async (machine) => {
     machine.answers = {
       ...tokenAnswer,
@@ -206,7 +206,7 @@ Shell(
   }),
 );
 Shell(
-  'fail where a secret is not to be had, and keep the one that was there',
+  'fail if a secret is unavailable, and keep the previous one',
   onMachine(async (machine) => {
     machine.answers = { ...tokenAnswer, ...secretAnswer('distributed-log-cluster-secret', '') };
     mkdirSync(join(machine.folder, 'distributed-log'));
@@ -247,7 +247,7 @@ Shell(
   }),
 );
 Shell(
-  'start the node with nothing that it can write to but its data',
+  'start the node with write access only to its data',
   onMachine(async (machine) => {
     writeFileSync(join(machine.folder, 'distributed-log-image'), 'IMAGE=the-image\n');
     machine.stub('docker', 'true');
@@ -267,7 +267,7 @@ Shell(
   }),
 );
 Shell(
-  'open the ports of the host to the balancer, IAP and the peers, once',
+  "open the host's ports to the balancer, IAP and the peers, idempotently",
   onMachine(async (machine) => {
     machine.stub('iptables', 'case "$2" in -C) exit 1 ;; esac');
     assert.is((await machine.run('open-ports.sh')).code, 0);
@@ -282,7 +282,7 @@ Shell(
   }),
 );
 Shell(
-  'send metrics as Cloud Monitoring takes them, with the token of the node',
+  "send metrics in Cloud Monitoring's format, using the node's token",
   onMachine(async (machine) => {
     mkdirSync(join(machine.folder, 'distributed-log'));
     writeFileSync(join(machine.folder, 'distributed-log/api-token'), 'api-token-value');
@@ -317,7 +317,7 @@ Shell(
   }),
 );
 Shell(
-  'tell of a node what status and update ask',
+  'report what status and update need to know about a node',
   onMachine(async (machine) => {
     machine.answers = {
       ...{ '/health': '{"status":"healthy"}', '/cluster': '{"nodes":[]}', '/metrics': 'dlog_last_index 3\n' },
@@ -330,12 +330,12 @@ Shell(
   }),
 );
 Shell(
-  'tell of a node that is silent what its scripts said last, between the words of systemd',
+  "report the last script output of an unresponsive node, without systemd's own lines",
   onMachine(async (machine) => {
     const reason = 'the data disk /dev/disk/by-id/google-data is not attached';
     const around = ['Control process exited', 'Failed to start', 'Scheduled restart job', 'Stopped', 'Starting', 'x'];
     const journal = [reason, ...around.map((words) => `systemd: ${words}`)].join('\\n');
-    // Of a unit the journal has what its processes and what systemd says; by _SYSTEMD_UNIT only the first.
+    // Filtering the journal by unit includes systemd's own lines. _SYSTEMD_UNIT selects only the unit's processes.
     const lines = `printf '${journal}\\n' | case "$*" in _SYSTEMD_UNIT=*) grep --invert-match ^systemd: ;; *) cat ;; esac`;
     machine.stub('journalctl', `${lines} | tail --lines=5`);
     machine.stub('docker', 'exit 1');

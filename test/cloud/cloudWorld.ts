@@ -1,4 +1,4 @@
-/** A world for the cloud commands in which gcloud is played: by answers to words in a command, and a list of what was run. */
+/** A fake environment for the cloud commands. It simulates gcloud with scripted answers, and records what was run. */
 import { cloud } from '../../scripts/cloud/main.ts';
 import { type Options, parseOptions } from '../../scripts/cloud/options.ts';
 import { planOf } from '../../scripts/cloud/plan.ts';
@@ -19,7 +19,7 @@ export const faultsOf = (...given: readonly string[]): string => {
   return 'faults' in parsed ? parsed.faults.join('\n') : '';
 };
 
-/** All that a deploy can be asked for at once. */
+/** Turns on all optional features of a deploy. */
 export const everything = ['--api-token', '--allow-cidr', '203.0.113.0/24', '--domain', 'log.example.org', '--metrics'];
 export const stepsOf = (...given: readonly string[]): readonly Step[] => {
   const plan = planOf(optionsOf('deploy', ...given), digest);
@@ -30,7 +30,7 @@ const ruleFor = (priority: number, range: string) => ({
   action: 'allow',
   match: { config: { srcIpRanges: [range] } },
 });
-/** What may be found where a correction depends on it: nothing, and a policy for others. */
+/** Sample existing resources for the fixes that depend on them: an empty one, and a policy that allows other addresses. */
 const found = [{}, { rules: [ruleFor(1000, '192.0.2.1/32'), ruleFor(1001, '192.0.2.2/32')] }];
 /** Every command that a step may run. */
 export const commandsOf = ({ look, make, remove = [] }: Step): readonly Command[] => [
@@ -58,9 +58,9 @@ export class PlayedWorld implements World {
   readonly said: string[] = [];
   readonly files = new Map<string, string>();
   readonly #answer: Answer;
-  /** What a person types; nobody is there where it is undefined. */
+  /** What the user types at a prompt. Undefined means that there is no terminal. */
   typed: string | undefined;
-  /** What the address of the load balancer answers; 200 when these are used up. */
+  /** The HTTP statuses that the load balancer returns, in order. After them it returns 200. */
   readonly statuses: number[] = [];
   #now = 0;
 
@@ -70,7 +70,7 @@ export class PlayedWorld implements World {
   get ran(): readonly string[] {
     return this.commands.map((argv) => argv.join(' '));
   }
-  /** Commands that are no question. */
+  /** The commands that were not read-only. */
   get changes(): readonly string[] {
     return this.ran.filter(
       (line) =>
@@ -88,7 +88,7 @@ export class PlayedWorld implements World {
     }
     return this.#answer(argv, stdin) ?? fine();
   };
-  /** gcloud makes a key where there is none; a second one that is made meanwhile replaces it. */
+  /** gcloud generates an SSH key if there is none. A second key generated concurrently would replace it. */
   async #makeKey(): Promise<void> {
     this.#makesKey = true;
     await new Promise(setImmediate);
@@ -118,7 +118,7 @@ export class PlayedWorld implements World {
   now = (): number => this.#now;
 }
 
-/** What the last command said on standard error. */
+/** What the last command wrote to standard error. */
 export const errors: string[] = [];
 const onStderr = process.stderr.write;
 export async function exitOf(world: World, ...given: readonly string[]): Promise<number> {

@@ -1,4 +1,4 @@
-/** The script that mounts the data disk, on a disk of its own: a file behind a loop device. Only root can do that. */
+/** Runs the script that mounts the data disk on a file-backed loop device. Requires root. */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -79,7 +79,7 @@ when(
   }),
 );
 when(
-  'is left alone when it holds something that is no file system',
+  'is left alone if it holds data but no file system',
   onDisk((disk) => {
     disk.attach();
     disk.detach();

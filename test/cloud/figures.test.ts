@@ -1,4 +1,4 @@
-/** What nodes say, what people are shown of it, and the order of a rolling restart. */
+/** What nodes report, how it is shown to the user, and the order of a rolling restart. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { machineNamed } from '../../scripts/cloud/discover.ts';
@@ -28,7 +28,7 @@ const seenOf = (...told: readonly (Told | string)[]): readonly Seen[] =>
 
 const Figures = suite('cloud status');
 
-Figures('reads what a node says, and knows when it says nothing', () => {
+Figures("parses a node's report, and detects a missing one", () => {
   const words = nodeWordsOf(wordsOf(8002, { rtts: { 8001: 99.5 }, last: 7 }));
   assert.equal([words?.nodeId, words?.leaderId, words?.role, words?.lastIndex], [8002, 8001, 'follower', 7]);
   assert.equal([...(words?.rtts ?? [])], [[8001, 99.5]]);
@@ -44,18 +44,18 @@ Figures('shows who leads, who lags, and what each choice of leader would cost', 
   assert.match(lines, /8001 +us-central1-a +99 ms +leads now, least/);
   assert.match(lines, /8003 +asia-east1-a +154 ms/);
 });
-Figures('says of a node that is not heard why', () => {
+Figures('explains why a node is unreachable', () => {
   const lines = statusLines(seenOf({}, 'ssh ended with 255', {}), null).join('\n');
   assert.match(lines, 'log-node-2: ssh ended with 255');
   assert.match(lines, 'not known yet');
   assert.is(leaderAmong(seenOf('x', 'y', 'z')), null);
 });
-Figures('is known of all nodes at the first ssh of a machine, which has no key yet', async () => {
+Figures('reaches all nodes on the first ssh, when there is no key yet', async () => {
   const { world } = new PlayedCluster();
   assert.is(await exitOf(world, 'status'), 0);
   assert.not.match(world.said.join(), 'not heard');
 });
-Figures('shows the last words of a node that does not start', async () => {
+Figures('shows the last output of a node that does not start', async () => {
   const world = new PlayedWorld((argv) => {
     const line = argv.join(' ');
     if (line.includes('instances list'))
@@ -67,7 +67,7 @@ Figures('shows the last words of a node that does not start', async () => {
   assert.is(await exitOf(world, 'status'), 1);
   assert.match(world.said.join('\n'), /log-node-1: curl: \(7\).*\n {4}the secret \S+ is empty\n/);
 });
-Figures('has columns as wide as what is in them', () => {
+Figures('sizes columns to their contents', () => {
   assert.equal(
     table([
       ['a', 'bb'],
@@ -76,7 +76,7 @@ Figures('has columns as wide as what is in them', () => {
     ['  a    bb', '  ccc  d'],
   );
 });
-Figures('after a deploy are addresses, links and commands, and how the token is read', () => {
+Figures('after a deploy lists addresses, links, commands and how to read the token', () => {
   const machines = seenOf({}, {}, {}).map(({ machine }) => machine);
   const told = { project, address: '203.0.113.80', domain: null, token: true, machines };
   const lines = outputLines(told).join('\n');
@@ -93,7 +93,7 @@ Figures('after a deploy are addresses, links and commands, and how the token is 
   assert.match(secure, 'https://log.example.org/dashboard');
   assert.not.match(secure, 'unencrypted');
 });
-Figures('are asked of one node by any of its names', () => {
+Figures('finds a node by any of its names', () => {
   const machines = seenOf({}, {}, {}).map(({ machine }) => machine);
   for (const who of ['log-node-2', '8002', 'europe']) assert.is(machineNamed(machines, who).place.id, 8002);
   assert.throws(() => machineNamed(machines, 'mars'), /no such node; there are log-node-1 \(8001, us-central1-a\)/);
@@ -102,7 +102,7 @@ Figures.run();
 
 const Rolling = suite('rolling restart');
 
-Rolling('takes followers first and the leader last, whoever leads meanwhile', () => {
+Rolling('restarts followers first and the leader last, even if the leader changes', () => {
   assert.is(nextOf(seenOf({}, {}, {}), new Set()), 8002);
   assert.is(nextOf(seenOf({}, {}, {}), new Set([8002])), 8003);
   assert.is(nextOf(seenOf({}, {}, {}), new Set([8002, 8003])), 8001);
@@ -110,7 +110,7 @@ Rolling('takes followers first and the leader last, whoever leads meanwhile', ()
   assert.is(nextOf(seenOf(moved, moved, moved), new Set([8002])), 8001);
   assert.is(nextOf(seenOf({}, {}, {}), new Set([8001, 8002, 8003])), undefined);
 });
-Rolling('holds a node for done when it started anew, is healthy, and has what was committed', () => {
+Rolling('considers a node done once it has restarted, is healthy and has caught up', () => {
   const why = (told: Told | string): string | undefined => unfinished(seenOf({}, told, {}), 8002, 'b0');
   assert.is(why({}), undefined);
   assert.match(why({ boot: 'b0' }) ?? '', 'not restarted yet');
@@ -119,7 +119,7 @@ Rolling('holds a node for done when it started anew, is healthy, and has what wa
   assert.is(why('no answer'), 'no answer');
   assert.is(lagOf(seenOf({}, {}), nodeWordsOf(wordsOf(8002, { last: 12 }))!), 0);
 });
-Rolling('does not begin while a node is missing, or gets no requests', () => {
+Rolling('does not start while a node is missing or receives no requests', () => {
   assert.equal(obstacles(seenOf({}, {}, {})), []);
   assert.equal(obstacles(seenOf({}, 'ssh ended with 255', { last: 1 })), [
     'log-node-2: ssh ended with 255',

@@ -1,4 +1,4 @@
-/** What people are told to type reaches the nodes through Google's front ends, which are played by a server on loopback. */
+/** The commands shown to users must get through Google's front ends, which a server on loopback simulates. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { outputLines } from '../../scripts/cloud/outputs.ts';
 import { needs } from '../support/needs.ts';
 import { project } from './cloudWorld.ts';
 
-/** A POST must say how long it is, also one without a body: else 411 in HTML, and no node hears of it. */
+/** A POST must state its length, even without a body. Otherwise it gets an HTML 411 and never reaches a node. */
 const front = createServer(({ method, headers }, res) => {
   const isTold = headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
   if (method === 'POST' && !isTold)
@@ -30,7 +30,7 @@ async function statusOf(line: string): Promise<string> {
 const Front = suite("Google's front ends");
 
 (needs('curl') ? Front : Front.skip)(
-  'take the first write that deploy prints, and the one that gcp/README.md names',
+  'accept the first write that deploy prints, and the one in gcp/README.md',
   async () => {
     front.listen(0, '127.0.0.1');
     await once(front, 'listening');

@@ -1,11 +1,11 @@
-/** The real gcloud makes identity, rights and secrets on loopback, finds them again, and removes all but the secrets. */
+/** Against a fake API, the real gcloud creates and finds the identity, roles and secrets, then removes all but the secrets. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasGcloud, thereAndBack } from './realGcloud.ts';
 
 const Identity = suite('identity by gcloud');
 
-(hasGcloud() ? Identity : Identity.skip)('is there once, and gone but for the secrets', async () => {
+(hasGcloud() ? Identity : Identity.skip)('is created once, and removed except for the secrets', async () => {
   const isMeant = ({ title }: { title: string }): boolean =>
     /^(?:APIs|image repository|service account|nodes may|secret)/.test(title);
   const { left, google } = await thereAndBack(['--api-token'], isMeant);

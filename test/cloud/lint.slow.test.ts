@@ -1,4 +1,4 @@
-/** Every command of the plan, as the real gcloud reads it. */
+/** Checks every command of the plan with the real gcloud's linter. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { placesOf, zonesByDefault } from '../../scripts/cloud/layout.ts';
@@ -10,7 +10,7 @@ import { hasGcloud, lint } from './realGcloud.ts';
 const Lint = suite('gcloud');
 const when = hasGcloud() ? Lint : Lint.skip;
 
-when('understands every command that may be run', async () => {
+when('accepts every command that may be run', async () => {
   const place = placesOf(zonesByDefault)[0]!;
   const reach = [
     sshCommand(project, place),
@@ -18,9 +18,9 @@ when('understands every command that may be run', async () => {
     tunnelCommand(project, place, 8001),
     loopbackCommand(project, place, 8001),
   ];
-  // One node's are like another's.
+  // One node is enough, because all nodes have similar commands.
   const planned = stepsOf('--zones', 'us-central1-a', ...everything).flatMap(commandsOf);
-  // What is asked beside the plan.
+  // Add the commands that run outside the plan.
   const { world } = new PlayedCluster();
   for (const given of [['update', '--image', 'v1'], ['update', '--image', digest], ['status'], ['logs']])
     await exitOf(world, ...given);
@@ -30,7 +30,7 @@ when('understands every command that may be run', async () => {
   assert.ok(once.length > 80, `${once.length}`);
   assert.equal(lint(once), []);
 });
-when('would not understand a wrong one', () => {
+when('rejects an invalid command', () => {
   const [fault, ...more] = lint([
     ['gcloud', 'compute', 'networks', 'create', 'n', '--subnet-mod=custom'],
     ['gcloud', 'version'],

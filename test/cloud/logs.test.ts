@@ -1,4 +1,4 @@
-/** `npm run cloud -- logs`, against a Cloud Logging and a docker that are played. */
+/** `npm run cloud -- logs` against a fake Cloud Logging and a fake docker. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { logFilter } from '../../scripts/cloud/logs.ts';
@@ -12,7 +12,7 @@ interface Entry {
   readonly severity: string;
   readonly jsonPayload: { readonly node_id: number; readonly event: string; readonly message: string };
 }
-/** Of a world whose clock begins at 0. */
+/** A log entry at this time. The fake clock starts at 0. */
 const entryAt = (ms: number): Entry => ({
   timestamp: new Date(ms).toISOString(),
   severity: 'INFO',
@@ -20,8 +20,8 @@ const entryAt = (ms: number): Entry => ({
 });
 
 /**
- * As gcloud reads them (command_lib/logs/read.py): --freshness, by default a day, holds only where the newest come first and
- * the filter has no time.
+ * Filters entries as gcloud does (command_lib/logs/read.py): --freshness, one day by default, applies only if the order is
+ * newest first and the filter has no timestamp.
  */
 function read(all: readonly Entry[], argv: readonly string[]): readonly Entry[] {
   const line = argv.join(' ');
@@ -41,7 +41,7 @@ const aWorld = (entries: readonly Entry[]): PlayedWorld =>
     const line = argv.join(' ');
     if (line.includes('instances list')) return fine([machine]);
     if (line.includes('logging read')) return fine(read(entries, argv));
-    // As Go reads durations: it has no days.
+    // Go's duration syntax has no unit for days.
     if (line.includes('docker logs') && !/ --since=\d+[smh] /.test(line)) return failure('failed to parse value');
     return fine({});
   });
@@ -53,14 +53,14 @@ const logsOf = async (entries: readonly Entry[], ...given: readonly string[]): P
 
 const Logs = suite('cloud logs');
 
-Logs('are those of the last hour, or of the time that is asked for, the newest last', async () => {
+Logs('cover the last hour or the requested period, newest last', async () => {
   const entries = [-0.5, -30, -3, -0.25, -60].map((hours) => entryAt(hours * hourMs));
   const told = (lines: readonly string[]): readonly string[] => lines.map((line) => line.split('\t').at(-1) ?? '');
   assert.equal(told(await logsOf(entries)), ['-0.5 h', '-0.25 h']);
   assert.equal(told(await logsOf(entries, '--since', '2d')), ['-30 h', '-3 h', '-0.5 h', '-0.25 h']);
   assert.is((await logsOf(entries))[0], '1969-12-31 23:30:00\t8001\tINFO\ttold\t-0.5 h');
 });
-Logs('are the newest where there are more than are shown', async () => {
+Logs('keep the newest lines if there are too many', async () => {
   const entries = Array.from({ length: 3000 }, (_, i) => entryAt(-i * 1000));
   const lines = await logsOf(entries);
   assert.is(lines.length, 1001);
@@ -70,7 +70,7 @@ Logs('are the newest where there are more than are shown', async () => {
 Logs('say where to look when there are none', async () => {
   assert.match((await logsOf([])).join(), 'npm run cloud -- status');
 });
-Logs('of one node go on from any time', async () => {
+Logs('of one node can be followed from any time', async () => {
   for (const since of ['30m', '2d']) await logsOf([], 'log-node-1', '--follow', '--since', since);
 });
 Logs('are found by container, time, severity and node', () => {

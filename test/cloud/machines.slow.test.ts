@@ -1,11 +1,11 @@
-/** The real gcloud makes disk, network and VM on loopback, finds them again, and removes all but the disk. */
+/** Against a fake API, the real gcloud creates and finds the disk, network and VM, then removes all but the disk. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasGcloud, thereAndBack } from './realGcloud.ts';
 
 const Machines = suite('machines by gcloud');
 
-(hasGcloud() ? Machines : Machines.skip)('are there once, and gone but for the disk', async () => {
+(hasGcloud() ? Machines : Machines.skip)('are created once, and removed except for the disk', async () => {
   const isMeant = ({ title }: { title: string }): boolean =>
     /^(?:data disk|network|subnet|internal address|firewall|VM)/.test(title);
   const { there, left, google } = await thereAndBack(['--open'], isMeant);

@@ -1,4 +1,4 @@
-/** What `npm run cloud` understands, and what it refuses before anything happens. */
+/** The options that `npm run cloud` accepts, and those it refuses before it does anything. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { placesOf, regionOf } from '../../scripts/cloud/layout.ts';
@@ -8,13 +8,13 @@ import { faultsOf, optionsOf } from './cloudWorld.ts';
 
 const Options = suite('cloud options');
 
-Options('want the project, and say how it is given', () => {
+Options('require the project, and say how to set it', () => {
   const parsed = parseOptions(['status'], {});
   assert.match('faults' in parsed ? parsed.faults.join() : '', 'GCP_PROJECT_ID is not set: export GCP_PROJECT_ID=');
   assert.match(faultsOf('status', '--project', '123'), 'the id of a project, not its name or number');
   assert.is(optionsOf('status', '--project=other-project').project, 'other-project');
 });
-Options('want a word on who may use it, and explain the three there are', () => {
+Options('require an access choice, and explain all three', () => {
   const said = faultsOf('deploy');
   for (const word of ['who may use it?', '--api-token', '--allow-cidr RANGE', '--open']) assert.match(said, word);
   assert.is(faultsOf('deploy', '--open'), '');
@@ -22,14 +22,14 @@ Options('want a word on who may use it, and explain the three there are', () => 
   assert.match(faultsOf('deploy', '--open', '--api-token'), '--open: not together with');
   assert.match(faultsOf('deploy', '--allow-cidr', '203.0.113.0/33'), '--allow-cidr: 203.0.113.0/33');
 });
-Options('have the defaults of three regions', () => {
+Options('default to three regions', () => {
   const { zones, machineType, diskGb, registry, image, port } = optionsOf('deploy', '--open');
   assert.equal(
     [zones, machineType, diskGb, registry, image, port],
     [null, 'e2-micro', 20, 'gcr.io/demo-project', null, 8001],
   );
 });
-Options('take regions or zones, an odd number of them, and none that does not exist', () => {
+Options('accept an odd number of existing regions or zones', () => {
   const zonesOf = (...given: readonly string[]) => optionsOf('deploy', '--open', ...given).zones;
   assert.equal(zonesOf('--regions', 'europe-west1,us-east1,us-central1'), [
     'europe-west1-b',
@@ -44,7 +44,7 @@ Options('take regions or zones, an odd number of them, and none that does not ex
   );
   assert.match(faultsOf('deploy', '--open', '--zones', 'us-west1'), '--zones: us-west1');
 });
-Options('tell all faults at once, by their names', () => {
+Options('report all errors at once, by name', () => {
   const said = faultsOf('deploy', '--opne', '--disk-gb', '5', '--registry', 'docker.io/me', '--follow', 'word');
   for (const name of [
     '--opne: unknown',
@@ -55,24 +55,24 @@ Options('tell all faults at once, by their names', () => {
   ])
     assert.match(said, name);
 });
-Options('take no secret as a value, nor a variable that the plan decides or the node refuses', () => {
+Options('refuse secrets as values, and variables that the plan sets or the node would reject', () => {
   assert.match(faultsOf('deploy', '--api-token=abc'), '--api-token: takes no value');
   assert.match(faultsOf('deploy', '--open', '--set', 'CLUSTER_SECRET=aaaaaaaaaaaaaaaaaaa'), 'would be readable');
   assert.match(faultsOf('deploy', '--open', '--set', 'PEERS=x'), 'is for this script to say');
   assert.match(faultsOf('deploy', '--open', '--set', 'LOG_LEVEL=loud'), 'LOG_LEVEL: loud; accepted: debug, info');
   assert.equal(optionsOf('deploy', '--open', '--set', 'LOG_LEVEL=debug').set, { LOG_LEVEL: 'debug' });
 });
-Options('know a leader by name, id, or the beginning of its zone', () => {
+Options('identify a leader by name, id or zone prefix', () => {
   const zones = ['us-central1-a', 'europe-west1-b', 'asia-east1-a'];
   const ids = [null, 'us', 'log-node-2', '8003', 'highest', 'mars'].map((who) => leaderOf(who, zones));
   assert.equal(ids, [8001, 8001, 8002, 8003, null, undefined]);
 });
-Options('of ssh are a node, and a command behind --', () => {
+Options('of ssh are a node, and a command after --', () => {
   const { node, rest } = optionsOf('ssh', 'log-node-1', '--', 'docker', 'ps', '--all');
   assert.equal([node, rest], ['log-node-1', ['docker', 'ps', '--all']]);
   assert.match(faultsOf('ssh'), 'which node?');
 });
-Options('take an image by tag, digest or whole name, from a registry that VMs reach', () => {
+Options('accept an image by tag, digest or full name, from a registry that VMs can reach', () => {
   const sha = `sha256:${'a'.repeat(64)}`;
   const whole = `europe-west1-docker.pkg.dev/p-one/images/distributed-log@${sha}`;
   assert.is(optionsOf('update', '--image', whole).registry, 'europe-west1-docker.pkg.dev/p-one/images');

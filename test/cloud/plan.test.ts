@@ -1,4 +1,4 @@
-/** The plan: its order, what it holds back, and that destroy is the same backwards. */
+/** The deploy plan: its order, what it keeps secret, and that destroy reverses it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeToken } from '../../http/door/tokenFile.ts';
@@ -10,10 +10,10 @@ import { commandsOf, digest, everything, optionsOf, stepsOf } from './cloudWorld
 const Plan = suite('cloud plan');
 const titles = (...given: readonly string[]): readonly string[] => stepsOf(...given).map(({ title }) => title);
 
-Plan('is the same, word for word, for the same options', () => {
+Plan('is identical for the same options', () => {
   assert.equal(JSON.stringify(stepsOf(...everything)), JSON.stringify(stepsOf(...everything)));
 });
-Plan('makes first what others need', () => {
+Plan('creates dependencies first', () => {
   const all = titles(...everything);
   const order = [
     ['APIs of the project', 'image repository gcr.io'],
@@ -56,10 +56,10 @@ Plan('makes first what others need', () => {
     );
   }
 });
-Plan('opens the door last', () => {
+Plan('opens the public port last', () => {
   assert.is(titles('--open').at(-1), 'port 80 of the address');
 });
-Plan('has a firewall for the balancer, the peers and IAP, and for nobody else', () => {
+Plan('allows only the balancer, the peers and IAP through the firewall', () => {
   const rules = stepsOf('--open').filter(({ title }) => title.startsWith('firewall'));
   assert.equal(
     rules.map(({ make }) => make[0]?.argv.filter((word) => /^--(rules|source)/.test(word)).join(' ')),
@@ -70,14 +70,14 @@ Plan('has a firewall for the balancer, the peers and IAP, and for nobody else', 
     ],
   );
 });
-Plan('gives no VM an address on the internet, and keeps its disk when it goes', () => {
+Plan('gives no VM a public address, and keeps its disk when it is deleted', () => {
   for (const { make } of stepsOf('--open').filter(({ title }) => title.startsWith('VM '))) {
     assert.match(shellLine(make[0]!), ',no-address');
     assert.match(shellLine(make[0]!), 'auto-delete=no');
     assert.match(shellLine(make[0]!), '--tags=distributed-log,http-server');
   }
 });
-Plan('has ten addresses a rule and refuses the rest', () => {
+Plan('allows ten addresses per rule and denies the rest', () => {
   const cidrs = Array.from({ length: 23 }, (_, i) => `203.0.113.${i}`);
   const plan = planOf(optionsOf('deploy', '--allow-cidr', cidrs.join(',')), digest);
   const file = [...plan.files].find(([path]) => path.endsWith('known-addresses.yaml'))?.[1] ?? '';
@@ -95,13 +95,13 @@ Plan('has ten addresses a rule and refuses the rest', () => {
     [...cidrs.map((address) => `${address}/32`), '*'],
   );
 });
-Plan('takes a policy away when any address may come again', () => {
+Plan('detaches the policy when all addresses are allowed again', () => {
   const step = stepsOf('--open').find(({ title }) => title === 'any address may come');
   assert.is(step?.look.isThere?.({ securityPolicy: 'https://x/securityPolicies/p' }), false);
   assert.is(step?.look.isThere?.({}), true);
   assert.match(shellLine(step!.make[0]!), / --security-policy= /);
 });
-Plan('gives the first node the lead, or whom it is told', () => {
+Plan('makes the first node the leader, unless another is chosen', () => {
   const priorities = (...given: readonly string[]): readonly (string | undefined)[] =>
     [...planOf(optionsOf('deploy', '--open', ...given), digest).files.values()].map(
       (text) => /NODE_PRIORITY=(\d)/.exec(text)?.[1],
@@ -123,7 +123,7 @@ Plan.run();
 
 const Secrets = suite('secrets of the plan');
 
-Secrets('are in no command and in no file: they come on stdin', () => {
+Secrets('appear in no command or file: they are passed on stdin', () => {
   const secret = 'hunter2hunter2hunter2';
   const plan = planOf(optionsOf('deploy', '--api-token-file', '/token'), digest);
   const steps = [...plan.ground, ...plan.steps];
@@ -132,10 +132,10 @@ Secrets('are in no command and in no file: they come on stdin', () => {
   for (const { argv } of taking) assert.ok(argv.includes('--data-file=-'));
   const everywhere = `${JSON.stringify(steps)}${[...plan.files.values()].join()}`;
   assert.not.ok(everywhere.includes(secret));
-  // VMs hear the names of secrets, never a value.
+  // VMs get the names of secrets, never their values.
   for (const content of plan.files.values()) assert.not.match(content, /(?:CLUSTER_SECRET|API_TOKEN)=/);
 });
-Secrets('have named tokens beside them, by their digests', () => {
+Secrets('include named tokens only as digests', () => {
   const { line, token } = makeToken('anna', ['read']);
   const options = optionsOf('deploy', '--api-token', '--tokens', '/tokens');
   assert.is(options.access.tokensFile, '/tokens');
@@ -146,7 +146,7 @@ Secrets('have named tokens beside them, by their digests', () => {
     assert.not.match(content, token);
   }
 });
-Secrets('are printed as what makes them', () => {
+Secrets('are printed as the command that generates them', () => {
   const lines = stepsOf('--api-token')
     .flatMap(({ make }) => make.map(shellLine))
     .filter((line) => line.includes('|'));
@@ -159,7 +159,7 @@ const Destroy = suite('cloud destroy');
 const removed = (...given: readonly string[]): readonly string[] =>
   removals(optionsOf('destroy', ...given)).map(({ title }) => title);
 
-Destroy('removes all that deploy makes, backwards', () => {
+Destroy('removes everything that deploy creates, in reverse order', () => {
   for (const given of [['--open'], everything]) {
     const made = stepsOf(...given).filter(({ remove, keep }) => remove !== undefined && keep !== 'always');
     const wanted = made.map(({ title }) => title).toReversed();
@@ -170,7 +170,7 @@ Destroy('removes all that deploy makes, backwards', () => {
     );
   }
 });
-Destroy('knows of each step how it goes: by itself, with another, or not at all', () => {
+Destroy('knows how each step is removed: by itself, with another, or never', () => {
   const steps = stepsOf(...everything);
   for (const { title, remove, keep, goesWith } of steps) {
     assert.ok(remove !== undefined || keep === 'always' || goesWith !== undefined, title);
@@ -181,20 +181,20 @@ Destroy('knows of each step how it goes: by itself, with another, or not at all'
       );
   }
 });
-Destroy('leaves disks and secrets unless it is told otherwise, and never the image repository', () => {
+Destroy('keeps disks and secrets unless told otherwise, and always keeps the image repository', () => {
   const isData = (title: string): boolean => /^(?:data disk|secret) /.test(title);
   assert.is(removed().filter(isData).length, 0);
   assert.is(removed('--delete-data').filter(isData).length, 5);
   assert.not.ok(removed('--delete-data').some((title) => /repository|APIs/.test(title)));
 });
-Destroy('closes the door first', () => {
+Destroy('closes the public port first', () => {
   assert.is(removed()[0], 'port 80 of the address');
 });
 Destroy.run();
 
-const Differences = suite('what is there');
+const Differences = suite('comparing with existing resources');
 
-Differences('is compared in what this plan says of it, and in nothing else', () => {
+Differences('covers only the fields that the plan specifies', () => {
   const look = stepsOf('--open').find(({ title }) => title === 'health check distributed-log-live')!.look;
   const found = {
     checkIntervalSec: 10,
@@ -212,7 +212,7 @@ Differences('is compared in what this plan says of it, and in nothing else', () 
   );
   assert.match(shellLine(fixesOf(other[0]!)[0]!), 'health-checks update http');
 });
-Differences('gives a node its requests back that an update has left without', () => {
+Differences('restores traffic to a node that an update left drained', () => {
   const { look } = stepsOf('--open').find(({ title }) => title === 'log-group-1 behind the load balancer')!;
   const found = (capacityScaler: number) => ({ backends: [{ group: 'https://x/log-group-1', capacityScaler }] });
   assert.equal(differencesOf(found(1), look), []);
@@ -228,10 +228,10 @@ Differences('says what a larger disk still needs', () => {
   assert.match(smaller?.expectation.note ?? '', 'npm run cloud -- update');
   assert.equal(differencesOf({ sizeGb: '60' }, look), []);
 });
-Differences('and commands are written so that they can be copied', () => {
+Differences('prints commands that can be pasted into a shell', () => {
   assert.is(shellLine({ argv: ['a', '--b=c d', "it's", '', '--e='] }), "a --b='c d' 'it'\\''s' '' --e=");
 });
-Differences('count neither order nor how a number is written', () => {
+Differences('ignores order and number formatting', () => {
   assert.ok(isAsWanted(['b', 'a'], ['a', 'b']));
   assert.not.ok(isAsWanted(['a'], ['a', 'b']));
   assert.not.ok(isAsWanted(['a', 'b', 'c'], ['a', 'b']));

@@ -1,8 +1,8 @@
 /**
- * Nodes on VMs behind a load balancer, played as far as an update sees them, in the time of the world.
+ * Simulates nodes on VMs behind a load balancer, in virtual time and in as much detail as an update can observe.
  *
- * Google's load balancer notices a dead node after three checks and a living one after two, ten seconds apart; it goes on
- * sending requests to a node for a while after it was told not to, and repeats no write that failed.
+ * Google's load balancer marks a node unhealthy after three checks and healthy after two, ten seconds apart. It keeps sending
+ * requests to a node for a while after draining starts, and does not retry failed writes.
  */
 
 import type { ClusterView, MemberView } from '../../http/figures/clusterView.ts';
@@ -19,7 +19,7 @@ export interface Told {
   readonly rtts?: Readonly<Record<number, number>>;
   readonly cluster?: ClusterView;
 }
-/** As gcp/ask-node.sh prints it. */
+/** A node's report, in the format of gcp/ask-node.sh. */
 export const wordsOf = (
   id: number,
   { boot = 'b1', health = 'healthy', leader = 8001, last = 10, commit = 10, rtts = {}, cluster }: Told,
@@ -45,13 +45,13 @@ interface Vm {
   boot: number;
   system: string;
   settings: string;
-  /** Is there, and is in its group. */
+  /** Whether the VM exists, and whether it is in its instance group (`isMember`). */
   isMade: boolean;
   isMember: boolean;
   hasDisk: boolean;
-  /** On the disk that it has now. */
+  /** Whether the node is a voter with its current disk. */
   votes: boolean;
-  /** The node is away from the first to the second. */
+  /** The node is down from `downAt` until `upAt`. */
   downAt: number;
   upAt: number;
   share: number;
@@ -64,14 +64,14 @@ const obeyedAfterMs = 45_000;
 
 export class PlayedCluster {
   readonly vms: ReadonlyMap<string, Vm>;
-  /** What clients would have noticed. */
+  /** The disruptions that clients would have noticed. */
   readonly harm: string[] = [];
   readonly newest = 'cos-129-2';
-  /** Of the log. */
+  /** The agreed log format. */
   format = 3;
   readonly world: PlayedWorld;
 
-  /** `refusal`: what Google answers instead, to a command. */
+  /** `refusal` can override Google's response to a command. */
   constructor(
     zones: readonly string[] = zonesByDefault,
     refusal: (line: string) => Outcome | undefined = () => undefined,
@@ -182,7 +182,7 @@ export class PlayedCluster {
       return this.#isUp(vm) ? fine(this.#words(vm)) : failure('no route to host');
     return fine({});
   }
-  /** The first that is up leads. */
+  /** The first node that is up is the leader. */
   #words({ id, boot, votes }: Vm): string {
     const leader = [...this.vms.values()].find((vm) => this.#isUp(vm))?.id ?? 0;
     const health = votes ? 'healthy' : 'unhealthy';

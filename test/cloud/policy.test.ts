@@ -1,4 +1,4 @@
-/** Who may come through the load balancer after a deploy with other addresses, against a Cloud Armor that is played. */
+/** The load balancer's allowlist after a deploy with different addresses, against a fake Cloud Armor. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { planOf } from '../../scripts/cloud/plan.ts';
@@ -20,12 +20,12 @@ const ruleOf = (priority: number, action: string, ...srcIpRanges: readonly strin
 });
 
 /**
- * Made whole from a file, then changed by its rules only: an import patches the policy, and of that Google's API says that
- * it cannot change rules. A rule has ten ranges at most, and an address comes back as a range.
+ * A policy is created from a file, and afterwards changed only rule by rule: an import patches the policy, and Google's API
+ * says that a patch cannot change rules. A rule has at most ten ranges, and a single address is returned as a range.
  */
 class Armor {
   rules: readonly Rule[] | undefined;
-  /** Who was let in, after each change. */
+  /** The allowed addresses after each change. */
   readonly history: (readonly string[])[] = [];
   readonly world: PlayedWorld = new PlayedWorld((argv) => this.#answer(argv));
 
@@ -75,7 +75,7 @@ class Armor {
   }
 }
 
-const Policy = suite('known addresses');
+const Policy = suite('allowed addresses');
 const office = '203.0.113.7';
 const many = Array.from({ length: 23 }, (_, i) => `198.51.100.${i}`);
 const asRanges = (...addresses: readonly string[]): readonly string[] => addresses.map((one) => `${one}/32`).sort();
@@ -91,14 +91,14 @@ Policy('are those of the last deploy, and no others', async () => {
   await armor.deploy(office);
   assert.equal(armor.allowed, [`${office}/32`]);
 });
-Policy('are changed by nothing when a deploy names the same, in whatever form and order', async () => {
+Policy('cause no change when a deploy lists the same ones in another form or order', async () => {
   const armor = new Armor();
   await armor.deploy(office, '2001:DB8:0::/32');
   const made = armor.world.changes.length;
   await armor.deploy('2001:db8::/32', `${office}/32`, office);
   assert.is(armor.world.changes.length, made);
 });
-Policy('never lock out meanwhile who may come before and after', async () => {
+Policy('that stay allowed are never locked out during a change', async () => {
   const armor = new Armor();
   await armor.deploy(...many);
   armor.history.length = 0;
@@ -108,7 +108,7 @@ Policy('never lock out meanwhile who may come before and after', async () => {
   for (const allowed of armor.history)
     for (const address of many.slice(4)) assert.ok(allowed.includes(`${address}/32`), address);
 });
-Policy('are all that come, whatever somebody has changed by hand', async () => {
+Policy('are the only ones admitted, even after manual changes to the policy', async () => {
   const armor = new Armor();
   await armor.deploy(office);
   armor.rules = [

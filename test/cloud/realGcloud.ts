@@ -1,4 +1,4 @@
-/** The real gcloud, if it is on this machine, against Google's APIs on loopback (fakeGoogle.ts). It is no Debian package. */
+/** Runs the real gcloud, if installed, against fake Google APIs on loopback (fakeGoogle.ts). Debian does not package it. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ export const hasGcloud = (): boolean =>
     spawnSync('gcloud', ['version'], { stdio: 'ignore' }).status === 0 ? undefined : 'gcloud is not on this machine',
   );
 
-/** A configuration of its own: nobody's login is used. */
+/** Lints commands with a temporary gcloud configuration, so that no real login is used. */
 export function lint(commands: readonly (readonly string[])[]): readonly string[] {
   const folder = mkdtempSync(join(tmpdir(), 'gcloud-'));
   try {
@@ -36,7 +36,7 @@ export function lint(commands: readonly (readonly string[])[]): readonly string[
   }
 }
 
-/** The real one but for Google. */
+/** The real environment, except that Google is faked. */
 export const worldOf = (google: FakeGoogle, said: string[] = []): World => ({
   ...realWorld,
   say: (line) => void said.push(line),
@@ -44,7 +44,7 @@ export const worldOf = (google: FakeGoogle, said: string[] = []): World => ({
   sleep: () => Promise.reject(new Error('nothing is waited for here')),
 });
 
-/** Everything that is one node's, of the steps that `isMeant` chooses: made, made again, and removed. */
+/** Runs the steps that `isMeant` selects for a one-node deploy, runs them again to check idempotence, then removes them. */
 export async function thereAndBack(
   given: readonly string[],
   isMeant: (step: Step) => boolean,

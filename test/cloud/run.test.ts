@@ -1,4 +1,4 @@
-/** Carrying a plan out, against a gcloud that is played: twice, half, wrongly, and without rights. */
+/** Executes a plan against a fake gcloud: repeated runs, interrupted runs, errors and missing permissions. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { adviceFor, isMissing } from '../../scripts/cloud/advice.ts';
@@ -14,7 +14,7 @@ const step = (title: string, more: Partial<Step> = {}): Step => ({
   remove: [{ argv: ['gcloud', 'delete', title] }],
   ...more,
 });
-/** Things that exist by their names. */
+/** A fake gcloud in which the named resources exist. */
 const held = (
   there: Set<string>,
   more?: (argv: readonly string[]) => ReturnType<typeof fine> | undefined,
@@ -41,7 +41,7 @@ const stopOf = async (act: Promise<unknown>): Promise<string> => {
 
 const Run = suite('cloud runner');
 
-Run('makes what is missing, in order, and nothing the second time', async () => {
+Run('creates what is missing, in order, and nothing on a second run', async () => {
   const world = held(new Set(['b']));
   await runner(world).make([step('a'), step('b'), step('c')]);
   assert.equal(world.changes, ['gcloud create a', 'gcloud create c']);
@@ -49,12 +49,12 @@ Run('makes what is missing, in order, and nothing the second time', async () => 
   assert.is(world.changes.length, 2);
   assert.ok(world.said.some((line) => line.includes('ok       b')));
 });
-Run('removes what is there, and passes over the rest', async () => {
+Run('removes what exists, and skips the rest', async () => {
   const world = held(new Set(['a', 'c']));
   assert.is(await runner(world).remove([step('c'), step('b'), step('a')]), 2);
   assert.equal(world.changes, ['gcloud delete c', 'gcloud delete a']);
 });
-Run('goes on where a run broke off', async () => {
+Run('resumes an interrupted run', async () => {
   const there = new Set<string>();
   let breaks = true;
   const world = held(there, ([, verb, name]) =>
@@ -66,7 +66,7 @@ Run('goes on where a run broke off', async () => {
   await runner(world).make([step('a'), step('b'), step('c')]);
   assert.equal([...there], ['a', 'b', 'c']);
 });
-Run('corrects what differs and can be corrected, and says what is left to do', async () => {
+Run('fixes the differences that it can, and says what is left to do', async () => {
   const fix = { argv: ['gcloud', 'update', 'a'] };
   const look = {
     argv: ['gcloud', 'describe', 'a'],
@@ -76,7 +76,7 @@ Run('corrects what differs and can be corrected, and says what is left to do', a
   assert.equal(await runner(world).make([step('a', { look })]), ['restart it']);
   assert.equal(world.changes, ['gcloud update a']);
 });
-Run('stops before what it cannot correct, and says how it goes on', async () => {
+Run('stops at a difference that it cannot fix, and says how to continue', async () => {
   const look = { argv: ['gcloud', 'describe', 'a'], expects: [{ what: 'zone', wanted: 'x', of: () => 'y' }] };
   const world = held(new Set(['a']));
   const said = await stopOf(runner(world).make([step('a', { look }), step('b')]));
@@ -84,14 +84,14 @@ Run('stops before what it cannot correct, and says how it goes on', async () => 
   assert.equal(world.changes, []);
   assert.not.match(await stopOf(runner(world).make([step('a', { look, keep: 'data' })])), 'gcloud delete');
 });
-Run('takes no refused question for a thing that is not there', async () => {
+Run('does not mistake a denied lookup for a missing resource', async () => {
   const world = held(new Set(), ([, verb]) =>
     verb === 'describe' ? failure('PERMISSION_DENIED: no access, or it was not found') : undefined,
   );
   assert.match(await stopOf(runner(world).make([step('a')])), /failed: to look at a[\s\S]*lacks a right/);
   assert.equal(world.changes, []);
 });
-Run('waits for what passes by itself, and not for ever', async () => {
+Run('retries transient errors, but not forever', async () => {
   let tries = 0;
   const make = [{ argv: ['gcloud', 'create', 'a'], retryOn: /does not exist/ }];
   const world = held(new Set(), ([, verb]) =>
@@ -102,7 +102,7 @@ Run('waits for what passes by itself, and not for ever', async () => {
   const never = held(new Set(), ([, verb]) => (verb === 'create' ? failure('account does not exist') : undefined));
   assert.match(await stopOf(runner(never).make([step('a', { make })])), 'failed: a');
 });
-Run('waits as long as an API may take that was just switched on', async () => {
+Run('waits long enough for a newly enabled API', async () => {
   const world = held(new Set(), ([, verb]) =>
     verb === 'create' && world.now() < 4 * 60_000
       ? failure('Secret Manager API has not been used in project 1 before or it is disabled')
@@ -111,7 +111,7 @@ Run('waits as long as an API may take that was just switched on', async () => {
   await runner(world).make([step('a')]);
   assert.equal(world.changes.at(-1), 'gcloud create a');
 });
-Run('gives a secret on stdin, and shows it nowhere when that fails', async () => {
+Run('passes a secret on stdin, and never shows it on failure', async () => {
   const make = [{ argv: ['gcloud', 'create', 'a'], stdin: { secret: 'token', shown: 'openssl rand' } as const }];
   const world = held(new Set(), ([, verb]) => (verb === 'create' ? failure('boom') : undefined));
   const said = await stopOf(runner(world).make([step('a', { make })]));
@@ -119,7 +119,7 @@ Run('gives a secret on stdin, and shows it nowhere when that fails', async () =>
   assert.match(said, 'openssl rand | gcloud create a');
   assert.not.match(said + world.said.join() + world.ran.join(), 's3cret');
 });
-Run('asks the same question once a round', async () => {
+Run('runs an identical lookup only once per round', async () => {
   const look = { argv: ['gcloud', 'describe', 'x'] };
   const world = held(new Set(['x']));
   await runner(world).make([step('a', { look }), step('b', { look }), step('c', { look })]);
@@ -127,9 +127,9 @@ Run('asks the same question once a round', async () => {
 });
 Run.run();
 
-const Words = suite('words of gcloud');
+const Words = suite('gcloud error messages');
 
-Words('of a missing thing are known, in all their forms', () => {
+Words('about a missing resource are recognised in all their forms', () => {
   for (const said of [
     "ERROR: (gcloud.compute.networks.describe) Could not fetch resource:\n - The resource 'projects/p/global/networks/n' was not found",
     'ERROR: (gcloud.secrets.describe) NOT_FOUND: Secret [projects/1/secrets/s] not found.',
@@ -138,7 +138,7 @@ Words('of a missing thing are known, in all their forms', () => {
   for (const said of ['PERMISSION_DENIED: … or it was not found', 'quota exceeded', ''])
     assert.not.ok(isMissing(said), said);
 });
-Words('lead to what can be done', () => {
+Words('map to advice', () => {
   assert.match(adviceFor('code: ZONE_RESOURCE_POOL_EXHAUSTED') ?? '', '--zones');
   assert.match(adviceFor('Billing must be enabled for activation') ?? '', 'billing');
   assert.is(adviceFor('something new'), undefined);
@@ -182,14 +182,14 @@ Commands('does nothing without gcloud, a login, a project, or podman', async () 
     );
   }
 });
-Commands('ends with 2 for options that nobody understands, and runs nothing', async () => {
+Commands('exits with 2 for invalid options, and runs nothing', async () => {
   const world = loggedIn();
   assert.is(await exitOf(world, 'deploy'), 2);
   assert.is(await exitOf(world, 'dploy'), 2);
   assert.match(errors.join(''), 'dploy: unknown; there are deploy, status');
   assert.equal(world.ran, []);
 });
-Commands('prints a whole plan dry, runs nothing, and writes the files that it names', async () => {
+Commands('prints the whole plan in a dry run, runs nothing, and writes the files that it names', async () => {
   const world = new PlayedWorld(() => failure('nothing may run'));
   assert.is(await exitOf(world, 'deploy', '--api-token', '--dry-run'), 0);
   assert.equal(world.ran, []);
@@ -213,7 +213,7 @@ Commands('keeps a cluster where its data is', async () => {
   await exitOf(world, 'deploy', '--open', '--image', digest, '--no-wait');
   assert.ok(world.ran.some((line) => line.includes('instances create log-node-3 --zone=us-west1-c')));
 });
-Commands('asks before it destroys, and takes no silence for a yes', async () => {
+Commands('asks before it destroys, and does not treat silence as yes', async () => {
   const world = loggedIn((line) => (line.includes('networks describe') ? fine({}) : undefined));
   assert.is(await exitOf(world, 'destroy'), 1);
   assert.match(errors.join(''), 'give --yes');
@@ -239,7 +239,7 @@ Commands('deploys by digest, whatever the tag is called', async () => {
     { tag: `${path}/tags/v7`, version: `${path}/versions/${sha}` },
   ];
   const world = loggedIn((line) => {
-    // What gcloud 528 says where a project never had Container Registry.
+    // gcloud 528 gives this error for a project that never used Container Registry.
     if (/ images describe (?:\w+\.)?gcr\.io/.test(line))
       return failure('This command only supports Artifact Registry.');
     return line.includes(`docker tags list us-docker.pkg.dev/${project}/gcr.io/distributed-log `)
@@ -252,7 +252,7 @@ Commands('deploys by digest, whatever the tag is called', async () => {
   assert.is(await exitOf(world, 'deploy', '--open', '--image', 'v8', '--no-wait'), 1);
   assert.match(errors.join(''), `there is no image gcr.io/${project}/distributed-log:v8`);
 });
-Commands('deploys the very image that it has built and pushed', async () => {
+Commands('deploys exactly the image that it built and pushed', async () => {
   const name = `gcr.io/${project}/distributed-log`;
   const world = loggedIn((line) => (/^npm .* push /.test(line) ? fine(`${name}@${sha}\n`) : undefined));
   assert.is(await exitOf(world, 'deploy', '--open', '--no-wait'), 0);
@@ -262,7 +262,7 @@ Commands('deploys the very image that it has built and pushed', async () => {
     'no tag is asked for',
   );
 });
-Commands('has deployed when the address answers, not when Google has heard of it', async () => {
+Commands('finishes a deploy when the address responds, not when Google reports it healthy', async () => {
   const healthStatus = [1, 2, 3].map((i) => ({ instance: `x/log-node-${i}`, healthState: 'HEALTHY' }));
   const world = loggedIn((line) => {
     if (line.includes('get-health')) return fine([{ status: { healthStatus } }]);

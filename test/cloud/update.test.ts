@@ -1,4 +1,4 @@
-/** `npm run cloud -- update`, whole, on nodes and a load balancer that are played. */
+/** `npm run cloud -- update` end to end, with simulated nodes and load balancer. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { digest, errors, exitOf, failure } from './cloudWorld.ts';
@@ -6,13 +6,13 @@ import { PlayedCluster } from './playedCluster.ts';
 
 const update = (cluster: PlayedCluster, ...given: readonly string[]): Promise<number> =>
   exitOf(cluster.world, 'update', '--image', digest, ...given);
-/** Commands of these kinds, by the node that they are about. */
+/** The node that each matching command was about, in order. */
 const about = (cluster: PlayedCluster, kinds: RegExp): readonly string[] =>
   cluster.world.ran.filter((line) => kinds.test(line)).map((line) => /log-node-\d/.exec(line)?.[0] ?? '');
 
 const Update = suite('cloud update');
 
-Update('sets the image of one node, restarts it, waits, and only then goes on', async () => {
+Update("sets one node's image, restarts it and waits before it moves on", async () => {
   const cluster = new PlayedCluster();
   assert.is(await update(cluster), 0);
   assert.equal(about(cluster, /reboot|add-metadata/), [
@@ -20,19 +20,19 @@ Update('sets the image of one node, restarts it, waits, and only then goes on', 
   ]);
   assert.match(cluster.world.said.at(-1) ?? '', 'all 3 nodes run it');
 });
-Update('takes a node away when it gets no requests, and the next when this one gets them again', async () => {
+Update('stops a node only once it is drained, and the next only once this one serves again', async () => {
   const cluster = new PlayedCluster();
   await update(cluster);
   assert.equal(cluster.harm, []);
   for (const { share } of cluster.vms.values()) assert.is(share, 1);
 });
-Update('of a single node asks nothing that Google refuses, and ends when it gets requests again', async () => {
+Update('of a single node sends no request that Google refuses, and ends when the node serves again', async () => {
   const cluster = new PlayedCluster(['us-central1-a']);
   assert.is(await update(cluster), 0);
   assert.not.ok(cluster.world.ran.some((line) => line.includes('capacity-scaler')));
   assert.ok(cluster.world.now() >= 65_000);
 });
-Update('makes a VM anew where there is a newer system, with the settings that it had', async () => {
+Update('recreates a VM if there is a newer OS image, with its previous settings', async () => {
   const cluster = new PlayedCluster();
   for (const name of ['log-node-1', 'log-node-2']) cluster.vms.get(name)!.system = 'cos-129-1';
   assert.is(await update(cluster), 0);
@@ -45,14 +45,14 @@ Update('makes a VM anew where there is a newer system, with the settings that it
   for (const word of ['name=log-node-1-data', 'private-network-ip=10.80.1.10', '--machine-type=e2-micro', digest])
     assert.match(create, word);
 });
-Update('leaves the system where it is told to', async () => {
+Update('keeps the OS image with --keep-system', async () => {
   const cluster = new PlayedCluster();
   for (const vm of cluster.vms.values()) vm.system = 'cos-129-1';
   assert.is(await update(cluster, '--keep-system'), 0);
   assert.equal(about(cluster, /instances (?:create|delete)/), []);
   assert.is(about(cluster, / reboot /).length, 3);
 });
-Update('goes on where it broke off when a zone had no machine', async () => {
+Update('resumes after a zone ran out of capacity', async () => {
   let hasRoom = false;
   const cluster = new PlayedCluster(undefined, (line) =>
     !hasRoom && line.includes('instances create') ? failure('ZONE_RESOURCE_POOL_EXHAUSTED') : undefined,
@@ -70,7 +70,7 @@ Update('goes on where it broke off when a zone had no machine', async () => {
   for (const { system, isMade, share } of cluster.vms.values())
     assert.equal([system, isMade, share], [cluster.newest, true, 1]);
 });
-Update('takes nobody away when another node has died meanwhile', async () => {
+Update('stops no node if another has died in the meantime', async () => {
   const cluster = new PlayedCluster(undefined, (line) => {
     if (line.includes('--capacity-scaler=0')) cluster.vms.get('log-node-3')!.upAt = Infinity;
     return undefined;
@@ -81,7 +81,7 @@ Update('takes nobody away when another node has died meanwhile', async () => {
   assert.equal(about(cluster, / reboot /), []);
   assert.is(cluster.vms.get('log-node-2')?.share, 1, 'and it gets requests as before');
 });
-Update('names the next step of the log, once all nodes know a newer format', async () => {
+Update('suggests upgrading the log once all nodes support a newer format', async () => {
   const cluster = new PlayedCluster();
   cluster.format = 2;
   assert.is(await update(cluster), 0);
@@ -90,7 +90,7 @@ Update('names the next step of the log, once all nodes know a newer format', asy
     /all 3 nodes run it\.\n.*distributed-log upgrade\n.*cloud -- tunnel --ssh/,
   );
 });
-Update('makes a lost disk anew, and goes on once its node may vote again', async () => {
+Update('recreates a lost disk, and continues once its node is a voter again', async () => {
   const cluster = new PlayedCluster();
   const lost = cluster.vms.get('log-node-3')!;
   Object.assign(lost, { isMade: false, isMember: false, hasDisk: false });
