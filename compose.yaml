@@ -2,41 +2,41 @@
 #
 #   echo "CLUSTER_SECRET=$(openssl rand -hex 32)" > .env    once
 #   podman-compose up --detach
-#   podman-compose down --timeout 30                              older ones kill after a second without it
+#   podman-compose down --timeout 30                              without it, older versions kill after one second
 #
-# What is not said here is in the image (Containerfile). The logs of the node are on stdout and, rotated, in /logs.
+# All other settings come from the image (Containerfile). A node logs to stdout and to rotated files in /logs.
 name: distributed-log
 
 x-environment: &environment
   PEERS: 8001@node1:9000,8002@node2:9000,8003@node3:9000
   CLUSTER_SECRET: ${CLUSTER_SECRET:?make one first, as compose.yaml says at its beginning}
   PEER_TLS: ${PEER_TLS:-preferred}
-  # Where it is set, every write needs it. A blank is none: older podman-composes know no empty default.
+  # If set, every write needs this token. A space means unset: older podman-compose versions do not support an empty default.
   API_TOKEN: '${API_TOKEN:- }'
-  # writes, or all calls but health, as it is by default with TOKENS_FILE.
+  # Which calls need a token: `writes`, or `all` except health checks, which is the default with TOKENS_FILE.
   API_TOKEN_FOR: '${API_TOKEN_FOR:- }'
-  # HTTPS and tokens with rights (docs/security.md): files in the folder that KEYS names, such as TLS_CERT=/keys/node.crt.
+  # HTTPS and scoped tokens (docs/security.md). KEYS names the folder with their files, as in TLS_CERT=/keys/node.crt.
   TLS_CERT: '${TLS_CERT:- }'
   TLS_KEY: '${TLS_KEY:- }'
   TOKENS_FILE: '${TOKENS_FILE:- }'
 
 x-node: &node
-  # node1 builds it: three builds of one image at once are refused by docker. No registry has it.
+  # Only node1 builds the image, because docker refuses three concurrent builds of one image. It is in no registry.
   image: distributed-log
   pull_policy: never
   read_only: true
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
-  # The image has it too; but an image that podman-compose has built lacks it.
+  # The Containerfile defines this too, but an image built by podman-compose loses it.
   healthcheck:
     test: [CMD, node, dist/scripts/health.js]
     interval: 10s
     timeout: 5s
     start_period: 30s
     retries: 3
-  # podman starts no others after a reboot (docs/operations.md).
+  # After a reboot, podman restarts only containers with this policy (docs/operations.md).
   restart: always
-  # Handing over and finishing take at most ten seconds.
+  # Leadership transfer and draining take at most ten seconds.
   stop_grace_period: 30s
 
 services:

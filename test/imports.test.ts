@@ -34,12 +34,12 @@ interface Rule {
 }
 
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
-/** Node modules whose types the dashboard may import. None of their code may reach the browser. */
+/** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
   ...['actors/status.ts', 'actors/observation.ts', 'actors/protocol/'],
   ...['http/live/protocol.ts', 'http/incidents/view.ts'],
 ];
-/** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no node code. */
+/** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
 const atBothEnds = [
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['http/figures/clusterSteps.ts', 'http/figures/clusterView.ts'],

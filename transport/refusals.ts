@@ -2,7 +2,7 @@
  * Refusals: tracks failed handshakes, for the listener's log and for /health.
  *
  * - Reports are rate-limited, so unauthenticated callers cannot flood the log. Within `againMs`, each pair of address and
- *   claimed id is reported once, and there are at most `mostTold` reports in total.
+ *   claimed id is reported once, and the total number of reports is capped.
  * - A report contains only ids, addresses and our own text, never received bytes, so no proof ends up in a log.
  * - The caller is not authenticated: its claimed id is only a hint for operators.
  */

@@ -1,6 +1,6 @@
 /**
- * A base image out of this machine's own node, npm and a handful of commands with the libraries that they need: no
- * registry of images is asked.
+ * Builds a base image from this machine's own node, npm and a few commands with their libraries, so that no image registry
+ * is needed.
  */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ const commands = ['sh', 'env', 'cp', 'rm', 'mkdir', 'touch', 'find'];
 const found = (command: string): string =>
   realpathSync(execFileSync('sh', ['-c', `command -v ${command}`], { encoding: 'utf8' }).trim());
 
-/** Writes root and build file into `folder`; returns the arguments of a build. */
+/** Writes the root file system and a Containerfile into `folder`, and returns the build arguments. */
 export function writeBaseImage(folder: string): readonly string[] {
   const root = join(folder, 'root');
   for (const path of ['usr/bin', 'usr/lib/node_modules', 'usr/lib64', 'etc', 'root', 'tmp']) {
@@ -36,7 +36,7 @@ export function writeBaseImage(folder: string): readonly string[] {
   symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', join(root, 'usr/bin/npm'));
 
   const settings = ['PATH=/usr/bin'];
-  // A network that looks into TLS is known by a certificate.
+  // A network that inspects TLS requires its CA certificate.
   const certificates = process.env.NODE_EXTRA_CA_CERTS;
   if (certificates !== undefined && existsSync(certificates)) {
     put(certificates, '/etc/certificates.pem');

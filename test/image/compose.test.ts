@@ -11,14 +11,14 @@ interface Service {
   readonly pull_policy: string;
   readonly restart: string;
 }
-/** Its types leave the options out. */
+/** The package's types omit the options parameter. */
 const parse = YAML.parse as (text: string, options: { merge: boolean }) => { services: Record<string, Service> };
 const text = readFileSync(fileURLToPath(new URL('../../../compose.yaml', import.meta.url)), 'utf8');
 const services = Object.values(parse(text, { merge: true }).services);
 
 const Compose = suite('compose.yaml');
 
-Compose('builds the one image of its three nodes once, and looks for it nowhere else', () => {
+Compose('builds one image for all three nodes, and never pulls it', () => {
   assert.equal(
     services.map(({ image, pull_policy }) => [image, pull_policy]),
     Array.from({ length: 3 }, () => ['distributed-log', 'never']),

@@ -1,4 +1,4 @@
-/** Where docker puts the log-in of a push: the real one, with a keychain that is played, at a registry on loopback. */
+/** Where docker stores the login for a push. Uses the real docker, a fake keychain and a registry on loopback. */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,16 +11,16 @@ import { pathOf, script } from '../../scripts/image/step.ts';
 import { allowed } from '../support/needs.ts';
 import { LoopbackRegistry } from './loopbackRegistry.ts';
 
-const Login = suite('log-in of a push');
+const Login = suite('the login for a push');
 const reason = pathOf('docker') === undefined ? 'docker is not on this machine' : undefined;
 
-(allowed(reason) ? Login : Login.skip)('leaves those of the user alone', async () => {
+(allowed(reason) ? Login : Login.skip)("does not touch the user's own logins", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-login-'));
   const calls = join(folder, 'calls');
   const registry = await LoopbackRegistry.open();
   try {
     mkdirSync(join(folder, 'bin'));
-    // What docker looks for on Linux; on a Mac and on Windows it is there always.
+    // The credential helpers that docker looks for on Linux. macOS and Windows always have one.
     for (const name of ['pass', 'secretservice'])
       writeFileSync(join(folder, 'bin', `docker-credential-${name}`), `#!/bin/sh\necho "$1" >> ${calls}\n`, {
         mode: 0o755,

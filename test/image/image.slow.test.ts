@@ -1,6 +1,6 @@
 /**
- * The image is really built, on a base image made here, and really run: alone, and as the three nodes of compose.yaml.
- * What cannot be seen here: the base image of the Containerfile itself (no registry is asked), and docker.
+ * Builds the image on a locally made base image and runs it, both alone and as the three nodes of compose.yaml.
+ * Not covered: the Containerfile's own base image (no registry is contacted), and docker.
  */
 import { createHash } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ import { OwnPodman, reasonAgainstContainers } from './ownPodman.ts';
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const imageScript = fileURLToPath(new URL('../../scripts/image/main.js', import.meta.url));
 const image = 'distributed-log:latest';
-/** In the .npmrc that the build gets, and never in the image. */
+/** A marker in the build's .npmrc, which must never appear in the image. */
 const npmrcMark = 'only-for-the-build';
 
 const Image = suite('the image');
@@ -76,7 +76,7 @@ const write = async (own: OwnPodman, port: number, message: string): Promise<voi
   const { status, text } = await own.call(port, '/', '--data-urlencode', `message=${message}`);
   assert.is(status, 200, text);
 };
-/** While nobody leads, a read is refused, and may be repeated. */
+/** Reads the log. Retries, because a read is refused while there is no leader. */
 const messages = async (own: OwnPodman, port: number): Promise<readonly string[]> => {
   const read = async (): Promise<string | undefined> => {
     const { status, text } = await own.call(port, '/messages?consistency=linearizable');
@@ -85,7 +85,7 @@ const messages = async (own: OwnPodman, port: number): Promise<readonly string[]
   const text = await until(`a read at ${port}`, read, 60_000, 200);
   return (JSON.parse(text) as { content: string }[]).map(({ content }) => content);
 };
-/** A check that takes longer than its limit fails: that is the machine's fault, once. */
+/** Waits for a passing health check. Retries, because a check can time out on a busy machine. */
 const healthy = (own: OwnPodman, name: string): Promise<true> =>
   until(
     `${name} to be healthy`,
@@ -103,7 +103,7 @@ const logged = async (own: OwnPodman, name: string): Promise<readonly Line[]> =>
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line) as Line);
 
-/** podman's own service stops them, and starts again what it finds (`systemctl enable podman-restart`). */
+/** Simulates a reboot: stops all containers, then runs the command of podman's own `podman-restart` service. */
 async function reboot(own: OwnPodman): Promise<void> {
   await own.podman('stop', '--all', '--time=30');
   const unit = readFileSync('/usr/lib/systemd/system/podman-restart.service', 'utf8');
@@ -113,7 +113,7 @@ async function reboot(own: OwnPodman): Promise<void> {
 
 // --------------------------------------------------------------------------------------------------------- content
 
-run('runs node itself, as nobody of importance, with a health check and two volumes', async () => {
+run('runs node directly as an unprivileged user, with a health check and two volumes', async () => {
   const own = await podmanWithImage();
   const [inspected] = JSON.parse(await own.podman('image', 'inspect', image)) as [Inspected];
   const { User, Env, Entrypoint, Volumes, ExposedPorts } = inspected.Config;
@@ -158,13 +158,13 @@ run('holds what a node needs in production, and nothing else', async () => {
     const paths = stdout.split('\n').filter((path) => path !== '');
     return paths.map((path) => path.slice(mounted.length)).sort();
   };
-  // Built on one processor for another: nothing may be native.
+  // The image may be built on one architecture for another, so it must contain no native code.
   assert.equal(await find('-path', '*/app/*', '-name', '*.node'), []);
   assert.equal(await find('-path', '*/app/dist/*', '-name', '*.ts'), []);
   assert.equal(await find('-path', '*/app/*', '-name', '.npmrc'), []);
   const secret = await own.outside(['grep', '--recursive', '--files-with-matches', npmrcMark, mounted]);
   assert.equal([secret.code, secret.stdout, secret.stderr], [1, '', ''], 'no match, and no trouble');
-  // All that the node may write to are the two volumes.
+  // The node can write only to the two volumes.
   assert.equal(await find('-user', '1000', '-o', '-type', 'f', '-perm', '/o+w'), ['/data', '/logs']);
   const app = await own.outside(['du', '--summarize', '--bytes', join(mounted, 'app')]);
   tell(`on top of its base the image has ${(Number.parseInt(app.stdout, 10) / 1e6).toFixed(1)} MB`);
@@ -188,7 +188,7 @@ const node = (name: string, ...more: readonly string[]): readonly string[] => [
   image,
 ];
 
-run('serves from a read-only root, ends well on SIGTERM, and keeps its messages', async () => {
+run('serves from a read-only root, stops cleanly on SIGTERM, and keeps its messages', async () => {
   const own = await podmanWithImage();
   await own.podman(...node('alone', '--volume=alone:/data'));
   await live(own, 8080);
@@ -219,7 +219,7 @@ run('serves from a read-only root, ends well on SIGTERM, and keeps its messages'
   await live(own, 8080);
   await write(own, 8080, 'after');
   assert.equal(await messages(own, 8080), ['before', 'after']);
-  // A health check that always passes would be none.
+  // Make sure that the health check can fail.
   const elsewhere = await own.inside(['podman', 'exec', '--env=PORT=8099', 'again', 'node', 'dist/scripts/health.js']);
   assert.is(elsewhere.code, 1);
   assert.match(elsewhere.stderr, /127\.0\.0\.1:8099.*ECONNREFUSED/);
@@ -244,7 +244,7 @@ run('does not start on a bare folder where the data disk should be', async () =>
   await own.podman('rm', '--force', '--time=30', 'mounted');
 });
 
-run('runs on a machine of its own as docs/operations.md says, also after a reboot', async () => {
+run('runs on a dedicated machine as docs/operations.md describes, and survives a reboot', async () => {
   const own = await podmanWithImage();
   const page = readFileSync(join(root, 'docs/operations.md'), 'utf8');
   const [, block = ''] = /```sh\n(podman secret create [^`]+)```/.exec(page) ?? [];
@@ -264,7 +264,7 @@ run('runs on a machine of its own as docs/operations.md says, also after a reboo
 
 // --------------------------------------------------------------------------------------------------------- compose
 
-/** Without the .env that a person may have beside compose.yaml. */
+/** Copies compose.yaml to a new folder, away from any .env that the user keeps next to it. */
 function composeFolder({ folder }: OwnPodman): string {
   const own = join(folder, 'three');
   mkdirSync(own, { recursive: true });
@@ -272,7 +272,7 @@ function composeFolder({ folder }: OwnPodman): string {
   return own;
 }
 
-run('makes a cluster of three by compose.yaml, which hands over, and keeps all through down and up', async () => {
+run('forms a three-node cluster with compose.yaml, transfers leadership, and keeps its data across down and up', async () => {
   const own = await podmanWithImage();
   const folder = composeFolder(own);
   const compose = async (...args: readonly string[]): Promise<void> => {
@@ -301,13 +301,13 @@ run('makes a cluster of three by compose.yaml, which hands over, and keeps all t
   await led(8003);
   await own.podman('stop', '--time=30', 'three_node3_1');
   assert.is(await own.podman('inspect', '--format={{.State.ExitCode}}', 'three_node3_1'), '0');
-  // That it goes well is shown elsewhere: three nodes that share a busy disk cannot promise how soon one of them has written.
+  // Other tests check that the transfer succeeds. Three nodes on one busy disk cannot guarantee its timing.
   const told = await logged(own, 'three_node3_1');
   const reign = told.slice(told.findLastIndex(({ event, leader }) => event === 'leader_elected' && leader === 8003));
   const events = reign.map(({ event }) => event);
   const stopping = events.indexOf('node_stopping');
   assert.ok(stopping > 0, events.join());
-  // One that a standing disk had cost the lead just before has none to give.
+  // A node that has just stepped down because of a disk stall has no leadership to transfer.
   if (!events.slice(0, stopping).includes('leader_stepped_down'))
     assert.ok(events.indexOf('handover_started') > stopping, events.join());
   assert.is(events.at(-1), 'node_stopped');
@@ -325,7 +325,7 @@ run('makes a cluster of three by compose.yaml, which hands over, and keeps all t
   await compose('down', '--timeout', '30');
 });
 
-run('is not started by compose.yaml without a secret, and how to make one is said', async () => {
+run('is not started by compose.yaml without a secret, which says how to create one', async () => {
   const own = await podmanWithImage();
   const command = ['env', '--unset=CLUSTER_SECRET', 'podman-compose', '--dry-run', 'up', '--no-build'];
   const { code, stdout, stderr } = await own.inside(command, composeFolder(own));
@@ -335,7 +335,7 @@ run('is not started by compose.yaml without a secret, and how to make one is sai
 
 // ------------------------------------------------------------------------------------------------------------ push
 
-run('is pushed to a registry, and named by the digest that it has there', async () => {
+run('is pushed to a registry, and identified by its digest there', async () => {
   const own = await podmanWithImage();
   const registry = await LoopbackRegistry.open();
   try {

@@ -1,4 +1,4 @@
-/** As much of a registry of images as a push needs (OCI distribution): blobs and manifests, in memory. */
+/** A minimal image registry that supports pushes (OCI distribution). It keeps blobs and manifests in memory. */
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';

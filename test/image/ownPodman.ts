@@ -1,13 +1,12 @@
 /**
- * podman with a storage, networks and a piece of machine of its own, so that nothing of this machine's podman is seen or
- * changed.
+ * An isolated podman with its own storage, networks and namespaces. It neither sees nor changes this machine's podman.
  *
- *   images      built in a folder of the test, with this machine's network
- *   containers  run in a network of their own: ports 8001 to 8003 are free there
- *   both        in mounts and processes of their own
+ *   images      are built in a test folder, using this machine's network
+ *   containers  run in their own network namespace, where ports 8001 to 8003 are free
+ *   both        have their own mount and PID namespaces
  *
- * A1. Nothing outlives `end`, nor this process: the namespaces go with the process that holds them, which ends when its
- *     standard input is closed, and with it every process inside.
+ * Nothing outlives `end` or this process. One process holds the namespaces and exits when its standard input closes, which
+ * removes the namespaces and kills every process inside them.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -23,11 +22,11 @@ export interface Ended {
   readonly stderr: string;
 }
 
-/** Commands of netavark, which is on no PATH. */
+/** podman's network helpers, which are not on the PATH. */
 const network = ['netavark', 'aardvark-dns'];
 const networkFolder = '/usr/lib/podman';
 
-/** Why containers cannot be had here. */
+/** The reason why containers cannot run here, if there is one. */
 export function reasonAgainstContainers(): string | undefined {
   for (const command of ['podman', 'runc', 'podman-compose', 'iptables', 'curl'] as const) {
     const reason = lacking(command);
@@ -49,7 +48,7 @@ function execute(command: readonly string[], env: NodeJS.ProcessEnv): Promise<En
   });
 }
 
-/** A tmpfs hides what the machine's own podman has in /run; there may be the names of the network too. `sh` stays, for orphans. */
+/** A tmpfs hides the host podman's files in /run, so resolv.conf may need restoring. `sh` stays alive to reap orphans. */
 const holderLine = `
 names=$(cat /etc/resolv.conf)
 mount --make-rprivate /
@@ -61,7 +60,7 @@ echo here
 cat
 :`;
 
-/** With overlay each layer and container is what it adds; with vfs, which works everywhere, a copy of all. */
+/** Prefers overlay, where a layer stores only its changes. vfs works everywhere, but copies everything for each layer. */
 function driverIn(folder: string): 'overlay' | 'vfs' {
   const of = (name: string): string => join(folder, 'try', name);
   const line = `mkdir -p ${['a', 'b', 'c', 'd'].map(of).join(' ')}; mount -t overlay overlay -o lowerdir=${of('a')},upperdir=${of('b')},workdir=${of('c')} ${of('d')}`;
@@ -90,7 +89,7 @@ export class OwnPodman {
         'events_logger = "file"',
         `tmp_dir = "${path('engine')}"`,
         '[containers]',
-        // Not every machine lets root raise them.
+        // Not every machine lets root raise these limits.
         'default_ulimits = ["nofile=1024:1024", "nproc=4096:4096"]',
         '[network]',
         'network_backend = "netavark"',
@@ -102,9 +101,9 @@ export class OwnPodman {
       ...process.env,
       CONTAINERS_STORAGE_CONF: path('storage.conf'),
       CONTAINERS_CONF: path('containers.conf'),
-      // No containers inside a build: chroot needs the least of a machine.
+      // Build without containers: chroot needs the least support from the machine.
       BUILDAH_ISOLATION: 'chroot',
-      // One layer a stage.
+      // One layer per stage.
       BUILDAH_LAYERS: 'false',
       CLUSTER_SECRET: 'a-secret-of-this-test-run',
     };
@@ -126,7 +125,7 @@ export class OwnPodman {
     return made;
   }
 
-  /** With this machine's network. */
+  /** Runs a command with this machine's network. */
   outside(command: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Ended> {
     return execute(['nsenter', `--target=${this.#inner}`, '--mount', '--pid', '--', ...command], {
       ...this.env,
@@ -134,25 +133,25 @@ export class OwnPodman {
     });
   }
 
-  /** Where the containers are. */
+  /** Runs a command in the containers' network namespace. */
   inside(command: readonly string[], cwd = '/'): Promise<Ended> {
     const enter = ['nsenter', `--target=${this.#inner}`, '--net', '--mount', '--pid', `--wd=${cwd}`, '--'];
     return execute([...enter, ...command], this.env);
   }
 
-  /** A path of theirs, as one of ours: an image is mounted for them alone. */
+  /** Translates a path in the mount namespace to one that we can read. Images are mounted only inside it. */
   path(theirs: string): string {
     return `/proc/${this.#inner}/root${theirs}`;
   }
 
-  /** What podman says inside; rejects when it fails. */
+  /** Runs podman inside and returns its output. Rejects if it fails. */
   async podman(...args: readonly string[]): Promise<string> {
     const { code, stdout, stderr } = await this.inside(['podman', ...args]);
     if (code !== 0) throw new Error(`podman ${args.join(' ')}: ${stderr.trim() || stdout.trim()}`);
     return stdout.trim();
   }
 
-  /** A call of a port inside; status 0 when nobody answers. */
+  /** Sends an HTTP request to a port inside. The status is 0 if there is no response. */
   async call(port: number, path: string, ...curl: readonly string[]): Promise<{ status: number; text: string }> {
     const url = `http://127.0.0.1:${port}${path}`;
     const format = ['--silent', '--max-time', '60', '--write-out', '\n%{http_code}'];

@@ -1,4 +1,4 @@
-/** `distributed-log` as people type it, of this checkout; installed.slow.test.ts installs it. */
+/** The `distributed-log` command as users run it, from this checkout. installed.slow.test.ts tests a real installation. */
 import { spawn } from 'node:child_process';
 import {
   cpSync,
@@ -20,7 +20,7 @@ import { freePort, heard, run } from '../support/clusterScript.ts';
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const command = join(root, 'scripts', 'command.mjs');
 
-/** A folder where it is installed, as far as npx can see. */
+/** A folder in which npx finds the command as if it were installed. */
 function aFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'command-'));
   mkdirSync(join(folder, 'node_modules', '.bin'), { recursive: true });
@@ -30,11 +30,11 @@ function aFolder(): string {
 
 const Command = suite('distributed-log');
 
-Command('starts a cluster in a folder of its own, and leaves no node behind when npx is ended', async () => {
+Command('starts a cluster in its own folder, and leaves no node running when npx is stopped', async () => {
   const folder = aFolder();
   const port = await freePort();
   const words = ['distributed-log', '--json', '--port', `${port}`];
-  const env = { ...process.env, npm_config_update_notifier: 'false' }; // It would ask the registry.
+  const env = { ...process.env, npm_config_update_notifier: 'false' }; // The update check would contact the registry.
   const told = heard(spawn('npx', words, { cwd: folder, env, stdio: 'pipe' }));
   try {
     await told.says(/"event":"ready"/);
@@ -49,7 +49,7 @@ Command('starts a cluster in a folder of its own, and leaves no node behind when
     assert.match(second.text(), `or take other ports: npx distributed-log start --port ${port + 100}\n`);
   } finally {
     told.child.kill('SIGTERM');
-    await told.ends(); // When the last process that holds its output has ended.
+    await told.ends(); // Resolves when the last process that holds its output has exited.
   }
   const events = told
     .text()
@@ -68,7 +68,7 @@ Command('starts a cluster in a folder of its own, and leaves no node behind when
   for (const { pid = 0 } of started) assert.throws(() => process.kill(pid, 0), /ESRCH/);
 });
 
-Command('is one node, configured by the environment', async () => {
+Command('runs a single node, configured by the environment', async () => {
   const node = run(command, ['node'], { NODE_ID: 'first', PEERS: '' });
   assert.is(await node.ends(), 2);
   assert.match(node.text(), 'NODE_ID: first; accepted: integer 1..65535');
@@ -77,19 +77,19 @@ Command('is one node, configured by the environment', async () => {
   assert.match(argued.text(), '8001: not taken');
 });
 
-Command('ends with 2 and the list of commands when it does not know a word', async () => {
+Command('exits with 2 and lists the commands when given an unknown one', async () => {
   const told = run(command, ['strat'], {});
   assert.is(await told.ends(), 2);
   assert.match(told.text(), /^strat: there is no such command\n[\s\S]*\n {2}start {2,}three nodes/);
 });
 
-Command('tells all options of start when it does not know one', async () => {
+Command('lists all options of start when given an unknown one', async () => {
   const told = run(command, ['start', '--jsn'], {});
   assert.is(await told.ends(), 2);
   assert.match(told.text(), '--jsn: unknown; there are --json, --nodes N,');
 });
 
-Command('says what is missing before it reads anything else', async () => {
+Command('reports a missing build or an old Node.js before it loads anything else', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'command-'));
   for (const name of ['package.json', 'scripts/command.mjs', 'scripts/nodeVersion.mjs']) {
     cpSync(join(root, name), join(folder, name));

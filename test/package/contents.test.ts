@@ -1,4 +1,4 @@
-/** What the package holds, and what its entries give; installed.slow.test.ts installs it. */
+/** The package's contents and exports. installed.slow.test.ts installs it. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -18,7 +18,7 @@ function packed(): ReadonlySet<string> {
   return new Set(files.map(({ path }) => path));
 }
 
-/** What is begun by name: the entries, what a cluster starts, and what units and images name. */
+/** Files that are started by path: the entry points, the cluster's child processes, and those used by units and images. */
 const begun = ['command/main', 'node/main', 'node/serve', 'serve', 'health'].map((name) => `dist/scripts/${name}.js`);
 
 async function reachedByCode(): Promise<{ readonly code: readonly string[]; readonly packages: readonly string[] }> {
@@ -53,7 +53,7 @@ function reachedByTypes(): readonly string[] {
 
 const Package = suite('package');
 
-Package('holds all that its entries reach, and no other code', async () => {
+Package('contains all code that its entry points reach, and no other', async () => {
   const files = packed();
   const { code, packages } = await reachedByCode();
   const types = reachedByTypes();
@@ -64,7 +64,7 @@ Package('holds all that its entries reach, and no other code', async () => {
     'package.json does not name them in `files`',
   );
   const isOfPage = (path: string): boolean => path.startsWith('dist/ui/');
-  const isEmpty = (path: string): boolean => /^(?:\/\*[\s\S]*?\*\/\s*)?export \{\};/.test(textOf(path)); // Types alone.
+  const isEmpty = (path: string): boolean => /^(?:\/\*[\s\S]*?\*\/\s*)?export \{\};/.test(textOf(path)); // Only types.
   assert.equal(
     [...files].filter((path) => /\.m?js$/.test(path) && !code.includes(path) && !isOfPage(path) && !isEmpty(path)),
     [],
@@ -80,7 +80,7 @@ Package('holds all that its entries reach, and no other code', async () => {
     assert.ok(files.has(path), path);
 });
 
-Package('gives the same by import and by require', async () => {
+Package('exports the same through import and require', async () => {
   const require = createRequire(import.meta.url);
   const [node, client] = [await import('distributed-log'), await import('distributed-log/client')];
   assert.equal(Object.keys(node).sort(), ['StartFault', 'readConfig', 'serve']);
@@ -91,7 +91,7 @@ Package('gives the same by import and by require', async () => {
   assert.match(version, /^\d+\.\d+\.\d+$/);
 });
 
-Package('brings pages a client of its own code alone, at most 10 KB of it', async () => {
+Package('gives browsers a client without dependencies, of at most 10 KB', async () => {
   const { metafile, outputFiles } = await build({
     stdin: { contents: "export * from 'distributed-log/client';", resolveDir: root },
     bundle: true,
@@ -111,7 +111,7 @@ Package('brings pages a client of its own code alone, at most 10 KB of it', asyn
   assert.ok(gzipSync(contents).length <= 10_240, `${gzipSync(contents).length} bytes gzipped`);
 });
 
-Package('names only files that there are', () => {
+Package('references only files that exist', () => {
   const { exports, bin } = JSON.parse(textOf('package.json')) as {
     readonly exports: Readonly<Record<string, string | Readonly<Record<string, string>>>>;
     readonly bin: Readonly<Record<string, string>>;

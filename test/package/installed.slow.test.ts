@@ -1,4 +1,4 @@
-/** The package as its users have it: installed from its file in an empty folder, by npm and its registry. */
+/** The package as users get it: npm installs its tarball in an empty folder, with dependencies from the registry. */
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -12,7 +12,7 @@ import { freePort, heard } from '../support/clusterScript.ts';
 import { call } from '../support/httpCall.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
-/** As a user has it: npm hands what this project's .npmrc says to what it runs, this test too. */
+/** Restores a user's defaults. npm passes this project's .npmrc settings to everything it runs, including this test. */
 const env = {
   ...process.env,
   npm_config_ignore_scripts: 'false',
@@ -20,7 +20,7 @@ const env = {
   npm_config_audit: 'false',
 };
 
-/** What it says; fails when it does not end with 0. */
+/** Runs a command and returns its stdout. Fails unless it exits with 0. */
 function said(cwd: string, command: string, ...args: readonly string[]): string {
   const { status, stdout, stderr } = spawnSync(command, args, { cwd, env, encoding: 'utf8' });
   assert.is(status, 0, `${command} ${args.join(' ')}\n${stdout}${stderr}`);
@@ -28,7 +28,7 @@ function said(cwd: string, command: string, ...args: readonly string[]): string 
 }
 
 const emptyFolder = (): string => mkdtempSync(join(tmpdir(), 'package-'));
-/** No optional ones: of what the logger names there, nothing is needed, and one would be compiled. */
+/** Omits the logger's optional dependencies. None is needed, and one would have to be compiled. */
 const install = (folder: string, ...packages: readonly string[]): string =>
   said(folder, 'npm', 'install', '--omit=optional', ...packages);
 
@@ -36,7 +36,7 @@ const Installed = suite('installed package');
 
 const folder = emptyFolder();
 
-Installed('comes from the file that npm run package makes, as it says', () => {
+Installed('installs from the tarball that npm run package builds, as instructed', () => {
   const told = said(root, 'npm', 'run', 'package', '--', folder);
   const [, file = ''] = /^ {2}npm install (\S+\.tgz)$/m.exec(told) ?? [];
   assert.ok(existsSync(file), told);
@@ -63,20 +63,20 @@ Installed('starts three nodes, appends at one, reads at another, and stops them'
   assert.match(told.text(), /stopped in/);
 });
 
-Installed('lets a command finish after Ctrl-C, with npx and its shell between', async () => {
+Installed('lets a command finish after Ctrl-C, even through npx and its shell', async () => {
   let asked = (): void => {};
   const isAsked = new Promise<void>((resolve) => {
     asked = resolve;
   });
   const silent = createServer((request, response) => {
     if (request.method === 'POST')
-      asked(); // And never answers.
+      asked(); // Never respond.
     else response.setHeader('Lamport-Time', 1).end(); // An empty log.
   });
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const url = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;
   const words = ['distributed-log', 'append', `--urls=${url}`, 'lines.txt'];
-  // A terminal gives its signal to a whole group of processes.
+  // A terminal sends its signal to the whole process group.
   const told = heard(spawn('npx', words, { cwd: folder, env, stdio: 'pipe', detached: true }));
   await isAsked;
   process.kill(-(told.child.pid ?? Number.NaN), 'SIGINT');
@@ -86,7 +86,7 @@ Installed('lets a command finish after Ctrl-C, with npx and its shell between', 
   assert.match(told.text(), /npx distributed-log append --urls \S+ --from 1 lines\.txt/);
 });
 
-Installed('gives both entries to import and to require', () => {
+Installed('provides both entry points through import and require', () => {
   const names = "Object.keys(node).includes('serve') && Object.keys(client).includes('connect')";
   writeFileSync(
     join(folder, 'imports.mjs'),
@@ -119,7 +119,7 @@ export async function order(item: string, signal: AbortSignal): Promise<number |
   }
 }`;
 
-/** What the compiler finds wrong, with the types of the package looked at, too. */
+/** The compiler's errors for a program, with the package's own types checked too. */
 function faultsIn(program: string, lib: readonly string[], types: readonly string[]): string {
   const compilerOptions = { strict: true, noEmit: true, skipLibCheck: false, target: 'es2023', module: 'nodenext' };
   writeFileSync(join(folder, 'program.mts'), program);
@@ -131,7 +131,7 @@ function faultsIn(program: string, lib: readonly string[], types: readonly strin
   return spawnSync(process.execPath, [compiler, '--project', folder], { encoding: 'utf8' }).stdout;
 }
 
-Installed('has types that need those of Node alone, and those of the client either these or those of browsers', () => {
+Installed("has types that need only Node's, and client types that work with either Node's or the DOM's", () => {
   assert.is(faultsIn(nodeProgram, [], ['node']), '');
   assert.is(faultsIn(clientProgram, [], ['node']), '');
   assert.is(faultsIn(clientProgram, ['dom'], []), '');
@@ -141,8 +141,8 @@ Installed('has types that need those of Node alone, and those of the client eith
   );
 });
 
-Installed('comes from git, too: npm builds it there', () => {
-  // What this checkout holds now, committed or not.
+Installed('also installs from git, where npm builds it', () => {
+  // Use the current contents of this checkout, committed or not.
   const repository = join(emptyFolder(), 'distributed-log');
   const git = (...args: readonly string[]): string =>
     said(root, 'git', `--git-dir=${repository}`, `--work-tree=${root}`, ...args);
@@ -150,7 +150,7 @@ Installed('comes from git, too: npm builds it there', () => {
   git('add', '--all');
   git('-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '--quiet', '--message=all');
   const there = emptyFolder();
-  install(there, '--allow-git=all', `git+file://${repository}`); // npm 12 asks for this word.
+  install(there, '--allow-git=all', `git+file://${repository}`); // npm 12 requires --allow-git.
   assert.match(said(there, 'npx', 'distributed-log', '--version'), /^\d+\.\d+\.\d+\n$/);
   assert.match(said(there, 'npx', 'distributed-log', '--help'), /^ {2}start /m);
 });

@@ -1,4 +1,4 @@
-/** `npm run keep` will be able to keep this release, too. */
+/** Checks that `npm run keep` will be able to bundle this release too. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,9 +10,9 @@ import { bundleNode } from './bundle.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
-const Bundle = suite('a node in one file');
+const Bundle = suite('a bundled node');
 
-Bundle('runs where nothing else is', async () => {
+Bundle('runs without any other files', async () => {
   const file = await bundleNode(root, mkdtempSync(join(tmpdir(), 'kept-')));
   assert.match(basename(file), /^\d+\.\d+\.\d+\.mjs$/);
   const { status, stderr } = spawnSync(process.execPath, [file], { env: { PORT: 'none' }, encoding: 'utf8' });

@@ -1,4 +1,4 @@
-/** The node of a built checkout as one file that plain Node runs, with the licences of what it holds. */
+/** Bundles the node of a built checkout into one file that plain Node runs, including the licences of its dependencies. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
@@ -11,7 +11,7 @@ interface Manifest {
 const manifestOf = (folder: string): Manifest =>
   JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
 
-/** A node reads its version from the package that it stands in; a kept one stands in that of a later release. */
+/** Inlines the version. A node reads it from the enclosing package.json, which for a kept bundle belongs to a later release. */
 const saysVersion = (version: string): Plugin => ({
   name: 'version',
   setup: ({ onLoad }) => {
@@ -22,7 +22,7 @@ const saysVersion = (version: string): Plugin => ({
   },
 });
 
-/** What the owners of these packages want to stand beside their code; a text that several have stands there once. */
+/** The licence notices of these packages. A text that several share appears only once. */
 function licences(folders: readonly string[]): string {
   const owners = new Map<string, Set<string>>();
   for (const folder of folders) {
@@ -42,7 +42,7 @@ function licences(folders: readonly string[]): string {
   return [...owners].map(([text, names]) => `${[...names].join('\n')}\n\n${text}\n`).join('\n');
 }
 
-/** Writes VERSION.mjs into this folder; returns the file. */
+/** Writes VERSION.mjs into this folder and returns its path. */
 export async function bundleNode(checkout: string, folder: string): Promise<string> {
   const { version } = manifestOf(checkout);
   const { metafile, outputFiles } = await build({
@@ -53,9 +53,9 @@ export async function bundleNode(checkout: string, folder: string): Promise<stri
     legalComments: 'none',
     platform: 'node',
     format: 'esm',
-    // Packages of the older kind call `require`.
+    // CommonJS packages call `require`.
     banner: { js: "import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);" },
-    // Packages ask for these, and do without.
+    // Optional dependencies, which the packages can do without.
     external: ['dtrace-provider', 'mv', 'safe-json-stringify', 'bufferutil', 'utf-8-validate'],
     plugins: [saysVersion(version)],
     metafile: true,

@@ -1,7 +1,7 @@
 /**
- * `npm run keep -- REF`: keeps the node of a release for the tests, as one file that plain Node runs: `test/releases/VERSION.mjs`.
+ * `npm run keep -- REF` bundles a release's node for the tests, as one file that plain Node runs: `test/releases/VERSION.mjs`.
  *
- * REF is a tag, branch or commit of this repository. It is installed and built in a folder of its own, from its lock file.
+ * REF is a tag, branch or commit of this repository. It is installed from its lock file and built in a temporary folder.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { bundleNode } from './bundle.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** Its output is shown; throws when it fails. */
+/** Runs a command and shows its output. Throws if it fails. */
 function run(cwd: string, command: string, ...args: readonly string[]): void {
   const { status, error } = spawnSync(command, args, { cwd, stdio: 'inherit' });
   if (status !== 0) throw new Error(`${command} ${args.join(' ')} failed: ${error?.message ?? 'see above'}`);
