@@ -1,4 +1,4 @@
-/** Who belongs to the cluster and who votes, as the serving node knows it; and what waits for a person. */
+/** The cluster page: members and their roles as the serving node sees them, and any steps that an operator needs to take. */
 import { computed } from '@preact/signals';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
@@ -47,7 +47,7 @@ interface Known {
 function Members({ self, cluster: { nodes } }: Known) {
   const w = words.value;
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard too.
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard.
     <section class="sideways" tabIndex={0} aria-label={`${w.cluster}: ${w.role}`}>
       <table>
         <thead>
@@ -108,7 +108,7 @@ function Part({ role, isLeader }: ClusterNode) {
 function Behind({ id, role, missing, isUp }: ClusterNode) {
   const w = words.value;
   const f = format.value;
-  // What it had when it was heard last says nothing of now: it may lead.
+  // The last known lag of an unreachable node is out of date: it may even be the leader by now.
   if (missing === null || !isUp) return <Unknown />;
   if (role !== 'copies' && role !== 'joins') return <>{f.count(missing)}</>;
   const share = copiedShare(missing, longest.value);
@@ -126,7 +126,7 @@ const size = (bytes: number): string => {
   return new Intl.NumberFormat(language.value, shape).format(bytes / whole);
 };
 
-/** Of all logs that the serving node knows, in entries. */
+/** The length, in entries, of the longest log that the serving node knows about. */
 const longest = computed(() => {
   const self = state.hello.value?.node;
   const missing = state.cluster.value?.nodes.find(({ id, isUp }) => id === self && isUp)?.missing ?? 0;
@@ -159,14 +159,14 @@ function Agreed({ self, cluster: { format: formats, firstId, keep, isChanging, r
 
 const daysIn = ({ seconds }: ClusterStatus['keep']): string => limit(seconds / 86_400);
 const gbIn = ({ bytes }: ClusterStatus['keep']): string => limit(bytes / 1e9);
-/** Empty where there is none. */
+/** Formats a retention limit. Returns an empty string if there is no limit. */
 const limit = (amount: number): string => (amount === 0 ? '' : String(Math.round(amount * 1000) / 1000));
 
 function WhatWaits({ self, cluster }: Known) {
   const w = words.value;
   const cutOff = cutOffIn(votersOf(cluster), members.value);
   const isCutOff = (id: NodeId): boolean => cutOff.some(({ node }) => node === id);
-  // Who is heard by others has lost nothing, and needs no successor.
+  // A node that others can still reach is not lost, so it does not need to be replaced.
   const steps = stepsFor(viewOf(cluster)).filter((step) => step.kind !== 'replace' || !step.lost.some(isCutOff));
   const silent = votersOf(cluster).filter(({ id, isUp }) => !isUp && !isCutOff(id));
   if (cutOff.length > 0)

@@ -26,10 +26,10 @@ Judge('describes each incident in a sentence', () => {
   assert.equal(
     exampleIncidents.incidents.slice(0, 3).map((one) => sentence(one)),
     [
-      'nobody led for 263 ms, 252 ms until somebody noticed and 11 ms of election: the process of 8003 stood still for 2.0 s',
+      'no leader for 263 ms (252 ms to detect, 11 ms to elect): 8003 stalled for 2.0 s',
       ...[
-        'writes at 8001 took up to 262 ms: nobody led for 263 ms, because the process of 8003 stood still for 2.0 s',
-        'writes at 8002 took up to 260 ms: nobody led for 263 ms, because the process of 8003 stood still for 2.0 s',
+        'writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2.0 s',
+        'writes at 8002 took up to 260 ms: there was no leader for 263 ms because 8003 stalled for 2.0 s',
       ],
     ],
   );
@@ -210,14 +210,14 @@ function ofWrites(ms: number, events: readonly PastEvent[], waiting = 0): readon
 
 Judge('reports slow writes even if the whole short period was slow, provided that something explains them', () => {
   assert.equal(ofWrites(310, [{ at: 2000, until: 5000, kind: 'link_slow', peer: 3, ms: 300 }]), [
-    'writes at 1 took up to 310 ms: answers between 1 and 3 took up to 300 ms',
+    'writes at 1 took up to 310 ms: round trips between 1 and 3 took up to 300 ms',
   ]);
   assert.equal(ofWrites(310, []), [], 'as across an ocean');
 });
 
 Judge('blames a wait after a restart on the start, not on the shutdown', () => {
   const restart: PastEvent[] = [{ at: 2000, kind: 'stopping' }, { at: 2900, kind: 'started' }, led(1, 3400, 1, 3)];
-  assert.equal(ofWrites(500, restart), ['writes at 1 took up to 500 ms: 1 had only just started']);
+  assert.equal(ofWrites(500, restart), ['writes at 1 took up to 500 ms: 1 had just started']);
 });
 
 Judge('marks the duration of an ongoing wait as incomplete', () => {
