@@ -233,7 +233,7 @@ Observation(
     const yOf = ({ id }: Traced): number => scene.dots.find(({ event }) => event.id === id)?.y ?? Number.NaN;
     assert.ok(yOf(first) < yOf(second));
     assert.not(scene.arrows.some(({ backwards, violation }) => backwards || violation));
-    assert.is(sayWhy(first, traceWords.en), 'has it on disk, and was told by 3 that this is enough');
+    assert.is(sayWhy(first, traceWords.en), 'has it on disk, and leader 3 said that is enough to commit');
   },
 );
 

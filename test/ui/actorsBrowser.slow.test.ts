@@ -54,7 +54,7 @@ test('show each machine on every node, with active states highlighted and no tex
         assert.is(await page.locator('.transitions tbody tr').count(), edges);
         assert.equal(await tightTexts(page), [], actor);
       }
-      await see(page, 'not here');
+      await see(page, 'not running');
       await page.locator('.actor-tree').getByRole('link', { name: 'pipeline' }).click();
       await see(page, 'Service: pipeline');
       await page.locator('header').getByRole('link', { name: 'Overview' }).click();
@@ -65,7 +65,7 @@ test('show each machine on every node, with active states highlighted and no tex
 
       feed.hello = { ...anActorsHello(), charts: charts.map((chart) => ({ ...chart, hash: 'another' })) };
       const strange = await visitOf(browser, `${feed.url}?lang=en#actors`);
-      await see(strange.page, 'There is no drawing for this version of the machine');
+      await see(strange.page, 'There is no diagram for this version of the machine');
       await strange.page.locator('.transitions tbody tr').first().waitFor();
       await strange.close();
       feed.hello = aHello({ inspect: false });

@@ -92,22 +92,22 @@ opens('shows voters, learners and their progress, and the command that an operat
   try {
     await inBrowser(async (browser) => {
       const { page, faults, close } = await visitOf(browser, `${feed.url}?lang=en#cluster`);
-      await page.getByText('as node 8001 sees it').waitFor();
+      await page.getByText('as seen by node 8001').waitFor();
       const rows = await page.locator('.membership tbody tr').allInnerTexts();
       assert.equal(
         rows.map((row) => row.replace(/\s+/g, ' ')),
         [
-          '8001 votes 0.4.0 ● itself 0 2 GB, 8 GB free 10.0.0.1:9001',
-          '8002 votes unknown ✕ not by 8001 unknown unknown unknown',
-          '8003 ★ leads 0.4.0 ● yes 0 2 GB, 8 GB free 10.0.0.3:9001',
-          '8004 copies 0.4.0 ● yes 50% 45,100 behind 2 GB, 8 GB free 10.0.0.4:9001',
+          '8001 voter 0.4.0 ● this node 0 2 GB, 8 GB free 10.0.0.1:9001',
+          '8002 voter unknown ✕ not from 8001 unknown unknown unknown',
+          '8003 ★ leader 0.4.0 ● yes 0 2 GB, 8 GB free 10.0.0.3:9001',
+          '8004 learner 0.4.0 ● yes 50% 45,100 behind 2 GB, 8 GB free 10.0.0.4:9001',
         ],
       );
       await page.getByText('distributed-log voters 8001,8003,8004').waitFor();
       const rescue = { firstId: 50_001, nextId: 1_000_000_000, physicalSeconds: 1.8e9 };
       feed.cluster = { ...aCluster, nodes: aCluster.nodes.slice(0, 3), rescue };
-      await page.getByText('8001 does not hear 8002, which votes. Start it with its own data folder.').waitFor();
-      await page.getByText('on 2027-01-15: acknowledged messages from 50,001 on may be lost').waitFor();
+      await page.getByText('8001 cannot reach voter 8002. Start it with its original data folder.').waitFor();
+      await page.getByText(/on 2027-01-15 .*: acknowledged messages from id 50,001 onward may be lost/).waitFor();
       feed.cluster = { ...aCluster, nodes: aCluster.nodes.map((node) => ({ ...node, isUp: node.id === 8001 })) };
       await page.getByText(/cannot reach a majority of the voters.*distributed-log rescue FOLDER/).waitFor();
       assert.equal(faults, []);

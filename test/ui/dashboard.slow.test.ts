@@ -16,7 +16,7 @@ test('goes through connecting, live, stale, reconnecting and live again without 
   feed.isSilent = true;
   await onPage(feed, async ({ page, faults }) => {
     await see(page, 'Messages sent');
-    await hasSaid(page, 'Connecting…', 'No answer from the node yet');
+    await hasSaid(page, 'Connecting…', 'No response from the node yet');
     feed.hello = aHello({ history: { messages: [aMessage(1), aMessage(2)] } });
     feed.drop();
     const told = ['Live'];
@@ -36,7 +36,7 @@ test('goes through connecting, live, stale, reconnecting and live again without 
 
     feed.isDown = true;
     feed.drop();
-    await see(page, 'Not connected: sending is off until the node is back.');
+    await see(page, 'Not connected: sending is disabled until the node is back.');
     told.push('Connection lost');
     await hasSaid(page, ...told);
     assert.is((await rowsOf(page)).length, 3);
@@ -44,7 +44,7 @@ test('goes through connecting, live, stale, reconnecting and live again without 
     feed.isDown = false;
     await hasSaid(page, ...told, 'Live');
     await showsRows(page, ['message 4', 'message 3', 'message 2', 'message 1']);
-    await hasSaid(page, ...told, 'Connection to the node is back');
+    await hasSaid(page, ...told, 'Connection to the node restored');
     assert.equal(besidesLive(faults), []);
   });
 });
@@ -98,30 +98,30 @@ test('reports problems: a node down, no leader, nodes that disagree, violations,
     feed.tick({ views: all({ status: { leader: 8001 } }) });
     await head.getByText('ME').waitFor();
     assert.is(await page.title(), '★ 8001 · distributed-log');
-    await hasSaid(page, 'Node 8001 leads');
+    await hasSaid(page, 'Node 8001 is the leader');
 
     const cut = [{ peer: 8002, up: false, link: 'waiting', error: 'connection refused' }] as const;
     feed.tick({ views: [seen(aView(8001, { links: cut })), seen(aView(8003))] });
-    await see(page, /Node 8001 does not hear 8002, last figures/);
+    await see(page, /Node 8001 cannot reach 8002, last update/);
 
     feed.tick({ views: all({ status: { leader: null, role: 'probing' } }) });
-    await see(page, /Node 8001 has known no leader for .* Writes here wait for one/);
+    await see(page, /Node 8001 has had no leader for .* Writes to this node wait for a leader/);
     feed.tick({ views: [seen(aView(8001)), seen(aView(8002, { status: { leader: 8002 } })), seen(aView(8003))] });
-    await see(page, 'The nodes disagree about who leads');
-    await see(page, 'node 8002 says 8002, epoch 5');
+    await see(page, 'The nodes disagree about the leader');
+    await see(page, 'node 8002 reports 8002, epoch 5');
     feed.tick({ views: all({ metrics: { violations: 2 } }) });
     await hasSaid(page, '2 causality violations');
-    await page.getByRole('link', { name: 'see them' }).click();
+    await page.getByRole('link', { name: 'show them' }).click();
     const chosen = page.getByLabel('Show', { exact: true }).locator('option:checked');
     await chosen.getByText('only violations').waitFor({ state: 'attached' });
     await page.getByLabel('Show', { exact: true }).selectOption('all');
-    await page.getByRole('link', { name: 'see them' }).click();
+    await page.getByRole('link', { name: 'show them' }).click();
     await chosen.getByText('only violations').waitFor({ state: 'attached' });
     assert.equal(faults, []);
 
     feed.hello = aHello({ version: 99 });
     feed.drop();
-    await page.getByRole('button', { name: 'Load again' }).waitFor();
+    await page.getByRole('button', { name: 'Reload' }).waitFor();
     assert.equal(besidesLive(faults), []);
   });
 });
@@ -137,9 +137,9 @@ test('treats data it has not received as unknown, and shows the source and age o
     const links = [{ peer: 8003, up: false, link: 'waiting', error: 'connection refused' }] as const;
     feed.tick({ views: [seen(aView(8001, { status: { leader: null }, links })), seen(aView(8002))] });
     await head.getByText('none known').waitFor();
-    await see(page, /Node 8001 has known no leader for .*, but 8002 says that 8003 leads/);
-    await see(page, 'Node 8001 does not hear 8003, but 8002 does: it runs, and the link is the matter');
-    await see(page, /All of this is what node 8001 said at \d\d:\d\d:\d\d/);
+    await see(page, /Node 8001 has had no leader for .*, but 8002 reports 8003 as the leader/);
+    await see(page, 'Node 8001 cannot reach 8003, but 8002 can: the node is up, so check the link');
+    await see(page, /Showing data from node 8001 as of \d\d:\d\d:\d\d/);
   });
 });
 
@@ -159,7 +159,7 @@ test('does not round an unknown metric to zero, or a nearly complete sample to a
     const later = { ...idle, status: { lastId: 101 }, messages: [aMessage(100)] };
     feed.tick({ views: all(later) });
     await see(page, 'newest 101 of 101, none left out');
-    await see(page, 'Gaps: no writes went in, or another node led and nobody looked here.');
+    await see(page, 'Gaps: no writes, or another node was the leader and no dashboard was open.');
     assert.equal(faults, []);
   });
 });
@@ -251,13 +251,13 @@ test('offers fault injection only if the node allows it, and asks for confirmati
     async ({ page, faults }) => {
       await page.getByRole('button', { name: 'Kill' }).click();
       const dialog = page.getByRole('dialog', { name: 'Kill node 8003?' });
-      await dialog.getByText('It leads now', { exact: false }).waitFor();
+      await dialog.getByText('It is the current leader', { exact: false }).waitFor();
       await page.keyboard.press('Escape');
       await dialog.waitFor({ state: 'detached' });
       assert.is(await page.evaluate('document.activeElement.textContent'), 'Kill');
       assert.is(feed.posts.length, 0);
       await page.getByRole('button', { name: 'Cut link' }).click();
-      await page.getByRole('button', { name: 'Do it' }).click();
+      await page.getByRole('button', { name: 'Confirm' }).click();
       await page.getByRole('dialog').waitFor({ state: 'detached' });
       await untilTrue('the order', () => feed.posts.length === 1);
       assert.is(feed.posts[0]?.path, '/chaos/cut');
@@ -270,7 +270,7 @@ test('offers fault injection only if the node allows it, and asks for confirmati
         .waitFor();
       feed.onPost = () => ({ status: 409, body: { error: 'Chaos refused', detail: 'it is dead already' } });
       await page.getByRole('button', { name: 'Freeze' }).click();
-      await page.getByRole('button', { name: 'Do it' }).click();
+      await page.getByRole('button', { name: 'Confirm' }).click();
       await see(page, 'Chaos refused: it is dead already');
       feed.hello = aHello();
       feed.drop();
@@ -293,7 +293,7 @@ test('works by keyboard, requests nothing while hidden, and remembers language a
     await page.keyboard.press('Enter');
     assert.is(await page.evaluate('document.activeElement.id'), 'main');
     for (const [name, heading] of [
-      ['Network', 'What happened, as each node told it'],
+      ['Network', 'Events reported by each node'],
       ['Overview', 'Messages'],
     ] as const) {
       await page.getByRole('navigation').getByRole('link', { name }).click();
@@ -303,10 +303,10 @@ test('works by keyboard, requests nothing while hidden, and remembers language a
     await page.getByLabel('Language').selectOption('es');
     await see(page, 'Mensajes enviados');
     assert.is(await page.getAttribute('html', 'lang'), 'es');
-    await page.getByLabel('Colores').selectOption('dark');
+    await page.getByLabel('Tema').selectOption('dark');
     assert.is(await page.evaluate('getComputedStyle(document.documentElement).colorScheme'), 'dark');
     await page.goto(`${feed.url}#network`);
-    await see(page, 'Qué ha pasado, como lo contó cada nodo');
+    await see(page, 'Eventos notificados por cada nodo');
     await page.evaluate(`{
       Object.defineProperty(document, 'hidden', { value: true, configurable: true });
       document.dispatchEvent(new Event('visibilitychange'));

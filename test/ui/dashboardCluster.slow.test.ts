@@ -73,7 +73,7 @@ test('show every write as text, show the new leader after a crash, and reconnect
       await leader.kill();
       await see(ofLeader, /Connection lost/);
       await leaderShown(survivors);
-      await see(first, new RegExp(`does not hear ${leader.id}, last figures`));
+      await see(first, new RegExp(`cannot reach ${leader.id}, last update`));
       await write(cluster.nodes[visits.indexOf(first)] as RealNode, 'without the leader');
       await see(second, 'without the leader');
 
@@ -81,7 +81,7 @@ test('show every write as text, show the new leader after a crash, and reconnect
       await cluster.ready(leader.id);
       await hasSaid(ofLeader.page, 'Connection lost', 'Live');
       await see(ofLeader, 'without the leader');
-      await hasSaid(first.page, `Node ${leader.id} is not heard`, `Node ${leader.id} is heard again`);
+      await hasSaid(first.page, `Node ${leader.id} is unreachable`, `Node ${leader.id} is reachable again`);
 
       for (const visit of visits) {
         for (const hash of ['incidents', 'network', 'cluster', 'trace', 'actors', 'overview']) {

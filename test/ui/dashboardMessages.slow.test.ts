@@ -164,7 +164,7 @@ const wholeWords = [
     'Back to message 42',
     'Copy text',
     'Close',
-    'Its Lamport time 7 is not above 410,',
+    'Its Lamport time 7 is not greater than 410,',
   ],
   [
     'es',

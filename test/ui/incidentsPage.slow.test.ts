@@ -11,7 +11,7 @@ const Incidents = suite('the Incidents page');
 const test = hasBrowser() ? Incidents : Incidents.skip;
 const time = 'incidents/2026-12-20T03:00:00Z/2026-12-20T03:02:00Z';
 const why =
-  /Writes at 8001 took up to 262 ms: nobody led for 263 ms, because the process of 8003 stood still for 2.0 s/;
+  /Writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2.0 s/;
 
 test('explains a peak in one sentence, by mouse, by keyboard and through a shared link', async () => {
   await onPage(
@@ -21,14 +21,14 @@ test('explains a peak in one sentence, by mouse, by keyboard and through a share
       const { width = 0 } = (await chart.boundingBox()) ?? {};
       await chart.click({ position: { x: (width * 30.5) / 120, y: 20 } });
       await page.locator('.why').getByText(why).waitFor();
-      await see(page, /20 done, 0 failed, 0 still waiting. As clients of 8001 had it/);
+      await see(page, /20 done, 0 failed, 0 still waiting. As seen by clients of 8001/);
       assert.match(page.url(), /\/writes-8001@2026-12-20T03:00:30.000Z$/);
       await page.keyboard.press('ArrowRight');
       await page
         .locator('.why')
         .getByText(/03:00:31: p50 1.3 ms/)
         .waitFor();
-      await page.getByRole('button', { name: /8002 handed the lead over to 8003/ }).press('Enter');
+      await page.getByRole('button', { name: /8002 transferred leadership to 8003/ }).press('Enter');
       await see(page, 'As seen by 8001, 8003.');
       const sent = `${feed.url}?lang=en#${time}/writes-8001@2026-12-20T03:00:30.000Z`;
       const other = await page.context().newPage();
@@ -57,11 +57,11 @@ test('saves its data to a file, reopens it without the cluster, and says why it 
         page.getByLabel(/Open a file/).setInputFiles({ name, mimeType: 'application/json', buffer: content });
       await page.goto(`${feed.url}?lang=en#incidents`);
       await choose('half.json', buffer.subarray(0, 1000));
-      await see(page, /half.json is damaged or cut off, so it is no JSON/);
+      await see(page, /half.json is damaged or truncated and is not valid JSON/);
       await choose('other.json', Buffer.from('{"dependencies":{}}'));
       await see(page, 'other.json was not saved by this page: its JSON has no valid “node”.');
       await choose('three.json', buffer);
-      await see(page, /This is the file three.json, as node 8001 saved it/);
+      await see(page, /Showing the file three.json, saved from node 8001/);
       await page.getByRole('button', { name: why }).click();
       await page.locator('.why').getByText(why).waitFor();
       assert.equal(await accessFaults(page), []);
@@ -72,7 +72,7 @@ test('saves its data to a file, reopens it without the cluster, and says why it 
         files.items.add(new File([${JSON.stringify(buffer.toString())}], 'dropped.json'));
         document.querySelector('.incidents').dispatchEvent(new DragEvent('drop', { dataTransfer: files, bubbles: true }));
       })()`);
-      await see(page, /This is the file dropped.json/);
+      await see(page, /Showing the file dropped.json/);
       assert.equal(faults, []);
     },
     { hash: time, timezoneId: 'UTC' },

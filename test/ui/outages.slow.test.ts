@@ -48,11 +48,11 @@ async function silences(story: Story): Promise<void> {
   const { cluster, overview } = story;
   const frozen = await story.outage(
     'a leader that is frozen',
-    /Nobody led for .*: the process of 3 stood still for/,
+    /No leader for .*: 3 stalled for/,
     async () => {
       cluster.pause(3);
       await pause(2000);
-      await pageSays(overview, 'main', /Node 1 does not hear 3, last figures/);
+      await pageSays(overview, 'main', /Node 1 cannot reach 3, last update/);
       await pageSays(overview, 'header', /Leader\s*★ 2/);
       await picture(overview, 'frozen meanwhile');
       cluster.resume(3);
@@ -74,8 +74,8 @@ async function silences(story: Story): Promise<void> {
   const cut = await story.outage('a follower that is cut off from its leader alone', cutOff, async () => {
     const lift = cluster.trouble({ cut: true }, 3, 1);
     await pause(2500);
-    await pageSays(overview, 'main', /Node 1 has known no leader for .*, but 2 says that 3 leads/);
-    await pageSays(overview, 'main', /Node 1 does not hear 3, .*but 2 does: it runs, and the link is the matter/);
+    await pageSays(overview, 'main', /Node 1 has had no leader for .*, but 2 reports 3 as the leader/);
+    await pageSays(overview, 'main', /Node 1 cannot reach 3, .*but 2 can: the node is up, so check the link/);
     await pageSays(overview, '.cards', /Write latency\s+\d[\d.]* sec/);
     await picture(overview, 'cut meanwhile');
     lift();
@@ -86,7 +86,7 @@ async function silences(story: Story): Promise<void> {
 
   const alone = await story.outage(
     'a leader that is cut off from both',
-    /Nobody led for .*: 3 was cut off from 1 and 2/,
+    /No leader for .*: 3 was cut off from 1 and 2/,
     async () => {
       const lift = cluster.trouble({ cut: true }, 3);
       await pause(2000);
@@ -98,7 +98,7 @@ async function silences(story: Story): Promise<void> {
 
   const far = await story.outage(
     'a link that is slow',
-    /Writes at 1 took .*: answers between 1 and 3 took up to/,
+    /Writes at 1 took .*: round trips between 1 and 3 took up to/,
     async () => {
       const lift = cluster.trouble({ delayMs: 150 }, 3, 1);
       await pause(4000);
@@ -114,7 +114,7 @@ async function disks(story: Story): Promise<void> {
   const { pid } = cluster.node(3).process as { pid: number };
   const slow = await story.outage(
     'a disk that syncs slowly',
-    /Writes at \d took .*: the disk of 3 took up to/,
+    /Writes at \d took .*: disk writes on 3 took up to/,
     async () => {
       const tracer = await slowSyncs(pid, 300);
       await pause(3000);
@@ -124,7 +124,7 @@ async function disks(story: Story): Promise<void> {
   );
   assert.ok(slow.incidents.some((one) => one.kind === 'disk_slow' && one.node === 3));
 
-  const full = await story.outage('a full disk', /Nobody led for .*: the disk of 3 was full/, async () => {
+  const full = await story.outage('a full disk', /No leader for .*: the disk on 3 was full/, async () => {
     const tracer = await refuseRoom(pid);
     await cluster.leader(1, 2);
     await tracer.detach();
@@ -138,13 +138,13 @@ async function comingsAndGoings(story: Story): Promise<void> {
   const { cluster, overview, incidents } = story;
   const killed = await story.outage(
     'a leader that is killed',
-    /Nobody led for .*: the process of 3 ended/,
+    /No leader for .*: 3 crashed or was killed/,
     async () => {
       await cluster.kill(3);
       await pageSays(overview, 'header', /Leader\s*★ 2/);
       await story.follow();
       await pageSays(incidents, '.told', /3 did not answer/);
-      await pageSays(incidents, '.happened', /Nobody led for .*: 3 is not heard by/);
+      await pageSays(incidents, '.happened', /No leader for .*: 3 is unreachable from/);
       await picture(incidents, 'killed meanwhile');
       cluster.start(3);
       await cluster.leads(3);
@@ -153,7 +153,7 @@ async function comingsAndGoings(story: Story): Promise<void> {
   says(killed, 'no_leader', { kind: 'died', node: 3 });
   says(killed, 'node_away', { kind: 'died', node: 3 });
 
-  const restarted = await story.outage('a rolling restart', /Nobody led for .*: 3 was asked to stop/, async () => {
+  const restarted = await story.outage('a rolling restart', /No leader for .*: 3 was shut down/, async () => {
     for (const id of cluster.ids) {
       await cluster.kill(id, 'SIGTERM');
       cluster.start(id);
@@ -173,7 +173,7 @@ async function comingsAndGoings(story: Story): Promise<void> {
   });
   const changed = await story.outage(
     'a change of voters',
-    /Nobody led for .*: the voters changed to 1, 2 and 4/,
+    /No leader for .*: the voters changed to 1, 2 and 4/,
     async () => {
       const urls = cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`);
       const { code, err } = await run(urls, ['voters', '1,2,4', '--yes']);
@@ -186,7 +186,7 @@ async function comingsAndGoings(story: Story): Promise<void> {
 
   const urls = cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`);
   const { out } = await run(urls, ['incidents', '--since', '1h']);
-  assert.match(out, /the process of 3 ended, and nobody had asked it to/);
+  assert.match(out, /3 crashed or was killed/);
 }
 
 Outages.run();

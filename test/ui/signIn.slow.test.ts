@@ -15,7 +15,7 @@ const SignIn = suite('signing in');
       await page.goto(`${world.url}/dashboard`);
       await page.getByLabel('Token').fill('wrong');
       await page.getByRole('button', { name: 'Sign in' }).click();
-      await page.getByText('That is not the token.').waitFor();
+      await page.getByText('Invalid token.').waitFor();
       await page.getByLabel('Token').fill('s3cret-of-the-test');
       await page.getByLabel('Token').press('Enter');
       await page.locator('.connection.live').waitFor();

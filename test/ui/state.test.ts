@@ -246,15 +246,15 @@ const said = (after: Partial<Picture>, before: Partial<Picture> = {}): readonly 
 
 Aloud('announces the leader, unreachable nodes, violations and the connection state', () => {
   assert.equal(said({}), []);
-  assert.equal(said({ leader: 8002 }), ['Node 8002 leads']);
-  assert.equal(said({ leader: null }), ['This node knows no leader']);
+  assert.equal(said({ leader: 8002 }), ['Node 8002 is the leader']);
+  assert.equal(said({ leader: null }), ['This node has no leader']);
   assert.equal(said({ leader: undefined }), [], 'not told yet is not none');
-  assert.equal(said({ unheard: [8002] }), ['Node 8002 is not heard']);
-  assert.equal(said({}, { unheard: [8002] }), ['Node 8002 is heard again']);
+  assert.equal(said({ unheard: [8002] }), ['Node 8002 is unreachable']);
+  assert.equal(said({}, { unheard: [8002] }), ['Node 8002 is reachable again']);
   assert.equal(said({ violations: 1 }), ['1 causality violation']);
   assert.equal(said({ violations: 3 }, { violations: 3 }), []);
   assert.equal(said({ connection: 'reconnecting' }), ['Connection to the node lost']);
-  assert.equal(said({}, { connection: 'reconnecting' }), ['Connection to the node is back']);
+  assert.equal(said({}, { connection: 'reconnecting' }), ['Connection to the node restored']);
   assert.equal(said({}, { connection: 'connecting' }), []);
   assert.equal(said({ connection: 'stale' }), ['The node has stopped sending data']);
 });

@@ -116,7 +116,7 @@ test('works by keyboard: the selection appears in the table and the URL, and is 
       assert.equal([...faults, ...again.faults], []);
       await again.close();
       const lost = await visitOf(browser, `${feed.url}?lang=en#trace/8001:999999`);
-      await see(lost.page, 'Event 8001:999999 is not in the record of this page.');
+      await see(lost.page, 'Event 8001:999999 is not in the trace on this page.');
       await lost.close();
     });
   } finally {
@@ -141,15 +141,15 @@ test('can be paused, reports events that the nodes dropped, and exports its reco
       await page.locator('.events tbody tr').first().waitFor();
       tell(7);
       await see(page, '99,999');
-      await see(page, 'Sample: 1 of 16 frames about messages');
-      await see(page, '7 events were left out by the nodes.');
+      await see(page, 'Sample: 1 of 16 message frames');
+      await see(page, 'The nodes dropped 7 events.');
       await page.getByRole('button', { name: /Pause/ }).click();
       const standing = await page.locator('.events').innerText();
       tell(9);
       await page.waitForTimeout(300);
       assert.is(await page.locator('.events').innerText(), standing);
       await page.getByRole('button', { name: /Follow newest/ }).click();
-      await see(page, '16 events were left out by the nodes.');
+      await see(page, 'The nodes dropped 16 events.');
 
       for (const [button, name, begins] of [
         ['ShiViz log', 'trace-shiviz.log', '(?<event>.*)'],

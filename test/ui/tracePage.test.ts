@@ -176,7 +176,7 @@ Said("explain why a node may commit: a follower need not wait for the leader's c
   const commits = (node: number) => traced(node, 1, { what: 'commits', ids: [7, 9], epoch: 65_536 + 3, lamport: 5 });
   assert.is(
     sayEvent(commits(1), saying('en')),
-    'node 1 commits, messages 7 to 9, Lamport 5, has it on disk, and was told by 3 that this is enough',
+    'node 1 commits, messages 7 to 9, Lamport 5, has it on disk, and leader 3 said that is enough to commit',
   );
   assert.is(
     sayEvent(commits(3), saying('es')),
