@@ -12,7 +12,7 @@ export const plainText: Codec<string> = { encode: (value) => value, decode: (tex
 export const json = <T>(check: (value: unknown) => T = (value) => value as T): Codec<T> => ({
   encode: (value) => {
     const text = JSON.stringify(value);
-    if (text === undefined) throw new TypeError(`this has no JSON: ${String(value)}`);
+    if (text === undefined) throw new TypeError(`not valid as JSON: ${String(value)}`);
     return text;
   },
   decode: (text) => check(JSON.parse(text)),

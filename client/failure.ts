@@ -29,9 +29,7 @@ export async function failureOfAnswer(response: Response): Promise<Failure> {
   const said: Record<string, unknown> = objectIn(await response.text());
   const { code, outcome, hint, detail, retry_after_ms: retryAfterMs, first_id: firstId } = said;
   const isOurs = typeof code === 'string';
-  const message = isOurs
-    ? `${said.error}${detail === undefined ? '' : `: ${detail}`}`
-    : `it answered ${status} ${statusText}`;
+  const message = isOurs ? `${said.error}${detail === undefined ? '' : `: ${detail}`}` : `HTTP ${status} ${statusText}`;
   const willPass = status >= 500 || status === 408 || status === 429;
   const error = new LogError(isOurs ? code : 'UNREACHABLE', message.trim(), {
     outcome: outcome === 'not_done' || outcome === 'unknown' ? outcome : willPass ? 'unknown' : 'not_done',

@@ -14,7 +14,7 @@ export class Memory {
   constructor(bookmark = '') {
     if (bookmark === '') return;
     const [, logId, lamport] = pattern.exec(bookmark) ?? [];
-    if (logId === undefined) throw new TypeError(`${JSON.stringify(bookmark)} is no bookmark of a session`);
+    if (logId === undefined) throw new TypeError(`${JSON.stringify(bookmark)} is not a session bookmark`);
     this.#logId = logId || undefined;
     this.#lamport = Number(lamport);
   }
@@ -37,7 +37,7 @@ export class Memory {
     const logId = headers.get('log-id');
     if (logId !== null && this.#logId !== undefined && logId !== this.#logId)
       throw new LogError('LOG_REPLACED', 'the log was replaced', {
-        hint: 'Read it from its beginning, in a new session.',
+        hint: 'Read it from the start in a new session.',
       });
     this.#logId ??= logId ?? undefined;
     this.noteTime(Number(headers.get('lamport-time') ?? 0));

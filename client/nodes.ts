@@ -206,7 +206,7 @@ export class Nodes {
       const response = await this.#fetch(url, call, memory, stop.signal);
       if (!response.ok) return await failureOfAnswer(response);
       if (!/^\d+$/.test(response.headers.get('lamport-time') ?? ''))
-        throw new InvalidAnswer('from the API; this is no node of a log, or a proxy answers for it');
+        throw new InvalidAnswer('from the API; this is not a log node, or a proxy answered');
       isAccepted = !response.redirected; // A custom fetch may follow a redirect after all, and turn a write into a read.
       memory.noteAnswer(response.headers);
       return { value: await question.read({ url, response, stop }) };
@@ -236,8 +236,8 @@ function baseOf(text: string): string {
   const here = location?.href;
   const url = URL.canParse(text, here) ? new URL(text, here) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol))
-    throw new TypeError(`${JSON.stringify(text)} is no URL of a node, such as http://127.0.0.1:8001`);
+    throw new TypeError(`${JSON.stringify(text)} is not a node URL, such as http://127.0.0.1:8001`);
   if (url.username !== '' || url.password !== '')
-    throw new TypeError(`${url.host}: name and password do not belong into the URL; give the token as auth`);
+    throw new TypeError(`${url.host}: the URL must not have credentials; pass the token as auth`);
   return `${url.origin}${url.pathname}`.replace(/\/+$/, '');
 }

@@ -56,8 +56,7 @@ export class Reader<T> {
 
   constructor(source: Source<T>, options: ReadOptions, follows: boolean) {
     const { after, last, limit = Infinity, linearizable = false } = options;
-    if (last !== undefined && after !== undefined)
-      throw new TypeError('a reader begins at `after` or at `last`, not both');
+    if (last !== undefined && after !== undefined) throw new TypeError('use `after` or `last`, not both');
     if (Number.isNaN(limit)) throw new TypeError('`limit` must be a number');
     this.#source = source;
     this.#watchdog = new Watchdog(source.nodes);
@@ -214,7 +213,7 @@ export class Reader<T> {
     this.#isLinearizable = false; // The session's Lamport time now covers what the first answer had to show.
     if (!isHeldBack || this.#ended.signal.aborted) return lines;
     lines.stop();
-    const why = new Error('a proxy holds live messages back; reading a list instead');
+    const why = new Error('a proxy buffers live messages; reading a list instead');
     this.#source.nodes.failed(lines.url, why);
     if (this.#at === undefined && this.#last === 0) {
       // A list of the last 0 messages is always empty, so the reader needs a position. An empty log is read from its start.

@@ -65,7 +65,7 @@ export class Stream<T> implements Busy {
     this.#options = options;
     this.#values = Symbol.asyncIterator in values ? values[Symbol.asyncIterator]() : values[Symbol.iterator]();
     this.#next = options.from ?? 1;
-    if (!Number.isInteger(this.#next)) throw new TypeError('`from` must be a whole number');
+    if (!Number.isInteger(this.#next)) throw new TypeError('`from` must be an integer');
     this.#changed();
     this.idle = this.#run();
   }
@@ -101,7 +101,7 @@ export class Stream<T> implements Busy {
       const { code, message, cause, hint = '' } = error;
       const outcome = this.#doubtfulTo >= this.#next ? 'unknown' : error.outcome;
       if (outcome === 'not_done') throw error;
-      throw new LogError(code, message, { outcome, cause, hint: `${hint} Go on with from: ${this.#next}.`.trim() });
+      throw new LogError(code, message, { outcome, cause, hint: `${hint} Resume with from: ${this.#next}.`.trim() });
     } finally {
       clearInterval(timer);
       unsubscribe();
@@ -233,6 +233,6 @@ export class Stream<T> implements Busy {
 }
 
 const cannotOpen: End = {
-  error: new LogError('UNREACHABLE', 'no WebSocket can be opened here, or not with a token'),
+  error: new LogError('UNREACHABLE', 'WebSockets are unavailable here, or cannot send a token'),
   isFinal: false,
 };

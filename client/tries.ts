@@ -41,7 +41,7 @@ export class Tries {
     const [, last] = failures.at(-1) ?? [];
     if (last === undefined) return this.#ended('TIMEOUT', 'no node answered in time');
     const reasons = failures.map(([url, { message }]) => `${url}: ${message}`).join('; ');
-    return this.#ended(last.code, `the time is over. ${reasons}`, last);
+    return this.#ended(last.code, `timed out. ${reasons}`, last);
   }
   aborted(reason: unknown): LogError {
     return this.#ended('ABORTED', 'the call was aborted', { cause: reason });

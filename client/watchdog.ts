@@ -45,7 +45,7 @@ export class Watchdog {
       if (move === undefined || move === true || (await lines.isReadyWithin(graceMs))) continue;
       this.#moves++;
       this.betterUrl = move.url;
-      throw new Error(`${move.reason}; reading on at ${move.url}`);
+      throw new Error(`${move.reason}; switching to ${move.url}`);
     }
   }
 

@@ -77,8 +77,8 @@ export const byteLength = (text: string): number =>
 export function refusalOf(text: string): LogError | undefined {
   const refused = (code: string, message: string): LogError => new LogError(code, message, { outcome: 'not_done' });
   if (typeof text !== 'string')
-    return refused('MESSAGE_NOT_TEXT', `a message is a string, not ${typeof text}; for other values give a codec`);
-  if (/\p{Cs}/u.test(text)) return refused('NOT_UTF8', 'the message holds half of a surrogate pair');
+    return refused('MESSAGE_NOT_TEXT', `a message must be a string, not ${typeof text}; use a codec for other values`);
+  if (/\p{Cs}/u.test(text)) return refused('NOT_UTF8', 'the message has an unpaired surrogate');
   if (text.length * 3 <= maxMessageBytes || byteLength(text) <= maxMessageBytes) return undefined;
-  return refused('MESSAGE_TOO_LARGE', 'a message is at most 1 MiB of UTF-8');
+  return refused('MESSAGE_TOO_LARGE', 'the message is over 1 MiB of UTF-8');
 }

@@ -199,7 +199,7 @@ export class Writer implements Busy {
 }
 
 const bufferFull = (): LogError =>
-  new LogError('BUFFER_FULL', 'more is appended than the log takes', {
+  new LogError('BUFFER_FULL', 'too many appends are pending', {
     outcome: 'not_done',
     hint: 'Await appends before you send more, or use appendFrom, which waits.',
   });

@@ -56,20 +56,21 @@ export function orderOf(what: ChaosOrder['what'], given: Given, nodes: readonly 
   if (surplus !== undefined)
     return new Refusal(
       'UNKNOWN_PARAMETER',
-      `${JSON.stringify(surplus.slice(0, 40))}; this call takes ${known.join(', ')}`,
+      `${JSON.stringify(surplus.slice(0, 40))}; this endpoint accepts ${known.join(', ')}`,
     );
   const { node, peer, ms = faultMsByDefault, oneWay = false, id = null } = given;
   const isNode = (value: unknown): value is NodeId => nodes.includes(value as NodeId);
   if (what === 'heal') {
-    if (id !== null && !(typeof id === 'string' && faultId.test(id))) return invalid('id is that of an active fault');
+    if (id !== null && !(typeof id === 'string' && faultId.test(id)))
+      return invalid('id must be the id of an active fault');
     return { what, id };
   }
-  if (!isNode(node)) return invalid('node is the id of a node of this cluster');
+  if (!isNode(node)) return invalid('node must be the id of a node in this cluster');
   if (what === 'revive') return { what, node };
   if (!Number.isInteger(ms) || (ms as number) < faultMsMin || (ms as number) > faultMsMax)
-    return invalid(`ms is an integer ${faultMsMin}..${faultMsMax}`);
+    return invalid(`ms must be an integer from ${faultMsMin} to ${faultMsMax}`);
   if (what !== 'cut') return { what, node, ms: ms as number };
-  if (!isNode(peer) || peer === node) return invalid('peer is the id of another node');
-  if (typeof oneWay !== 'boolean') return invalid('oneWay is true or false');
+  if (!isNode(peer) || peer === node) return invalid('peer must be the id of another node');
+  if (typeof oneWay !== 'boolean') return invalid('oneWay must be true or false');
   return { what, node, peer, ms: ms as number, oneWay };
 }

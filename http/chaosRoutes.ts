@@ -33,11 +33,11 @@ async function giveOrder(edge: Edge, ctx: Context, what: ChaosOrder['what']): Pr
   const order = given instanceof Refusal ? given : orderOf(what, given, nodesOf(edge.node.status()));
   if (order instanceof Refusal) return refuse(ctx, order);
   const { chaos, log } = edge;
-  log.write('warn', 'chaos_ordered', `asked to ${what}`, { ...order });
+  log.write('warn', 'chaos_ordered', `chaos request: ${what}`, { ...order });
   const { what: _, ...asked } = order;
   ctx.state.asked = JSON.stringify(asked);
   if (what === 'kill') tellDeed(edge, ctx, 'begun');
-  const why = chaos ? await chaos.order(order) : 'this node can only end itself';
+  const why = chaos ? await chaos.order(order) : 'this node can only kill itself';
   if (why === undefined) sendJson(ctx, 200, { active: chaos?.active() ?? [] });
   else refuse(ctx, new Refusal('CHAOS_REFUSED', why));
 }

@@ -36,7 +36,7 @@ export async function patchCluster(edge: Edge, ctx: Context): Promise<void> {
   const change = changeIn(given);
   if (change === null) return refuse(ctx, new Refusal('PARAMETER_INVALID', accepted));
   ctx.state.asked = JSON.stringify(change);
-  log.write('info', 'cluster_change_asked', 'asked to change the cluster', { change: ctx.state.asked });
+  log.write('info', 'cluster_change_asked', 'received a request to change the cluster', { change: ctx.state.asked });
   const tooOld = leaderTooOld(viewOf(node.cluster()));
   if (tooOld !== null) return refuse(ctx, new Refusal('CLUSTER_REFUSED', tooOld));
   const outcome = await node.order({ revision, change });
@@ -45,24 +45,25 @@ export async function patchCluster(edge: Edge, ctx: Context): Promise<void> {
 }
 
 const accepted =
-  `the body is {"voters": [8001, {"id": 8002, "disk": "…"}, …]}, of up to ${maxVoters} nodes, {"format": 3}, ` +
+  `the body must be {"voters": [8001, {"id": 8002, "disk": "…"}, …]} with up to ${maxVoters} nodes, {"format": 3}, ` +
   '{"first_id": 1200000}, {"keep": {"bytes": 50000000000, "seconds": 604800}}, or {"next_id": 1200000}';
 
 const onlyHere = (): Refusal =>
   new Refusal('TOKEN_REQUIRED', 'this node has no API token, so only its own machine may change the cluster', {
-    hint: 'Ask on the machine of the node, or give all nodes an API_TOKEN.',
+    hint: 'Send the request from the machine that runs the node, or give all nodes an API_TOKEN.',
   });
 
 /** Null where none is given. */
 function revisionIn(header: string | undefined): number | null | Refusal {
   if (header === undefined || header === '*') return null;
   const revision = parseInteger(/^"(\d+)"$/.exec(header.trim())?.[1] ?? '');
-  return revision ?? new Refusal('HEADER_INVALID', 'If-Match is the ETag of GET /cluster, such as "7"');
+  return revision ?? new Refusal('HEADER_INVALID', 'If-Match must be the ETag of GET /cluster, such as "7"');
 }
 
 function refusalIn(outcome: Exclude<OrderOutcome | Trouble, { kind: 'done' }>): Refusal {
   if (outcome.kind === 'trouble') return refusalOf(outcome);
   if (outcome.kind === 'refused') return new Refusal(outcome.code, outcome.reason);
-  const hint = 'The change may be made, or may yet be. GET /cluster tells; to ask for the same again does no harm.';
-  return new Refusal('OUTCOME_UNKNOWN', 'no leader has ended the change in time', { hint }, { outcome: 'unknown' });
+  const hint =
+    'The change may have been applied, or may still be. Check GET /cluster. It is safe to repeat the request.';
+  return new Refusal('OUTCOME_UNKNOWN', 'no leader completed the change in time', { hint }, { outcome: 'unknown' });
 }

@@ -1,4 +1,4 @@
-# What each alert means and what to do about it: README.md beside this file.
+# README.md in this directory explains each alert and what to do about it.
 groups:
   - name: distributed-log
     rules:
@@ -7,14 +7,14 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value }} nodes say that they lead in epoch {{ $labels.epoch }}'
+          summary: '{{ $value }} nodes claim to be the leader in epoch {{ $labels.epoch }}'
 
       - alert: CausalityViolation
         expr: dlog_causality_violations_total > 0
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} has stored {{ $value }} batches against the order'
+          summary: '{{ $labels.instance }} has stored {{ $value }} batches out of causal order'
 
       - alert: NoLeader
         expr: max by (cluster) (dlog_leader_id) == 0
@@ -22,7 +22,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: 'no node knows a leader: writes wait and are refused'
+          summary: 'no node has a leader, so writes wait and are then refused'
 
       - alert: NodeDown
         expr: up{job="distributed-log"} == 0
@@ -30,7 +30,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} does not answer'
+          summary: '{{ $labels.instance }} is not responding'
 
       - alert: NodeCannotVote
         expr: dlog_identity_trouble == 1
@@ -38,16 +38,16 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} cannot vote; its /health says why'
+          summary: '{{ $labels.instance }} cannot vote; see its /health for the reason'
 
-      # Only where the peer itself runs: else it is NodeDown, and said once.
+      # Fires only if the peer itself is running. Otherwise NodeDown already reports the problem.
       - alert: LinkDown
         expr: dlog_peer_up == 0 and on (cluster, peer) label_replace(dlog_build_info, "peer", "$1", "node", "(.+)")
         for: 30s
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} hears nothing of {{ $labels.peer }}, which runs'
+          summary: '{{ $labels.instance }} is not hearing from {{ $labels.peer }}, which is running'
 
       - alert: ReplicaLag
         expr: dlog_peer_lag_entries > 10000 and on (cluster, instance, peer) dlog_peer_up == 1
@@ -77,7 +77,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} refuses writes: its disk has no room for the next segment'
+          summary: '{{ $labels.instance }} is refusing writes: its disk has no room for the next segment'
 
       # Prometheus cannot scrape a node whose certificate has expired; from then on it reports NodeDown.
       - alert: CertificateExpiring

@@ -1,9 +1,9 @@
 /**
- * Makes the Grafana dashboard beside this file:
+ * Generates the Grafana dashboard in this directory:
  *
  *   node docs/monitoring/dashboard.mjs > docs/monitoring/grafana.json && npm run format
  *
- * In expressions `%` stands for what the reader chose above the dashboard: one cluster, some of its nodes.
+ * In expressions, `%` expands to the label matchers for the cluster and nodes selected at the top of the dashboard.
  */
 const chosen = 'cluster=~"$cluster",instance=~"$instance"';
 const whole = (expr) => expr.replaceAll('%', chosen);
@@ -13,7 +13,7 @@ const pair = '{{instance}} → {{peer}}';
 
 // --------------------------------------------------------------------------------------------------------- panels
 
-/** `queries`: [expression, legend] each. */
+/** Each of `queries` is [expression, legend]. */
 const panel = (
   type,
   title,
@@ -71,7 +71,7 @@ const lines = (title, description, unit, queries, { width = 8, stacked = false, 
     target: { range: true },
   });
 
-/** A lane for each series; `states` are [value, words, colour]. */
+/** A state timeline with one row per series. Each of `states` is [value, text, color]. */
 const lanes = (title, description, height, query, states) =>
   panel('state-timeline', title, description, [12, height], [query], {
     defaults: {
@@ -99,10 +99,7 @@ const mapped = (states) => [
 
 const rate = (metric, by) => `sum by (${by}) (rate(${metric}[$__rate_interval]))`;
 const quantiles = (histogram, ...ofAll) =>
-  ofAll.map((q) => [
-    `histogram_quantile(${q / 100}, sum by (le) (rate(${histogram}[$__rate_interval])))`,
-    `${q} % within`,
-  ]);
+  ofAll.map((q) => [`histogram_quantile(${q / 100}, sum by (le) (rate(${histogram}[$__rate_interval])))`, `p${q}`]);
 
 const always = [{ color: 'text', value: null }];
 const zeroIsGood = [
@@ -116,19 +113,19 @@ const oneIsGood = [
 
 const panels = [
   row('Health'),
-  stat('Nodes up', 'Nodes that Prometheus reaches.', 'sum(up{%})', oneIsGood),
-  stat('Leader', 'Id of the node that leads, as the nodes know it.', 'max(dlog_leader_id{%})', oneIsGood, [
+  stat('Nodes up', 'Nodes that Prometheus can scrape.', 'sum(up{%})', oneIsGood),
+  stat('Leader', 'Id of the leader, as reported by the nodes.', 'max(dlog_leader_id{%})', oneIsGood, [
     ...mapped([['0', 'none', 'red']]),
   ]),
   stat(
     'Leaders',
-    'Nodes that say they lead. 2 may be seen for one scrape while the lead changes hands.',
+    'Nodes that claim to be the leader. This can be 2 for one scrape during a leader change.',
     'sum(dlog_is_leader{%})',
     [...oneIsGood, { color: 'orange', value: 2 }],
   ),
   stat(
-    'Failures survived',
-    'How many more nodes may fail before writes stop; below 0 they have.',
+    'Failures tolerated',
+    'How many more nodes can fail without stopping writes. Below 0, writes have stopped.',
     'max(dlog_peers_up{%}) - floor(max(dlog_voters{%}) / 2)',
     [
       { color: 'red', value: null },
@@ -136,36 +133,36 @@ const panels = [
       { color: 'green', value: 1 },
     ],
   ),
-  stat('Nodes serving', 'Nodes at which committed messages can be read.', 'sum(dlog_serving{%})', oneIsGood),
-  stat(
-    'Messages held',
-    'Id of the newest committed message: there are so many.',
-    'max(dlog_last_message_id{%})',
-    always,
-  ),
+  stat('Nodes serving', 'Nodes that can serve committed messages.', 'sum(dlog_serving{%})', oneIsGood),
+  stat('Newest message', 'Id of the newest committed message.', 'max(dlog_last_message_id{%})', always),
   stat(
     'Causality violations',
-    'Messages stored against the order. Must be 0.',
+    'Batches stored out of causal order. Must be 0.',
     'sum(dlog_causality_violations_total{%})',
     zeroIsGood,
   ),
-  stat('Cannot vote', 'Nodes whose /health says why they cannot vote.', 'sum(dlog_identity_trouble{%})', zeroIsGood),
+  stat(
+    'Cannot vote',
+    'Nodes that cannot vote. See their /health for the reason.',
+    'sum(dlog_identity_trouble{%})',
+    zeroIsGood,
+  ),
 
   row('Leadership'),
   lanes(
-    'Who leads',
-    'A lane for each node. Lanes end where Prometheus does not reach the node.',
+    'Leader history',
+    'One row per node. A gap means that Prometheus could not scrape the node.',
     7,
     ['dlog_is_leader{%} + (dlog_leader_id{%} > bool 0)', node],
     [
-      ['0', 'knows no leader', 'red'],
-      ['1', 'follows', 'blue'],
-      ['2', 'leads', 'green'],
+      ['0', 'no leader', 'red'],
+      ['1', 'follower', 'blue'],
+      ['2', 'leader', 'green'],
     ],
   ),
   lanes(
     'Links',
-    'What each node hears of each other one: both directions have a lane.',
+    'Whether each node is hearing from each peer, with one row per direction.',
     7,
     ['dlog_peer_up{%}', pair],
     [
@@ -173,78 +170,86 @@ const panels = [
       ['1', 'up', 'green'],
     ],
   ),
-  lines('Elections', 'New leaders that a node saw, and elections in which it stood.', 'short', [
+  lines('Elections', 'New leaders that a node observed, and elections in which it was a candidate.', 'short', [
     ['increase(dlog_leader_elections_total{%}[$__rate_interval])', `new leader, ${node}`],
-    ['increase(dlog_elections_started_total{%}[$__rate_interval])', `stood, ${node}`],
+    ['increase(dlog_elections_started_total{%}[$__rate_interval])', `candidate, ${node}`],
   ]),
-  lines('Time without a leader', 'From when a node missed its leader until it knew one.', 's', [
+  lines('Time without a leader', 'Time from when a node lost its leader until it had one again.', 's', [
     ...quantiles('dlog_election_duration_seconds_bucket{%}', 50, 99),
   ]),
-  lines('Parts played', 'Nodes by the part they play.', 'short', [['sum by (role) (dlog_role{%})', '{{role}}']], {
+  lines('Roles', 'Number of nodes in each role.', 'short', [['sum by (role) (dlog_role{%})', '{{role}}']], {
     stacked: true,
   }),
-  lines('Epoch', 'Of the leadership that a node knows. It only rises.', 'none', [['dlog_epoch{%}', node]]),
+  lines('Epoch', 'The leader epoch (term) on each node. It never decreases.', 'none', [['dlog_epoch{%}', node]]),
 
   row('Messages'),
-  lines('Throughput', 'Committed messages that clients gave to each node.', 'cps', [
+  lines('Throughput', 'Committed messages that each node accepted from clients.', 'cps', [
     [rate('dlog_messages_sent_total{%}', 'instance'), node],
     ['sum(rate(dlog_messages_sent_total{%}[$__rate_interval]))', 'all'],
   ]),
-  lines('From other nodes', 'Committed messages that a node has from others.', 'cps', [
+  lines('From other nodes', 'Committed messages that a node received from other nodes.', 'cps', [
     [rate('dlog_messages_received_total{%}', 'instance'), node],
   ]),
-  lines('Messages in a batch', 'What the leader puts to disk and network at once.', 'short', [
+  lines('Messages per batch', 'How many messages the leader writes and replicates at once.', 'short', [
     [
       'sum(rate(dlog_messages_sent_total{%}[$__rate_interval])) / max(rate(dlog_batches_stored_total{%}[$__rate_interval]))',
       'messages',
     ],
   ]),
-  lines('Append latency', 'What clients wait for POST /.', 's', [
+  lines('Append latency', 'How long clients wait for POST /.', 's', [
     ...quantiles('dlog_http_request_duration_seconds_bucket{%,method="POST",route="/"}', 50, 95, 99),
   ]),
-  lines('Commit latency', 'From the append at the leader until a majority has it on disk.', 's', [
+  lines('Commit latency', 'Time from the append on the leader until a majority has it on disk.', 's', [
     ...quantiles('dlog_commit_latency_seconds_bucket{%}', 50, 95, 99),
   ]),
-  lines('Replica lag', 'Entries that a node is behind the leader. A dead node falls behind too.', 'short', [
+  lines('Replica lag', 'How many entries a node is behind the leader. A dead node falls behind too.', 'short', [
     ['dlog_peer_lag_entries{%}', pair],
   ]),
-  lines('Replica lag in time', 'For how long a node has been behind the leader.', 's', [
+  lines('Replica lag in time', 'How long a node has been behind the leader.', 's', [
     ['dlog_peer_lag_seconds{%}', pair],
   ]),
-  lines('Not committed yet', 'Entries in the log of a node beyond its commit.', 'short', [
+  lines('Uncommitted entries', 'Log entries beyond the commit index of each node.', 'short', [
     ['dlog_last_index{%} - dlog_commit_index{%}', node],
   ]),
-  lines('Lamport clocks', 'They are equal within what is under way.', 'none', [['dlog_lamport_time{%}', node]]),
+  lines('Lamport clocks', 'The clocks differ only by the traffic that is in flight.', 'none', [
+    ['dlog_lamport_time{%}', node],
+  ]),
 
-  row('Between nodes'),
-  lines('Round trips', 'Of heartbeats, smoothed; one line for each direction.', 's', [
+  row('Peer network'),
+  lines('Round trips', 'Smoothed round-trip time of heartbeats, with one line per direction.', 's', [
     ['dlog_peer_rtt_seconds{%}', pair],
   ]),
-  lines('Single round trips', 'Of the last heartbeat alone: what smoothing hides.', 's', [
-    ['dlog_peer_last_rtt_seconds{%}', pair],
-  ]),
-  lines('Heartbeats answered', 'How often a ping comes back: slower to far peers, 0 where nothing answers.', 'cps', [
-    ['rate(dlog_peer_pings_answered_total{%}[$__rate_interval])', pair],
-  ]),
+  lines(
+    'Single round trips',
+    'Round-trip time of the latest heartbeat. It shows the spikes that smoothing hides.',
+    's',
+    [['dlog_peer_last_rtt_seconds{%}', pair]],
+  ),
+  lines(
+    'Heartbeats answered',
+    'The rate of answered pings. It is lower for distant peers, and 0 for unreachable ones.',
+    'cps',
+    [['rate(dlog_peer_pings_answered_total{%}[$__rate_interval])', pair]],
+  ),
   lines('Traffic', 'Bytes of frames to and from peers.', 'Bps', [
     [rate('dlog_peer_sent_bytes_total{%}', 'instance'), `sent, ${node}`],
     [rate('dlog_peer_received_bytes_total{%}', 'instance'), `received, ${node}`],
   ]),
-  lines('Frames', 'Heartbeats and replication. Dropped are those that came before their greeting.', 'cps', [
+  lines('Frames', 'Heartbeats and replication. Frames that arrive before the handshake are dropped.', 'cps', [
     [rate('dlog_peer_frames_sent_total{%}', 'instance'), `sent, ${node}`],
     [rate('dlog_peer_frames_received_total{%}', 'instance'), `received, ${node}`],
     [rate('dlog_peer_frames_dropped_total{%}', 'instance'), `dropped, ${node}`],
   ]),
 
   row('Disk'),
-  lines('Synced write', 'Write and fdatasync of the log.', 's', [
+  lines('Fsync latency', 'Time to write to the log and fdatasync it.', 's', [
     ...quantiles('dlog_fsync_seconds_bucket{%}', 50, 95, 99),
   ]),
-  lines('Synced writes', 'How often a node syncs its log.', 'cps', [[rate('dlog_fsyncs_total{%}', 'instance'), node]]),
-  lines('Log on disk', 'Bytes of the log; it only grows.', 'bytes', [['dlog_log_bytes{%}', node]]),
+  lines('Fsync rate', 'How often a node syncs its log.', 'cps', [[rate('dlog_fsyncs_total{%}', 'instance'), node]]),
+  lines('Log on disk', 'Size of the log. It grows until it is trimmed.', 'bytes', [['dlog_log_bytes{%}', node]]),
   lines(
     'Disk used',
-    'Of the file system that holds the log; and whether a node refuses writes for want of room.',
+    'Usage of the file system that holds the log, and whether a node is refusing writes because it is full.',
     'percentunit',
     [
       ['dlog_disk_used_ratio{%}', node],
@@ -257,42 +262,42 @@ const panels = [
   lines('Requests', 'By method and route.', 'reqps', [
     [rate('dlog_http_requests_total{%}', 'method, route'), '{{method}} {{route}}'],
   ]),
-  lines('Errors', 'Answers with 4xx (the client) and 5xx (this side).', 'reqps', [
+  lines('Errors', 'Responses with status 4xx (client errors) and 5xx (server errors).', 'reqps', [
     [rate('dlog_http_requests_total{%,status=~"4xx|5xx"}', 'status, method, route'), '{{status}} {{method}} {{route}}'],
   ]),
-  lines('Latency by route', '99 % within; live tails are not timed.', 's', [
+  lines('Latency by route', '99th percentile. Live tails are not timed.', 's', [
     [
       'histogram_quantile(0.99, sum by (method, route, le) (rate(dlog_http_request_duration_seconds_bucket{%}[$__rate_interval])))',
       '{{method}} {{route}}',
     ],
   ]),
-  lines('Connections', 'Of clients; and the live tails and append streams among them.', 'short', [
+  lines('Connections', 'Client connections, and the live tails and append streams among them.', 'short', [
     ['sum(dlog_http_open_connections{%})', 'connections'],
     ['sum(dlog_http_open_tails{%})', 'live tails'],
     ['sum(dlog_http_open_streams{%})', 'append streams'],
     ['sum(dlog_http_open_viewers{%})', 'dashboards'],
   ]),
-  lines('Append streams', 'Frames that clients sent, and frames of answers.', 'cps', [
+  lines('Append streams', 'Frames received from clients, and response frames sent to them.', 'cps', [
     ['sum(rate(dlog_http_stream_frames_received_total{%}[$__rate_interval]))', 'received'],
     ['sum(rate(dlog_http_stream_frames_sent_total{%}[$__rate_interval]))', 'answered'],
   ]),
 
   row('Processes'),
-  lines('Memory', 'All of a process, and what JavaScript objects and buffers take of it.', 'bytes', [
+  lines('Memory', 'Resident memory of each process, and how much of it JavaScript objects and buffers use.', 'bytes', [
     ['process_resident_memory_bytes{%}', node],
     ['dlog_heap_used_bytes{%}', `objects, ${node}`],
     ['dlog_external_memory_bytes{%}', `buffers, ${node}`],
   ]),
   lines(
     'CPU',
-    'Processors used, and the share of time in which the event loop was busy: at 1 a node takes no more.',
+    'CPU cores used, and event loop utilization. A node is saturated when its utilization reaches 1.',
     'none',
     [
-      [rate('process_cpu_seconds_total{%}', 'instance'), `processors, ${node}`],
+      [rate('process_cpu_seconds_total{%}', 'instance'), `cores, ${node}`],
       [rate('dlog_event_loop_busy_seconds_total{%}', 'instance'), `event loop, ${node}`],
     ],
   ),
-  lines('Event loop lag', 'How late timers come, in 99 % of cases.', 's', [
+  lines('Event loop lag', 'How late timers fire, at the 99th percentile.', 's', [
     [
       'histogram_quantile(0.99, sum by (instance, le) (rate(dlog_event_loop_lag_seconds_bucket{%}[$__rate_interval])))',
       node,
@@ -301,7 +306,7 @@ const panels = [
   panel(
     'table',
     'Nodes',
-    'Versions, and how long each process runs.',
+    'The versions and uptime of each process.',
     [24, 6],
     [
       [
@@ -327,7 +332,7 @@ const panels = [
 
 // --------------------------------------------------------------------------------------------------------- layout
 
-/** From left to right, then the next line; ids as they come. */
+/** Lays the panels out from left to right, wrapping at the grid's width, and numbers them in order. */
 function placed(list) {
   let [x, y, height] = [0, 0, 0];
   return list.map(({ size: [w, h], ...rest }, i) => {

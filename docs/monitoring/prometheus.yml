@@ -1,4 +1,4 @@
-# Three nodes on this machine, as `npm start` runs them:
+# Scrapes the three local nodes that `npm start` runs:
 #
 #   cd docs/monitoring && prometheus --web.listen-address=127.0.0.1:9090
 global:
@@ -9,8 +9,8 @@ rule_files:
   - alerts.yml
 
 scrape_configs:
-  - job_name: distributed-log # NodeDown looks for this name.
+  - job_name: distributed-log # The NodeDown alert depends on this name.
     static_configs:
       - targets: ['127.0.0.1:8001', '127.0.0.1:8002', '127.0.0.1:8003']
         labels:
-          cluster: local # One name for the nodes of one cluster, another for those of the next.
+          cluster: local # Give each cluster its own name.

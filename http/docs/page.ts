@@ -122,7 +122,7 @@ export class Docs {
     const asked = query.get('lang') ?? languageOf(ctx.req.headers['accept-language'], languages);
     const language = languages.find((one) => one === asked);
     if (language === undefined)
-      return refuse(ctx, new Refusal('PARAMETER_INVALID', `lang is ${languages.join(' or ')}`));
+      return refuse(ctx, new Refusal('PARAMETER_INVALID', `lang must be ${languages.join(' or ')}`));
     const make = (): FixedAnswer =>
       fixedAnswer('text/html; charset=utf-8', pageOf(language, this.#settings(ctx)), policyForStyle(style), language);
     sendFixed(ctx, this.#once(language, make));

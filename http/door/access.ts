@@ -102,7 +102,7 @@ export class Access {
     if (enough === undefined || enough.some((right) => caller.may.includes(right))) return undefined;
     return new Refusal(
       'RIGHT_MISSING',
-      `this needs ${enough.join(' or ')}; ${caller.name} may ${caller.may.join(', ')}`,
+      `this needs ${enough.join(' or ')}; ${caller.name} only has ${caller.may.join(', ')}`,
     );
   }
 

@@ -60,9 +60,9 @@ export function readBody(
   if (encoding !== undefined && encoding.toLowerCase() !== 'identity') {
     return Promise.resolve(new Refusal('MEDIA_TYPE_UNSUPPORTED', `Content-Encoding ${encoding} is not accepted`));
   }
-  const tooLarge = (): Refusal => new Refusal('BODY_TOO_LARGE', `this call takes at most ${maxBytes} bytes`);
+  const tooLarge = (): Refusal => new Refusal('BODY_TOO_LARGE', `this endpoint accepts at most ${maxBytes} bytes`);
   const tooSlow = (): Refusal =>
-    new Refusal('REQUEST_TIMEOUT', `the body came with less than ${minBytesPerSecond} bytes a second`);
+    new Refusal('REQUEST_TIMEOUT', `the body arrived at less than ${minBytesPerSecond} bytes per second`);
   const declared = headers['content-length'];
   if (declared !== undefined && Number(declared) > maxBytes) return Promise.resolve(tooLarge());
   if (!hasBody(req)) return Promise.resolve(empty);
@@ -96,7 +96,7 @@ export function readBody(
       room.heldBytes += chunk.length;
       if (length > maxBytes) return finish(tooLarge());
       if (room.heldBytes > room.maxBytes)
-        return finish(new Refusal('OVERLOADED', `bodies of ${room.maxBytes} bytes are coming in already`));
+        return finish(new Refusal('OVERLOADED', `the ${room.maxBytes} bytes for incoming request bodies are in use`));
       if (at === 0) {
         body = chunk; // The first chunk is nearly always the whole body.
         if (length === Number(declared)) finish(body);
@@ -116,7 +116,7 @@ export function readBody(
       req.on('timeout', () => {
         const at = length;
         const giveUp = (): void => {
-          if (length === at) finish(new Refusal('REQUEST_TIMEOUT', `no byte of the body came for ${stallMs} ms`));
+          if (length === at) finish(new Refusal('REQUEST_TIMEOUT', `the body stalled for ${stallMs} ms`));
         };
         setImmediate(giveUp); // The event loop reads sockets between the timers and this callback.
       });

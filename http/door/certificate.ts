@@ -32,7 +32,7 @@ function parse<T>(what: string, parsing: () => T): T {
   try {
     return parsing();
   } catch (error) {
-    throw new Error(`${what} cannot be read; it must be PEM, and not locked by a password`, { cause: error });
+    throw new Error(`${what} cannot be read; it must be PEM, without a passphrase`, { cause: error });
   }
 }
 

@@ -23,7 +23,7 @@ export function tellDeed(
   // This header is not verified: the client may have set it itself.
   const forwarded = req.headers['x-forwarded-for'];
   const what = [req.method, pathOf(ctx), state.asked].filter((part) => part !== undefined).join(' ');
-  log.write('info', 'deed', `${by ?? 'somebody without a token'} at ${address}: ${what}: ${outcome}`, {
+  log.write('info', 'deed', `${by ?? 'an anonymous client'} at ${address}: ${what}: ${outcome}`, {
     by,
     address,
     ...(forwarded !== undefined && { forwarded_for: String(forwarded).slice(0, maxForwardedLength) }),

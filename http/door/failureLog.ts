@@ -42,7 +42,7 @@ export class FailureLog {
     };
     if (serverFailed) this.#leftOut = 0;
     const level = serverFailed ? 'warn' : 'debug';
-    this.#log.write(level, 'http_request_failed', `${method} was answered ${status}`, fields);
+    this.#log.write(level, 'http_request_failed', `${method} failed with status ${status}`, fields);
   }
 
   #mayWarn(nowMs: number): boolean {

@@ -80,11 +80,14 @@ export function createGuard(options: GuardOptions): Guard {
       return new Refusal('HEADERS_TOO_LARGE', `at most ${options.maxHeaderCount} headers`);
     }
     if (headers.expect !== undefined && headers.expect.toLowerCase() !== '100-continue') {
-      return new Refusal('HEADER_INVALID', 'Expect is 100-continue or absent');
+      return new Refusal('HEADER_INVALID', 'Expect must be 100-continue or absent');
     }
-    if (namesTwoHosts(req)) return new Refusal('MALFORMED_REQUEST', 'Host is given twice');
+    if (namesTwoHosts(req)) return new Refusal('MALFORMED_REQUEST', 'Host was sent twice');
     if (headers.host !== undefined && !isOurs(headers.host) && isLoopback(req.socket.localAddress)) {
-      return new Refusal('FOREIGN_HOST', `${JSON.stringify(headers.host.slice(0, 100))} is no name of this server`);
+      return new Refusal(
+        'FOREIGN_HOST',
+        `${JSON.stringify(headers.host.slice(0, 100))} is not an allowed host name for this server`,
+      );
     }
     if (headers.origin !== undefined && origins.has(headers.origin.toLowerCase())) allowPage(res, headers.origin);
     if ((isWrite(req) || opensReads(req)) && !isHome(req))
@@ -107,7 +110,7 @@ function refusePrecondition(req: IncomingMessage): Refusal | undefined {
 }
 
 const unsupported = (header: string): Refusal =>
-  new Refusal('HEADER_INVALID', `${header} is not supported on this call, so nothing was written`, {
+  new Refusal('HEADER_INVALID', `${header} is not supported on this endpoint, so nothing was written`, {
     hint: 'Remove the header; only PATCH /cluster takes a condition, in If-Match. To retry an append safely, send an Idempotency-Key.',
   });
 

@@ -106,12 +106,15 @@ export class Intake {
     client.lately++;
     const { maxRequests, maxPipelined } = this.#limits;
     if (client.waiting < maxPipelined && this.#all >= maxRequests && !isHealthCall)
-      return { detail: `${this.#all} requests of all clients wait for their answers`, closes: false };
+      return { detail: `${this.#all} requests from all clients are waiting for a response`, closes: false };
     client.waiting++;
     this.#all++;
     res.once('close', () => this.#leave(client, 1));
     if (client.waiting > maxPipelined)
-      return { detail: `more than ${maxPipelined} requests of one connection wait for their answers`, closes: true };
+      return {
+        detail: `more than ${maxPipelined} requests on one connection are waiting for a response`,
+        closes: true,
+      };
     client.later.push(work);
     this.#beginMore(client);
     return null;

@@ -55,7 +55,7 @@ export function watch(
   const lookAtReader = (): void => {
     const sent = socket.bytesWritten - socket.writableLength;
     if (socket.writableLength === 0 || sent !== taken) [taken, takenAt] = [sent, now];
-    else if (now - takenAt >= stallMs) onGone(`no answer was taken for ${stallMs} ms`);
+    else if (now - takenAt >= stallMs) onGone(`the client read no responses for ${stallMs} ms`);
   };
   const lookAtMessage = (): void => {
     const bytes = webSocket.isPaused ? undefined : bytesUnderWay(webSocket);
@@ -65,9 +65,9 @@ export function watch(
       if (bytes > message.bytes) message.movedAt = now;
       message.bytes = bytes;
       const tookMs = now - message.beganAt;
-      if (now - message.movedAt >= stallMs) onStalled(`no byte of a message came for ${stallMs} ms`);
+      if (now - message.movedAt >= stallMs) onStalled(`a message stalled for ${stallMs} ms`);
       else if (tookMs >= 10 * stallMs && (bytes * 1000) / tookMs < minBytesPerSecond) {
-        onStalled(`a message came with less than ${minBytesPerSecond} bytes a second`);
+        onStalled(`a message arrived at less than ${minBytesPerSecond} bytes per second`);
       }
     }
   };

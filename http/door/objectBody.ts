@@ -21,5 +21,5 @@ export async function objectIn(
     return new Refusal('MALFORMED_JSON');
   }
   if (typeof said === 'object' && said !== null && !Array.isArray(said)) return said as Record<string, unknown>;
-  return new Refusal('PARAMETER_INVALID', 'the body is a JSON object');
+  return new Refusal('PARAMETER_INVALID', 'the body must be a JSON object');
 }

@@ -27,7 +27,7 @@ export function parseForm(text: string): Query | Refusal {
     if (name === undefined || value === undefined) {
       return new Refusal('MALFORMED_URL', `cannot decode ${JSON.stringify(pair.slice(0, 60))}`);
     }
-    if (query.has(name)) return new Refusal('PARAMETER_INVALID', `${nameIn(name)} is given twice`);
+    if (query.has(name)) return new Refusal('PARAMETER_INVALID', `${nameIn(name)} was given twice`);
     query.set(name, value);
   }
   return query;
@@ -51,7 +51,7 @@ export function parseQuery(url: string): Query | Refusal {
 }
 
 /** The hint for a parameter name that is really the rest of a message, after an unescaped ampersand. */
-export const ampersandAdvice = 'within a message & is %26, as curl --data-urlencode writes it';
+export const ampersandAdvice = 'encode & in a message as %26, as curl --data-urlencode does';
 
 /** Parses the query, and refuses any parameter that is not in `known`. */
 export function parametersOf(url: string, known: readonly string[]): Query | Refusal {
@@ -60,7 +60,7 @@ export function parametersOf(url: string, known: readonly string[]): Query | Ref
   for (const [name, value] of query) {
     if (known.includes(name)) continue;
     const advice = value === '' && query.has('message') ? `; ${ampersandAdvice}` : '';
-    const detail = `${nameIn(name)} is no parameter of this call, which takes ${known.join(', ')}${advice}`;
+    const detail = `${nameIn(name)} is not a parameter of this endpoint, which accepts ${known.join(', ')}${advice}`;
     return new Refusal('UNKNOWN_PARAMETER', detail);
   }
   return query;
@@ -89,7 +89,7 @@ export function integerOf(
   if (text === undefined) return otherwise;
   const value = parseInteger(text);
   if (value !== undefined && value >= min && value <= max) return value;
-  return new Refusal('PARAMETER_INVALID', `${name} is an integer from ${min} to ${max}`);
+  return new Refusal('PARAMETER_INVALID', `${name} must be an integer from ${min} to ${max}`);
 }
 
 export const defaultTimeoutMs = 10_000;
@@ -102,5 +102,5 @@ export const timeoutOf = (query: Query): number | Refusal =>
 export function consistencyOf(query: Query): boolean | Refusal {
   const text = query.get('consistency');
   if (text === undefined || text === 'session') return false;
-  return text === 'linearizable' || new Refusal('PARAMETER_INVALID', 'consistency is session or linearizable');
+  return text === 'linearizable' || new Refusal('PARAMETER_INVALID', 'consistency must be session or linearizable');
 }

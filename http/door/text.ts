@@ -31,13 +31,16 @@ export function utf8Of(bytes: Buffer): Buffer | Refusal {
 /** Expects little-endian UTF-16, including its byte order mark. */
 function fromUtf16(bytes: Buffer): Buffer | Refusal {
   if (bytes.length % 2 === 1 || isStripped(bytes))
-    return new Refusal('NOT_UTF8', 'it is UTF-16 with bytes missing; curl sends all of a file with --data-binary');
+    return new Refusal(
+      'NOT_UTF8',
+      'it is UTF-16 with bytes missing; with curl, use --data-binary to send the whole file',
+    );
   if (bytes.length >= 4 && bytes.readUInt16LE(2) === 0) return new Refusal('NOT_UTF8', 'it is UTF-32');
   const text = bytes.toString('utf16le', 2);
   const half = text.search(halfPair);
   if (half < 0) return Buffer.from(text, 'utf8');
   const { line } = placeBehind(Buffer.from(text.slice(0, half), 'utf8'));
-  return new Refusal('NOT_UTF8', `line ${line} of this UTF-16 holds half of a surrogate pair`, { line });
+  return new Refusal('NOT_UTF8', `line ${line} of this UTF-16 text contains an unpaired surrogate`, { line });
 }
 
 /** `curl --data @file` drops NULs and line ends, after which English in UTF-16 would decode as Chinese. */

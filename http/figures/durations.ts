@@ -1,10 +1,10 @@
-/** A histogram of durations, as Prometheus wants it: cumulative, in seconds, with bounds that never change. */
+/** A Prometheus histogram of durations: cumulative, in seconds, with fixed bucket bounds. */
 import type { Histogram } from '../../actors/facade.ts';
 
 const boundsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, Number.POSITIVE_INFINITY];
 
 export class Durations {
-  /** Not cumulative: one place each. */
+  /** The count of each bucket. They are accumulated only in `read`. */
   readonly #buckets = new Float64Array(boundsSeconds.length);
   #sumSeconds = 0;
 

@@ -1,17 +1,17 @@
 /**
- * How late this process is: a timer that should come every 20 ms is asked how much later it came.
+ * Measures event loop lag: how late a timer fires that is due every 20 ms.
  *
- * A histogram of its own, and not `monitorEventLoopDelay`, whose readings must be reset: then two that scrape a node
- * take each other's samples away.
+ * We keep our own histogram because `monitorEventLoopDelay` must be reset between readings, so two scrapers of the same node
+ * would steal each other's samples.
  */
 import { performance } from 'node:perf_hooks';
 import { Durations } from './durations.ts';
 
 const everyMs = 20;
 const readRounds = 4;
-/** Later than this, what was not read meanwhile has waited long enough to be counted. */
+/** Above this lag, the time that requests spent unread in their sockets counts towards their latency. */
 const unreadMs = 20;
-/** Later than this it is no everyday delay. */
+/** A lag above this is a pause of the process, not an ordinary delay. */
 export const pauseMs = 100;
 
 export class EventLoop {
@@ -21,7 +21,7 @@ export class EventLoop {
   #stillSince: number | null = null;
   readonly #answeredAt = new WeakMap<object, number>();
 
-  /** `late`: hears each time how late the timer came, in milliseconds. */
+  /** Starts measuring. `late` is called on every tick with the lag in milliseconds. */
   watch(late: (ms: number) => void = () => {}): void {
     this.#last = performance.now();
     this.#timer = setInterval(() => {
@@ -34,12 +34,12 @@ export class EventLoop {
     }, everyMs).unref();
   }
 
-  /** Since when a request that is read now may have been waiting: what came while the process stood still is read only then. */
+  /** The earliest time at which a request that is read now may have arrived. Requests sit unread while the process is stalled. */
   arrivedAt(now: number, connection: object): number {
     const since = this.#unreadSince(now);
     return since === null ? now : Math.max(since, this.#answeredAt.get(connection) ?? 0);
   }
-  /** What its client sends in turn has not waited longer than since now. */
+  /** Records a response, because the client's next request on this connection cannot have been waiting since before it. */
   answered(now: number, connection: object): void {
     if (this.#unreadSince(now) !== null) this.#answeredAt.set(connection, now);
   }
@@ -47,7 +47,10 @@ export class EventLoop {
     return this.#stillSince ?? (now - this.#last > everyMs + unreadMs ? this.#last : null);
   }
 
-  /** The timer may come before the sockets are read: a new connection is taken in one round of the loop, and read in the next. */
+  /**
+   * Remembers a stall for a few loop iterations. The timer may fire before the sockets are read, and a new connection is accepted
+   * in one iteration and read in the next.
+   */
   #noteStill(): void {
     this.#stillSince = this.#last;
     const pass = (rounds: number): void => {
@@ -57,7 +60,7 @@ export class EventLoop {
     pass(readRounds);
   }
 
-  /** Seconds in which the loop did something, since the process began. */
+  /** Seconds that the event loop has been busy since the process started. */
   busySeconds(): number {
     return performance.eventLoopUtilization().active / 1000;
   }

@@ -1,6 +1,6 @@
 /**
- * Counts requests by method, route and status class, how long they took, and frames. Bounded: routes are those of the router,
- * methods the few that it knows.
+ * Counts requests by method, route and status class, and records their durations. Also counts append stream frames. Memory is
+ * bounded, because routes come from the router and unknown methods are counted as 'other'.
  */
 import type { Histogram } from '../../actors/facade.ts';
 import { Durations } from './durations.ts';
@@ -12,7 +12,7 @@ const methods: ReadonlySet<string | undefined> = new Set(['GET', 'HEAD', 'POST',
 interface RouteCounts {
   readonly method: string;
   readonly route: string;
-  /** By first digit of the status, less one. */
+  /** Indexed by the first digit of the status, minus one. */
   readonly byClass: Float64Array;
   readonly durations: Durations;
 }
@@ -23,12 +23,12 @@ interface Asked {
 }
 
 export class HttpMetrics {
-  /** Of append streams: frames that came, and answers to them. */
+  /** Frames received and sent on append streams. */
   framesReceived = 0;
   framesSent = 0;
   readonly #routes = new Map<string, RouteCounts>();
 
-  /** `timed` is false for live tails: how long somebody listens is no latency. `asked`: the method. */
+  /** `timed` is false for live tails, whose duration is not a latency. `asked` is the request method. */
   observe(route: string, status: number, seconds: number, timed = true, asked?: string): void {
     const method = methods.has(asked) ? (asked as string) : 'other';
     const name = `${method} ${route}`;
@@ -42,7 +42,7 @@ export class HttpMetrics {
     if (timed) counts.durations.add(seconds);
   }
 
-  /** Requests by method, route and status class, such as '2xx'; only what has happened. */
+  /** Yields the nonzero request counts by method, route and status class, such as '2xx'. */
   *requests(): Generator<Asked & { readonly status: string; readonly count: number }> {
     for (const { method, route, byClass } of this.#routes.values()) {
       for (const [place, status] of classes.entries()) {

@@ -1,4 +1,4 @@
-/** `GET /metrics`: the plan's JSON, or the text that Prometheus reads; and their reset, for tests. */
+/** `GET /metrics`, as the JSON of the original plan or as text for Prometheus, and `POST /metrics/reset` for tests. */
 import type { Context } from 'koa';
 import type { MetricsReading } from '../../actors/facade.ts';
 import type { ClusterStatus, NodeStatus, Role } from '../../actors/status.ts';
@@ -71,19 +71,23 @@ const roles: readonly Role[] = [
   'draining',
 ];
 
-/** Who copies counts for no majority. Before a cluster is formed all of PEERS will vote. */
+/** Learners do not count towards a majority. Until the cluster has formed, every node in PEERS counts as a voter. */
 function voterFamilies({ nodes, firstId, rescue }: ClusterStatus, { nodeId, voters, peers }: NodeStatus): Family[] {
   const voting = nodes.filter(({ role }) => role === 'votes' || role === 'joins');
   const up = voting.filter(({ isUp }) => isUp);
   const others = up.some(({ id }) => id === nodeId) ? up.length - 1 : 0;
   const isKnown = voting.length > 0;
   return [
-    gauge('rescued', '1 when the log went on without a majority, and may lack acknowledged messages.', rescue !== null),
-    gauge('first_message_id', 'Id of the first message that there is, or will be.', firstId),
-    gauge('voters', 'Nodes that vote.', isKnown ? voting.length : voters.length),
+    gauge(
+      'rescued',
+      '1 if the log was rescued without a majority and may have lost acknowledged messages.',
+      rescue !== null,
+    ),
+    gauge('first_message_id', 'Id of the oldest message, or of the next one if the log is empty.', firstId),
+    gauge('voters', 'Number of voters.', isKnown ? voting.length : voters.length),
     gauge(
       'peers_up',
-      'Other voters that answered lately; 0 at a node that does not vote.',
+      'Other voters that responded recently; 0 on a node that does not vote.',
       isKnown ? others : peers.filter((peer) => peer.up).length,
     ),
   ];
@@ -98,88 +102,100 @@ function nodeFamilies(status: NodeStatus): Family[] {
     });
   return [
     gauge('node_id', 'Id of this node.', status.nodeId),
-    gauge('priority', 'NODE_PRIORITY: of those that can lead the highest does, then the highest id.', status.priority),
-    gauge('is_leader', '1 when this node leads.', isLeader(status)),
-    gauge('leader_id', 'Id of the leader this node knows; 0 for none.', status.leaderId ?? 0),
+    gauge(
+      'priority',
+      'NODE_PRIORITY. The eligible node with the highest priority leads; the highest id breaks ties.',
+      status.priority,
+    ),
+    gauge('is_leader', '1 if this node is the leader.', isLeader(status)),
+    gauge('leader_id', 'Id of the leader as far as this node knows; 0 if there is none.', status.leaderId ?? 0),
     perPeer(
       'role',
-      '1 for the part this node plays, else 0.',
+      '1 for the current role of this node, 0 for the other roles.',
       roles.map((role) => ({ labels: { role }, value: Number(role === status.role) })),
     ),
-    gauge('serving', '1 when committed messages can be read here.', status.serving),
-    gauge('epoch', 'Epoch of the leadership this node knows.', status.epoch),
+    gauge('serving', '1 if this node can serve committed messages.', status.serving),
+    gauge('epoch', 'Current leader epoch (term) as far as this node knows.', status.epoch),
     gauge('lamport_time', 'Lamport clock of this node.', status.lamportTime),
-    gauge('last_index', 'Index of the last entry of the log.', status.lastIndex),
+    gauge('last_index', 'Index of the last log entry.', status.lastIndex),
     gauge('commit_index', 'Index of the last committed entry.', status.commitIndex),
     gauge('last_message_id', 'Id of the newest committed message.', status.lastId),
     perPeer(
       'peer_up',
-      '1 when the peer answered lately.',
+      '1 if the peer responded recently.',
       labelled(({ up }) => Number(up)),
     ),
     perPeer(
       'peer_encrypted',
-      '1 when the connection with the peer is encrypted, 0 when it is not.',
+      '1 if the connection to the peer is encrypted, 0 if it is not.',
       labelled(({ encrypted }) => (encrypted === null ? null : Number(encrypted))),
     ),
     perPeer(
       'peer_rtt_seconds',
-      'Smoothed round trip to the peer.',
+      'Smoothed round-trip time to the peer.',
       labelled(({ rttMs }) => rttMs && rttMs / 1000),
     ),
     perPeer(
       'peer_last_rtt_seconds',
-      'Round trip of the last ping to the peer alone, not smoothed.',
+      'Round-trip time of the latest ping to the peer, without smoothing.',
       labelled(({ lastRttMs }) => lastRttMs && lastRttMs / 1000),
     ),
     perPeer(
       'peer_pings_answered',
-      'Pings to the peer that came back: who samples takes each once.',
+      'Pings that the peer answered. Use it to sample each round-trip time only once.',
       labelled(({ pingsAnswered }) => pingsAnswered),
       'counter',
     ),
     perPeer(
       'peer_lag_entries',
-      'Entries the peer is behind, also while it is away; known to a leader.',
+      'Number of entries that the peer is behind, even while it is down; reported by the leader.',
       labelled((peer) => peer.lagEntries),
     ),
     perPeer(
       'peer_lag_seconds',
-      'For how long the peer has been behind; known to a leader.',
+      'How long the peer has been behind; reported by the leader.',
       labelled(({ lagMs }) => lagMs && lagMs / 1000),
     ),
-    gauge('log_bytes', 'Bytes of the log on disk.', status.logBytes),
-    gauge('disk_used_ratio', 'Used part of the disk, 0 to 1.', status.diskUsed),
-    gauge('disk_full', '1 when writes are refused because the disk is full.', status.diskFull),
-    gauge('identity_trouble', '1 when this node cannot vote; /health says why.', status.identityTrouble !== null),
-    gauge('uptime_seconds', 'Since the process began.', status.uptimeSeconds),
+    gauge('log_bytes', 'Size of the log on disk.', status.logBytes),
+    gauge('disk_used_ratio', 'Fraction of the disk that is in use, from 0 to 1.', status.diskUsed),
+    gauge('disk_full', '1 if writes are refused because the disk is full.', status.diskFull),
+    gauge(
+      'identity_trouble',
+      '1 if this node cannot vote; see /health for the reason.',
+      status.identityTrouble !== null,
+    ),
+    gauge('uptime_seconds', 'Time since the process started.', status.uptimeSeconds),
   ];
 }
 
 const histogramHelps: Readonly<Record<keyof MetricsReading['histograms'], string>> = {
-  commit_latency: 'From the append of a batch to its commit, for each message; measured by the leader.',
-  fsync: 'Write and fdatasync of the log.',
-  election: 'From when this node missed its leader until it knew one.',
+  commit_latency: 'Time from appending a batch to committing it, per message; measured by the leader.',
+  fsync: 'Time to write to the log and fdatasync it.',
+  election: 'Time from when this node lost its leader until it had one again.',
 };
 
-/** What a node counts. All are told from the beginning: of a counter that appears with 1, no rate shows the first event. */
+/** A node's counters. All are exported from 0, because rate() misses the first event of a counter that first appears at 1. */
 export const counterHelps: Readonly<Record<string, string>> = {
-  elections_started: 'Elections in which this node stood.',
+  elections_started: 'Elections in which this node was a candidate.',
   batches_stored: 'Batches written to the log.',
-  fsyncs: 'Writes of the log that were synced.',
+  fsyncs: 'Log writes that were synced to disk.',
   peer_frames_sent: 'Frames sent to peers.',
-  peer_frames_received: 'Frames that came from peers.',
-  peer_frames_dropped: 'Frames from peers that came before their greeting, or on a connection that was given up.',
+  peer_frames_received: 'Frames received from peers.',
+  peer_frames_dropped: 'Peer frames dropped because they arrived before the handshake or on an abandoned connection.',
   peer_sent_bytes: 'Bytes of frames sent to peers.',
-  peer_received_bytes: 'Bytes of frames that came from peers.',
+  peer_received_bytes: 'Bytes of frames received from peers.',
 };
 const noEvents = Object.fromEntries(Object.keys(counterHelps).map((name) => [name, 0]));
 
 const readingFamilies = (reading: MetricsReading): Family[] => [
-  counter('messages_sent', 'Messages that this node took from clients, and that are committed.', reading.messagesSent),
-  counter('messages_received', 'Committed messages that other nodes took.', reading.messagesReceived),
-  counter('causality_violations', 'Messages stored against the order; stays 0.', reading.causalityViolations),
-  counter('leader_elections', 'Elections that this node saw.', reading.leaderElections),
+  counter('messages_sent', 'Committed messages that this node accepted from clients.', reading.messagesSent),
+  counter('messages_received', 'Committed messages that other nodes accepted.', reading.messagesReceived),
+  counter(
+    'causality_violations',
+    'Batches stored out of causal order; should always be 0.',
+    reading.causalityViolations,
+  ),
+  counter('leader_elections', 'Leader elections that this node observed.', reading.leaderElections),
   ...Object.entries({ ...noEvents, ...reading.counters }).map(([name, value]) =>
     counter(name, counterHelps[name] ?? `Counted by the node: ${name.replaceAll('_', ' ')}.`, value),
   ),
@@ -191,23 +207,23 @@ const readingFamilies = (reading: MetricsReading): Family[] => [
 ];
 
 const edgeFamilies = ({ metrics, tails, streams, feed, openConnections }: Edge): Family[] => [
-  gauge('http_open_connections', 'Connections of clients.', openConnections()),
-  gauge('http_open_tails', 'Live tails (server-sent events).', tails.size),
-  gauge('http_open_streams', 'Append streams (WebSockets).', streams.size),
+  gauge('http_open_connections', 'Open client connections.', openConnections()),
+  gauge('http_open_tails', 'Open live tails (server-sent events).', tails.size),
+  gauge('http_open_streams', 'Open append streams (WebSockets).', streams.size),
   gauge('http_open_viewers', 'Open dashboards (WebSockets).', feed.size),
   counter('http_ticks_skipped', 'Ticks that dashboards missed because they read too slowly.', feed.skipped),
-  counter('http_stream_frames_received', 'Frames that came on append streams.', metrics.framesReceived),
-  counter('http_stream_frames_sent', 'Frames of answers on append streams.', metrics.framesSent),
+  counter('http_stream_frames_received', 'Frames received on append streams.', metrics.framesReceived),
+  counter('http_stream_frames_sent', 'Response frames sent on append streams.', metrics.framesSent),
   {
     type: 'counter',
     name: 'http_requests',
-    help: 'Requests by method, route and class of status.',
+    help: 'Requests by method, route and status class.',
     samples: [...metrics.requests()].map(({ count, ...labels }) => ({ labels, value: count })),
   },
   {
     type: 'histogram',
     name: 'http_request_duration_seconds',
-    help: 'Until the answer was handed over, by method and route; without live tails.',
+    help: 'Time until the response was sent, by method and route; excludes live tails.',
     histograms: [...metrics.durations()].map(({ histogram, ...labels }) => ({ labels, histogram })),
   },
 ];
@@ -220,7 +236,7 @@ const certificateFamilies = (validity: Validity | null): Family[] => [
   ),
   gauge(
     'certificate_lifetime_seconds',
-    'How long the HTTPS certificate is valid in all; absent without HTTPS.',
+    'Total validity period of the HTTPS certificate; absent without HTTPS.',
     validity && (validity.until - validity.from) / 1000,
   ),
 ];

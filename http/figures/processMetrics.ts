@@ -1,9 +1,9 @@
-/** What is told of the process: memory, CPU, event loop, and what was built. */
+/** Process metrics: memory, CPU, event loop and build information. */
 import { readFileSync } from 'node:fs';
 import type { EventLoop } from './eventLoop.ts';
 import { counter, type Family, gauge } from './prometheus.ts';
 
-/** The built file stands one folder deeper than its source. */
+/** The compiled file is one directory deeper than its source. */
 const packageFile = new URL('../../../package.json', import.meta.url);
 const { version } = JSON.parse(readFileSync(packageFile, 'utf8')) as { readonly version: string };
 
@@ -15,18 +15,18 @@ export function processFamilies(nodeId: number, eventLoop: EventLoop): Family[] 
     {
       type: 'gauge',
       name: 'build_info',
-      help: 'Always 1; its labels tell the version, that of Node.js, and the id of this node.',
+      help: 'Always 1; the labels give the release, the Node.js version and the node id.',
       samples: [{ labels, value: 1 }],
     },
-    gauge('process_resident_memory_bytes', 'Memory of the process.', rss),
-    gauge('heap_used_bytes', 'Memory that JavaScript objects take.', heapUsed),
-    gauge('external_memory_bytes', 'Memory of buffers and of what else lies outside the heap.', external),
-    counter('process_cpu_seconds', 'Time that processors spent on this process.', (user + system) / 1e6),
-    counter('event_loop_busy_seconds', 'Time in which the event loop did something.', eventLoop.busySeconds()),
+    gauge('process_resident_memory_bytes', 'Resident memory of the process.', rss),
+    gauge('heap_used_bytes', 'Heap memory used by JavaScript objects.', heapUsed),
+    gauge('external_memory_bytes', 'Memory used by buffers and other data outside the heap.', external),
+    counter('process_cpu_seconds', 'User and system CPU time of the process.', (user + system) / 1e6),
+    counter('event_loop_busy_seconds', 'Time that the event loop was busy.', eventLoop.busySeconds()),
     {
       type: 'histogram',
       name: 'event_loop_lag_seconds',
-      help: 'By how much a timer of the process comes late.',
+      help: 'Event loop lag, measured as how late a periodic timer fires.',
       histograms: [{ histogram: eventLoop.lag.read() }],
     },
   ];

@@ -1,8 +1,8 @@
 /**
- * Text exposition of metrics, as Prometheus (0.0.4) and OpenMetrics (1.0) want it. Pure.
+ * Formats metrics in the text exposition formats of Prometheus (0.0.4) and OpenMetrics (1.0). Pure.
  *
- * T1. A family stands together, after its HELP and TYPE, and appears once.
- * T2. Labels are bounded: routes, status classes, peers of the configuration, roles.
+ * - Each family appears once, with all its samples directly after its HELP and TYPE lines.
+ * - Label cardinality is bounded: the values are routes, status classes, configured peers and roles.
  */
 import type { Histogram } from '../../actors/facade.ts';
 
@@ -14,7 +14,7 @@ export interface Sample {
 }
 
 export type Family =
-  /** `name` without `_total`. */
+  /** `name` does not include the `_total` suffix. */
   | {
       readonly type: 'counter' | 'gauge';
       readonly name: string;
@@ -39,7 +39,7 @@ export const counter = (name: string, help: string, value: number): Family => ({
   samples: [{ value }],
 });
 
-/** Every process has `process_…` (the names that all clients of Prometheus share); all else is ours. */
+/** The `process_…` names are standard across Prometheus clients. All other names get our prefix. */
 const prefixed = (name: string): string => (name.startsWith('process_') ? name : `dlog_${name}`);
 
 export function exposition(families: readonly Family[], openMetrics: boolean): string {
@@ -50,7 +50,7 @@ export function exposition(families: readonly Family[], openMetrics: boolean): s
     if (seen.has(name)) continue;
     seen.add(name);
     const series = family.type === 'counter' ? `${name}_total` : name;
-    const described = openMetrics ? name : series; // OpenMetrics names the family, the older format its series.
+    const described = openMetrics ? name : series; // OpenMetrics describes the family, and 0.0.4 the series.
     text += `# HELP ${described} ${escaped(family.help)}\n# TYPE ${described} ${family.type}\n`;
     if (family.type === 'histogram') {
       for (const { labels, histogram } of family.histograms) text += histogramOf(series, labels ?? {}, histogram);
@@ -64,7 +64,7 @@ export function exposition(families: readonly Family[], openMetrics: boolean): s
 function histogramOf(name: string, labels: Labels, { boundsSeconds, counts, sumSeconds }: Histogram): string {
   let text = '';
   for (const [place, bound] of boundsSeconds.entries()) {
-    // A bound that is whole is still a float: "1.0", the one spelling that both formats share.
+    // Whole bounds are written as floats ("1.0"), the only spelling that both formats share.
     const le = Number.isInteger(bound) ? `${bound}.0` : numberOf(bound);
     text += `${name}_bucket${labelsOf({ ...labels, le })} ${numberOf(counts[place] ?? 0)}\n`;
   }

@@ -65,7 +65,8 @@ export function dashboard(folder: string = builtFolder): Middleware {
     // The links are written for /dashboard. At /dashboard/ the browser resolves them one level deeper.
     const linked = (text: string): string => (ctx.path === filesPath ? text.replaceAll('="./', '="../') : text);
     if (page !== undefined) return sendFixed(ctx, fixedAnswer(htmlType, linked(page), policyFor(ctx.headers.host)));
-    if (!asksForHtml(ctx)) return refuse(ctx, new Refusal('NOT_FOUND', 'the dashboard is not built: npm run build'));
+    if (!asksForHtml(ctx))
+      return refuse(ctx, new Refusal('NOT_FOUND', 'the dashboard is not built; run npm run build'));
     send(ctx, 404, htmlType, linked(notBuilt));
   };
 

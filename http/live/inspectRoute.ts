@@ -20,7 +20,7 @@ export async function openInspect(edge: Edge, ctx: Context): Promise<void> {
   const webSocket: ServerSocket | undefined = acceptWebSocket(edge.liveSockets, ctx);
   if (!webSocket) return;
   const closed = new Promise((resolve) => webSocket.once('close', resolve));
-  const leave = inspector.enter(outletOf(webSocket), () => webSocket.end(1001, 'the node stops'));
+  const leave = inspector.enter(outletOf(webSocket), () => webSocket.end(1001, 'the node is stopping'));
   const end = (code: number, reason: string): void => {
     leave();
     webSocket.end(code, reason);

@@ -23,11 +23,12 @@ const maxWantsPerSecond = 20;
 export async function openLive(edge: Edge, ctx: Context): Promise<void> {
   const { feed, limits } = edge;
   if (!opensReads(ctx.req)) return refuse(ctx, new Refusal('UPGRADE_REQUIRED'));
-  if (feed.size >= limits.maxViewers) return refuse(ctx, new Refusal('TOO_MANY_VIEWERS', `this node has ${feed.size}`));
+  if (feed.size >= limits.maxViewers)
+    return refuse(ctx, new Refusal('TOO_MANY_VIEWERS', `this node has ${feed.size} open`));
   const webSocket = acceptWebSocket(edge.liveSockets, ctx);
   if (!webSocket) return;
   const closed = new Promise((resolve) => webSocket.once('close', resolve));
-  const viewer = feed.enter(outletOf(webSocket), () => webSocket.end(closeCodes.stopping, 'the node stops'));
+  const viewer = feed.enter(outletOf(webSocket), () => webSocket.end(closeCodes.stopping, 'the node is stopping'));
   const refuseIt = (code: number, reason: string): void => {
     feed.leave(viewer);
     webSocket.end(code, reason);
@@ -35,7 +36,7 @@ export async function openLive(edge: Edge, ctx: Context): Promise<void> {
   const isTooMany = rateOf(maxWantsPerSecond);
   webSocket.on('message', (data, isBinary) => {
     if (isBinary) return refuseIt(closeCodes.notText, 'text frames only');
-    if (isTooMany()) return refuseIt(closeCodes.policy, `more than ${maxWantsPerSecond} messages in a second`);
+    if (isTooMany()) return refuseIt(closeCodes.policy, `more than ${maxWantsPerSecond} messages per second`);
     const want = parseWant(String(data));
     if (typeof want === 'string') refuseIt(closeCodes.policy, want);
     else feed.want(viewer, want);

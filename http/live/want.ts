@@ -30,13 +30,13 @@ export function parseWant(text: string): Want | string {
   const given = said as Record<string, unknown>;
   if (given.type !== 'want') return `unknown type ${brief(given.type)}`;
   const surplus = Object.keys(given).find((name) => !members.has(name));
-  if (surplus !== undefined) return `unknown member ${brief(surplus)}`;
+  if (surplus !== undefined) return `unknown field ${brief(surplus)}`;
   const { everyMs, trace, actors, oneOf, messages = true } = given;
   if (everyMs !== 0 && !isInteger(everyMs, everyMsMin, everyMsMax))
-    return `everyMs is 0 or an integer ${everyMsMin}..${everyMsMax}`;
+    return `everyMs must be 0 or an integer from ${everyMsMin} to ${everyMsMax}`;
   if (![trace, actors, messages].every((one) => typeof one === 'boolean'))
-    return 'trace, actors and messages are true or false';
-  if (!isInteger(oneOf, 1, maxOneOf)) return `oneOf is an integer 1..${maxOneOf}`;
+    return 'trace, actors and messages must be true or false';
+  if (!isInteger(oneOf, 1, maxOneOf)) return `oneOf must be an integer from 1 to ${maxOneOf}`;
   return { type: 'want', everyMs, trace: trace === true, actors: actors === true, oneOf, messages: messages === true };
 }
 

@@ -18,20 +18,20 @@ const sessionPattern = /^[\x21-\x7e]{1,100}$/;
 function formatOf(query: Query): StreamSettings['format'] | Refusal {
   const format = query.get('format') ?? 'text';
   if (format === 'text' || format === 'ndjson') return format;
-  return new Refusal('PARAMETER_INVALID', 'format is text or ndjson');
+  return new Refusal('PARAMETER_INVALID', 'format must be text or ndjson');
 }
 
 function sessionOf(query: Query): string | undefined | Refusal {
   const session = query.get('session');
   if (session === undefined || sessionPattern.test(session)) return session;
-  return new Refusal('PARAMETER_INVALID', 'session is 1 to 100 characters of visible ASCII, no spaces');
+  return new Refusal('PARAMETER_INVALID', 'session must be 1 to 100 printable ASCII characters, without spaces');
 }
 
 /** Reads `since`, the client's Lamport time at its first attempt, and `sent`, the last frame that it sent (default: all). */
 function sinceOf(query: Query, session: string | undefined): StreamSettings['resent'] | Refusal {
   if (!query.has('since') && !query.has('sent')) return undefined;
   if (session === undefined || !query.has('since'))
-    return new Refusal('PARAMETER_INVALID', 'since needs a session, and sent needs since');
+    return new Refusal('PARAMETER_INVALID', 'since requires session, and sent requires since');
   const since = integerOf(query, 'since', { otherwise: 0 });
   if (since instanceof Refusal) return since;
   const upTo = integerOf(query, 'sent', { otherwise: Number.MAX_SAFE_INTEGER });
@@ -61,7 +61,7 @@ function settingsNow({ node, streams, limits }: Edge, req: IncomingMessage): Str
   if (!opensWrites(req)) return new Refusal('UPGRADE_REQUIRED');
   const trouble = node.writeRefusal();
   if (trouble && trouble.code !== 'OVERLOADED') return refusalOf(trouble);
-  if (streams.size >= limits.maxStreams) return new Refusal('TOO_MANY_STREAMS', `this node has ${streams.size}`);
+  if (streams.size >= limits.maxStreams) return new Refusal('TOO_MANY_STREAMS', `this node has ${streams.size} open`);
   return settingsOf(node, req);
 }
 

@@ -16,8 +16,8 @@ export function goneBehind(node: Node, afterId: number): Refusal | null {
   const which = first === afterId + 2 ? `message ${afterId + 1}` : `messages ${afterId + 1} to ${first - 1}`;
   const why =
     missing === 'trimmed'
-      ? 'were removed from the log'
-      : 'do not exist: what was acknowledged there was lost with a majority of the nodes';
+      ? 'can no longer be read: the log was trimmed'
+      : 'cannot be read: anything acknowledged there was lost with a majority of the nodes';
   return new Refusal('MESSAGE_GONE', `${which} ${why}`, { first_id: first, last_id: newestUpTo(node, afterId) });
 }
 

@@ -18,11 +18,11 @@ import { parseInteger } from '../door/query.ts';
 export function lamportTimeOf(node: NodeFacade, { headers }: IncomingMessage): Lamport | undefined | Refusal {
   const meant = headers['log-id'];
   if (meant !== undefined && meant !== node.logId())
-    return otherLog(node, `you mean log ${String(meant).slice(0, 100)}`);
+    return otherLog(node, `you asked for log ${String(meant).slice(0, 100)}`);
   const text = headers['lamport-time'];
   if (text === undefined) return undefined;
   const value = typeof text === 'string' ? parseInteger(text) : undefined;
-  return value ?? new Refusal('HEADER_INVALID', 'Lamport-Time is an integer, as an earlier answer gave it');
+  return value ?? new Refusal('HEADER_INVALID', 'Lamport-Time must be an integer from an earlier response');
 }
 
 export const nextToken = (asked: Lamport | undefined, newestShown: Lamport): Lamport =>
@@ -31,8 +31,8 @@ export const nextToken = (asked: Lamport | undefined, newestShown: Lamport): Lam
 /** The error for a client that has read from or written to another log. */
 export function otherLog(node: NodeFacade, why: string): Refusal {
   const logId = node.logId();
-  if (logId === null) return new Refusal('LOG_NOT_CAUGHT_UP', `${why}, this node has no entry yet`);
-  return new Refusal('LOG_REPLACED', `${why}, this is ${logId}`, { log_id: logId });
+  if (logId === null) return new Refusal('LOG_NOT_CAUGHT_UP', `${why}, but this node has no entries yet`);
+  return new Refusal('LOG_REPLACED', `${why}, but this is log ${logId}`, { log_id: logId });
 }
 
 /** How long to wait for the leader to confirm where its log ends. */
@@ -43,6 +43,6 @@ export async function judged(node: NodeFacade, lamportTime: Lamport | undefined,
   if (trouble.code !== 'LOG_NOT_CAUGHT_UP' || lamportTime === undefined) return trouble;
   const now = await node.readPoint({ linearizable: true, timeoutMs: judgementMs });
   if (now.kind === 'trouble' || now.lastLamport >= lamportTime) return trouble;
-  const detail = `you have seen Lamport-Time ${lamportTime}, this log has ${now.lastLamport}`;
+  const detail = `you have seen Lamport-Time ${lamportTime}, but this log has only reached ${now.lastLamport}`;
   return { kind: 'trouble', code: 'LOG_REPLACED', outcome: 'not_done', detail };
 }

@@ -21,7 +21,7 @@ export interface TailPlace extends Range {
   readonly isFromEnd: boolean;
 }
 
-const without = (names: string): Refusal => new Refusal('PARAMETER_INVALID', `${names} exclude each other`);
+const without = (names: string): Refusal => new Refusal('PARAMETER_INVALID', `${names} cannot be combined`);
 const noLimit = Number.MAX_SAFE_INTEGER;
 
 /** Without `after` or `last`, a read starts at the oldest retained message. */
@@ -51,13 +51,13 @@ export function tailPlaceOf(
   const range = rangeOf(node, query, point);
   if (range instanceof Refusal) return range;
   // After a reconnect, we could not tell where the tail had started, so we could not count `limit` from there.
-  if (query.has('last') && query.has('limit')) return without('last and limit of a live tail');
+  if (query.has('last') && query.has('limit')) return without('in a live tail, last and limit');
   const said = headers['last-event-id'];
   const isFromEnd = query.has('last');
   if (typeof said !== 'string' || said === '') return { ...range, logId: undefined, isFromEnd };
   const [id = '', logId] = said.split('@', 2);
   const afterId = parseInteger(id);
-  if (afterId === undefined) return new Refusal('HEADER_INVALID', 'Last-Event-ID is the id of a message');
+  if (afterId === undefined) return new Refusal('HEADER_INVALID', 'Last-Event-ID must be a message id');
   const { limit } = range;
   const isBack = afterId >= range.afterId && afterId <= range.upToId; // The client is resuming a tail of this URL.
   return { afterId, upToId: isBack ? range.upToId : idAhead(node, afterId, limit), limit, logId, isFromEnd };

@@ -109,12 +109,12 @@ async function find(node: NodeFacade, id: number): Promise<Found | undefined> {
 
 async function lookUp(edge: Edge, point: ReadPoint, text: string): Promise<Found | Refusal> {
   const id = parseInteger(text);
-  if (id === undefined) return new Refusal('PARAMETER_INVALID', 'the id of a message is a whole number');
+  if (id === undefined) return new Refusal('PARAMETER_INVALID', 'a message id must be a whole number');
   // Check for a gap first, because a trimmed message may still be on disk.
   const gone = id >= 1 && goneBehind(edge.node, id - 1);
   if (gone) return gone;
   const found = id >= 1 && id <= point.lastId ? await find(edge.node, id) : undefined;
-  return found ?? new Refusal('MESSAGE_NOT_FOUND', `no message ${id}; the newest here is ${point.lastId}`);
+  return found ?? new Refusal('MESSAGE_NOT_FOUND', `no message ${id}; the newest on this node is ${point.lastId}`);
 }
 
 export async function getMessage(edge: Edge, ctx: Context): Promise<void> {

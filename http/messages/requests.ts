@@ -80,7 +80,7 @@ function messageOfForm(text: string): Buffer | Refusal {
   if (message === undefined) return new Refusal('MESSAGE_MISSING');
   const other = [...form.keys()].find((name) => name !== 'message');
   if (other === undefined) return messageOfField(message);
-  const detail = `${nameIn(other)} is no field of this form, which takes message; ${ampersandAdvice}`;
+  const detail = `${nameIn(other)} is not a valid form field; only message is accepted; ${ampersandAdvice}`;
   return new Refusal('UNKNOWN_PARAMETER', detail);
 }
 
@@ -91,20 +91,20 @@ export function messageOfField(text: string): Buffer | Refusal {
 }
 
 const tooManyValues = (): Refusal =>
-  new Refusal('BODY_TOO_LARGE', `more than ${maxMarks} brackets, commas, colons and lines beside its texts`);
+  new Refusal('BODY_TOO_LARGE', `more than ${maxMarks} brackets, commas, colons and line breaks outside of strings`);
 
 /** Parses the messages of a `POST /messages`. */
 export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | Refusal {
   const bytes = utf8Of(body);
   if (bytes instanceof Refusal) return bytes;
   if (bytes.length > maxBatchBodyBytes)
-    return new Refusal('BODY_TOO_LARGE', `as UTF-8 it has more than ${maxBatchBodyBytes} bytes`);
+    return new Refusal('BODY_TOO_LARGE', `as UTF-8 it is larger than ${maxBatchBodyBytes} bytes`);
   const plain = type === 'ndjson' ? plainLines(bytes) : undefined;
   if (plain) return plain;
   if (hasMoreMarksThan(maxMarks, bytes)) return tooManyValues();
   if (type === 'ndjson') return parseLines(bytes.toString('utf8'));
   if (type !== 'json') {
-    return new Refusal('MEDIA_TYPE_UNSUPPORTED', 'batches are application/json or application/x-ndjson');
+    return new Refusal('MEDIA_TYPE_UNSUPPORTED', 'batches must be application/json or application/x-ndjson');
   }
   const value = parseJson(bytes.toString('utf8'));
   if (value instanceof Refusal) return value;
@@ -148,7 +148,8 @@ function parseLines(text: string): readonly Buffer[] | Refusal {
     const json = text.slice(start, end);
     start = end + 1;
     if (isBlank(json)) continue;
-    if (contents.length === maxMessagesInWrite) return new Refusal('BATCH_TOO_LARGE', `line ${line} is one too many`);
+    if (contents.length === maxMessagesInWrite)
+      return new Refusal('BATCH_TOO_LARGE', `line ${line} exceeds the message limit`);
     const value = parseJson(json);
     const content = value instanceof Refusal ? value : messageOf(value);
     if (content instanceof Refusal) return at(content, `line ${line}`, { line });
@@ -186,7 +187,7 @@ function messageOf(value: unknown): Buffer | Refusal {
   const content = Buffer.from(message, 'utf8');
   // Skip the check for ASCII: only a string that is longer in UTF-8 than in UTF-16 units can contain a surrogate.
   if (content.length > message.length && halfPair.test(message)) {
-    return new Refusal('NOT_UTF8', 'it holds half of a surrogate pair');
+    return new Refusal('NOT_UTF8', 'it contains an unpaired surrogate');
   }
   return bounded(content);
 }
@@ -199,5 +200,5 @@ const bounded = (content: Buffer): Buffer | Refusal =>
 /** A key must be printable ASCII, so its length in characters equals its length in bytes. */
 export function checkKey(key: string | string[]): string | Refusal {
   if (typeof key === 'string' && key.length >= 1 && key.length <= maxKeyBytes && /^[\x20-\x7e]+$/.test(key)) return key;
-  return new Refusal('HEADER_INVALID', `Idempotency-Key is 1 to ${maxKeyBytes} characters of visible ASCII`);
+  return new Refusal('HEADER_INVALID', `Idempotency-Key must be 1 to ${maxKeyBytes} printable ASCII characters`);
 }

@@ -144,6 +144,6 @@ export async function sendList(
 }
 
 export function reportBroken({ log }: Edge, { afterId, upToId }: Range, outlet: Outlet): void {
-  log.write('error', 'read_broken', `messages after ${afterId} cannot be read, though ${upToId} is committed`);
+  log.write('error', 'read_broken', `messages after ${afterId} cannot be read, although ${upToId} is committed`);
   outlet.fail();
 }

@@ -53,15 +53,17 @@ function keyOf(req: IncomingMessage): string | undefined | Refusal {
   const header = req.headers['idempotency-key'];
   if (header === undefined) return undefined;
   const isTwice = header.includes(',') && req.headersDistinct['idempotency-key']?.length !== 1;
-  return isTwice ? new Refusal('HEADER_INVALID', 'Idempotency-Key is given twice') : checkKey(header);
+  return isTwice ? new Refusal('HEADER_INVALID', 'Idempotency-Key was sent twice') : checkKey(header);
 }
 
 function keySinceOf({ headers }: IncomingMessage, key: string | undefined): Lamport | undefined | Refusal {
   const text = headers['key-since'];
   if (text === undefined) return undefined;
-  if (key === undefined) return new Refusal('HEADER_INVALID', 'Key-Since says since when an Idempotency-Key is used');
+  if (key === undefined) return new Refusal('HEADER_INVALID', 'Key-Since requires an Idempotency-Key');
   const value = typeof text === 'string' ? parseInteger(text) : undefined;
-  return value ?? new Refusal('HEADER_INVALID', 'Key-Since is an integer, the Lamport-Time of an earlier answer');
+  return (
+    value ?? new Refusal('HEADER_INVALID', 'Key-Since must be an integer: the Lamport-Time of an earlier response')
+  );
 }
 
 /** Accepts `{"message": "…"}`, a text body, a form, or `?message=…`. */
@@ -90,7 +92,8 @@ export async function postMessages(edge: Edge, ctx: Exchange): Promise<void> {
 }
 
 function messageOfQuery(ctx: Exchange, query: Query): readonly Buffer[] | Refusal {
-  if (hasBody(ctx.req)) return new Refusal('PARAMETER_INVALID', 'a message in the query, and a body too');
+  if (hasBody(ctx.req))
+    return new Refusal('PARAMETER_INVALID', 'send the message in the query or in the body, not both');
   const content = messageOfField(query.get('message') ?? '');
   return content instanceof Refusal ? content : [content];
 }

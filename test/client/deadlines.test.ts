@@ -104,7 +104,7 @@ Ends('during a stream: the outcome of unacknowledged frames is unknown', async (
     assert.unreachable('it ended well');
   } catch (error) {
     const { code, outcome, hint } = error as LogError;
-    assert.equal([code, outcome, hint], ['ABORTED', 'unknown', 'Go on with from: 3.']);
+    assert.equal([code, outcome, hint], ['ABORTED', 'unknown', 'Resume with from: 3.']);
   }
 });
 

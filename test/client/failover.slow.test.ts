@@ -37,7 +37,7 @@ for (const release of [undefined, '0.1.0']) {
         cluster[fault](id);
         await write(fault, id);
         tell(`${fault}: ${Date.now() - beganAt} ms, ${notices.at(-1)}`);
-        assert.ok(notices.some((text) => text.startsWith(`${urlOf(id)}: `) && text.includes('reading on at')));
+        assert.ok(notices.some((text) => text.startsWith(`${urlOf(id)}: `) && text.includes('switching to')));
         cluster.heal();
         cluster.resume(id);
         await cluster.ready();

@@ -48,7 +48,7 @@ for (const isPolite of [true, false]) {
       }
       assert.equal(seen, ['first', 'live 1', 'live 2', 'live 3', 'live 4']);
       assert.is(
-        notices.some((text) => text.includes('holds live messages back')),
+        notices.some((text) => text.includes('buffers live messages')),
         !isPolite,
       );
       await log.close();

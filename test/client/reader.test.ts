@@ -89,7 +89,7 @@ Readers('that start with `last` resume by id once they have a message', async ()
     asked.map(({ query }) => [query.get('last'), query.get('after')]),
     [['3', null], [null, '8']], // biome-ignore format: one line
   );
-  assert.throws(() => reading({ last: 3, after: 1 }, list()), /begins at `after` or at `last`, not both/);
+  assert.throws(() => reading({ last: 3, after: 1 }, list()), /use `after` or `last`, not both/);
 });
 
 Readers('try another node if one runs an older release, and fail if all do', async () => {

@@ -50,7 +50,7 @@ Results('appendFrom takes no acknowledgement that does not match its frames', as
     try {
       const log = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, { fetch: notFound });
       const { outcome, hint } = await errorOf(log.appendFrom(['1', '2'], { session: 's' }));
-      assert.equal([outcome, hint], ['unknown', 'Go on with from: 1.'], line);
+      assert.equal([outcome, hint], ['unknown', 'Resume with from: 1.'], line);
     } finally {
       for (const socket of server.clients) socket.terminate();
       server.close();
@@ -97,7 +97,10 @@ Results(
 Results('numbers that are not numbers are refused', async () => {
   const log = connect('http://a.test', { fetch: falseNodes(refuses).fetch, timeoutMs: 100 });
   assert.throws(() => log.read({ limit: Number.NaN }), /`limit` must be a number/);
-  assert.match((await errorOf(log.appendFrom(['x'], { session: 's', from: Number.NaN }))).message, 'whole number');
+  assert.match(
+    (await errorOf(log.appendFrom(['x'], { session: 's', from: Number.NaN }))).message,
+    'must be an integer',
+  );
 });
 
 Results('follow({ last: 0 }) misses nothing behind a proxy that holds tails back', async () => {

@@ -192,7 +192,7 @@ Sessions('send their position with each call, and share it as a bookmark', async
     asked.map(({ headers }) => [headers.get('lamport-time'), headers.get('log-id')]),
     [[null, null], ['10', 'log-1'], ['20', 'log-1'], [null, null]], // biome-ignore format: one line
   );
-  assert.throws(() => log.session('nonsense'), /"nonsense" is no bookmark/);
+  assert.throws(() => log.session('nonsense'), /"nonsense" is not a session bookmark/);
 });
 
 Sessions('fail with LOG_REPLACED when the log has started over', async () => {
@@ -203,9 +203,9 @@ Sessions('fail with LOG_REPLACED when the log has started over', async () => {
 
 Sessions('require valid node URLs', () => {
   const refusals: readonly (readonly [string | string[], RegExp])[] = [
-    ['127.0.0.1:8001', /"127\.0\.0\.1:8001" is no URL of a node, such as http/],
-    ['ws://a.test', /no URL of a node/],
-    ['http://user:secret@a.test', /^a\.test: name and password do not belong/],
+    ['127.0.0.1:8001', /"127\.0\.0\.1:8001" is not a node URL, such as http/],
+    ['ws://a.test', /not a node URL/],
+    ['http://user:secret@a.test', /^a\.test: the URL must not have credentials/],
     [[], /needs the URL of a node/],
   ];
   for (const [urls, words] of refusals) assert.throws(() => connect(urls), (error: Error) => words.test(error.message)); // biome-ignore format: one line
@@ -214,7 +214,7 @@ Sessions('require valid node URLs', () => {
 Sessions('reject a response from a server that is not a node', async () => {
   const page = (): Response => new Response('<h1>Welcome to the hotel</h1>', { status: 200 });
   const error = await errorOf(connect(a, { fetch: falseNodes(page).fetch }).append('x', { timeoutMs: 300 }));
-  assert.match(error.message, /no node of a log/);
+  assert.match(error.message, /not a log node/);
 });
 
 Writes.run();

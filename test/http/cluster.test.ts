@@ -107,7 +107,7 @@ Cluster(
     assert.equal(await refused('CLUSTER_CHANGED'), [412, 'CLUSTER_CHANGED', 'not_done', 'because', undefined]);
     const [status, code, outcome] = await told({ kind: 'unknown' });
     assert.equal([status, code, outcome], [503, 'OUTCOME_UNKNOWN', 'unknown']);
-    assert.match(String((await patch(port, { format: 2 })).json.hint), 'GET /cluster tells');
+    assert.match(String((await patch(port, { format: 2 })).json.hint), 'Check GET /cluster');
   }),
 );
 

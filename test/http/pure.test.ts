@@ -128,7 +128,10 @@ Bodies('that are forms have one field, and the error explains how to escape an a
   const refusal = parseMessage('form', Buffer.from('message=rock & roll'));
   assert.instance(refusal, Refusal);
   assert.equal(refusal, new Refusal('UNKNOWN_PARAMETER', (refusal as Refusal).detail));
-  assert.match((refusal as Refusal).detail ?? '', /^" roll" is no field of this form, which takes message; .*%26/);
+  assert.match(
+    (refusal as Refusal).detail ?? '',
+    /^" roll" is not a valid form field; only message is accepted; .*%26/,
+  );
   assert.is(oneOf('form', 'message=rock+%26+roll'), 'rock & roll');
 });
 Bodies('may end in blank lines, which only a text body keeps', () => {
@@ -256,7 +259,7 @@ Bodies('are hashed by their messages, not by their formatting', () => {
 Bodies.run();
 
 const Keys = suite('http idempotency keys');
-Keys('are 1 to 128 characters of visible ASCII', () => {
+Keys('are 1 to 128 printable ASCII characters', () => {
   assert.is(checkKey('k'.repeat(128)), 'k'.repeat(128));
   for (const key of ['', 'k'.repeat(129), 'é', 'a\tb']) assert.ok(checkKey(key) instanceof Refusal, key);
 });

@@ -4,11 +4,11 @@ import type { Schema } from './jsonSchema.ts';
 export const answerHeaders = {
   'Lamport-Time': {
     description:
-      'The newest Lamport time that the client has seen or made; to be sent with the next call, to any node.',
+      'The latest Lamport time that the client has read or written. Send it with the next request, to any node.',
     schema: { type: 'integer', minimum: 0 },
   },
   'Log-Id': {
-    description: 'Names the log, once it has an entry: ids and Lamport times count in that one only.',
+    description: 'Identifies the log, once it has an entry. Ids and Lamport times are only meaningful within one log.',
     schema: { type: 'string' },
   },
   'Last-Id': {
@@ -18,20 +18,23 @@ export const answerHeaders = {
     schema: { type: 'integer', minimum: 0 },
   },
   'Retry-After': {
-    description: 'Seconds after which a retry makes sense; only where it is safe.',
+    description: 'How many seconds to wait before retrying. Only sent when a retry is safe.',
     schema: { type: 'integer', minimum: 1 },
   },
-  'WWW-Authenticate': { description: 'How a token is sent.', schema: { type: 'string' } },
-  Allow: { description: 'The methods that this path has.', schema: { type: 'string' } },
+  'How to send a token.': { description: 'How a token is sent.', schema: { type: 'string' } },
+  Allow: { description: 'The methods that this path supports.', schema: { type: 'string' } },
   Upgrade: { description: '`websocket`', schema: { type: 'string' } },
-  'Sec-WebSocket-Accept': { description: 'The handshake of RFC 6455.', schema: { type: 'string' } },
+  'Completes the WebSocket handshake (RFC 6455).': {
+    description: 'The handshake of RFC 6455.',
+    schema: { type: 'string' },
+  },
   'Sec-WebSocket-Version': { description: '`13`', schema: { type: 'string' } },
   ETag: {
     description:
-      'Identifies this version, for `If-None-Match`; that of `GET /cluster` is for `If-Match` on `PATCH /cluster`.',
+      'Identifies this version, for `If-None-Match`. The ETag of `GET /cluster` is for `If-Match` on `PATCH /cluster`.',
     schema: { type: 'string' },
   },
-  'Content-Language': { description: 'Language of the headings.', schema: { type: 'string' } },
+  'Content-Language': { description: 'The language of the headings.', schema: { type: 'string' } },
 } as const satisfies Readonly<Record<string, { readonly description: string; readonly schema: Schema }>>;
 
 export type AnswerHeader = keyof typeof answerHeaders;

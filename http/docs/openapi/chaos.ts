@@ -1,4 +1,4 @@
-/** Calls for tests: they are there only where chaos is switched on, and only for whoever is on the same machine. */
+/** Fault injection endpoints for tests. They exist only when chaos is enabled, and only for clients on the same machine. */
 import { faultMsByDefault, faultMsMax, faultMsMin } from '../../chaos.ts';
 import type { Schema } from './jsonSchema.ts';
 import { type Answer, json, type Operation } from './vocabulary.ts';
@@ -25,7 +25,7 @@ const ofFaults: Operation['errors'] = [
 
 const done: Answer = {
   status: 200,
-  description: 'It is done; these faults are active now.',
+  description: 'Done. The response lists the faults that are now active.',
   content: {
     [json]: {
       schema: {
@@ -40,7 +40,7 @@ const done: Answer = {
                 what: { type: 'string', enum: ['pause', 'cut', 'killed'] },
                 node: nodeId,
                 peer: nodeId,
-                healsAtWallMs: { type: ['number', 'null'], description: 'When it heals by itself.' },
+                healsAtWallMs: { type: ['number', 'null'], description: 'When the fault ends automatically.' },
               },
               required: ['id', 'what', 'node', 'healsAtWallMs'],
             },
@@ -59,12 +59,12 @@ const resetMetrics: Operation = {
   group: 'chaos',
   chaos: true,
   writes: true,
-  summary: { en: 'Set the counters to zero', es: 'Poner los contadores a cero' },
-  description: 'Only with chaos switched on, and only from the same machine; else 404.',
+  summary: { en: 'Reset the counters', es: 'Poner los contadores a cero' },
+  description: 'Returns 404 unless chaos is enabled and the request comes from the same machine.',
   answers: [
     {
       status: 200,
-      description: 'They are zero.',
+      description: 'The counters were reset.',
       content: { [json]: { schema: { type: 'object', properties: { reset: { const: true } }, required: ['reset'] } } },
     },
   ],
@@ -79,11 +79,11 @@ const kill: Operation = {
   group: 'chaos',
   chaos: true,
   writes: true,
-  summary: { en: 'End the process, like kill -9', es: 'Terminar el proceso, como kill -9' },
+  summary: { en: 'Kill the process, like kill -9', es: 'Terminar el proceso, como kill -9' },
   description:
-    'Only with chaos switched on, and only from the same machine; else 404. Without a body it is this node, and there is no ' +
-    'answer: the connection ends with the process. With `{"node": …}` it is any node that `npm start` has started, and it ' +
-    `comes back after \`ms\` (${faultMsByDefault}).`,
+    'Returns 404 unless chaos is enabled and the request comes from the same machine. Without a body, this node is killed and ' +
+    'the connection closes without a response. With `{"node": …}`, any node started by `npm start` can be killed. It is ' +
+    `restarted after \`ms\` (default: ${faultMsByDefault}).`,
   body: { [json]: { schema: fault({ ms }) } },
   bodyOptional: true,
   answers: [done],
@@ -91,8 +91,8 @@ const kill: Operation = {
   examples: [{ path: '/kill', status: undefined }],
 };
 
-const onlyHere = 'Only with chaos switched on, and only from the same machine; else 404.';
-const anyNode = 'Of nodes that `npm start` has started any; of a node alone only itself.';
+const onlyHere = 'Returns 404 unless chaos is enabled and the request comes from the same machine.';
+const anyNode = 'Works on any node started by `npm start`. A standalone node can only target itself.';
 
 const pause: Operation = {
   id: 'pauseNode',
@@ -101,8 +101,8 @@ const pause: Operation = {
   group: 'chaos',
   chaos: true,
   writes: true,
-  summary: { en: 'Stop a process for a while (SIGSTOP)', es: 'Detener un proceso por un tiempo (SIGSTOP)' },
-  description: `${onlyHere} ${anyNode} It goes on after \`ms\`.`,
+  summary: { en: 'Pause a process (SIGSTOP)', es: 'Pausar un proceso (SIGSTOP)' },
+  description: `${onlyHere} ${anyNode} The process resumes after \`ms\`.`,
   body: { [json]: { schema: fault({ ms }) } },
   answers: [done],
   errors: ofFaults,
@@ -112,7 +112,7 @@ const pause: Operation = {
       body: { type: json, text: '{"node": 65535}' },
       status: 400,
       code: 'PARAMETER_INVALID',
-      detail: 'node is the id of a node of this cluster',
+      detail: 'node must be the id of a node in this cluster',
     },
   ],
 };
@@ -124,8 +124,8 @@ const cut: Operation = {
   group: 'chaos',
   chaos: true,
   writes: true,
-  summary: { en: 'Cut the link of two nodes', es: 'Cortar el enlace de dos nodos' },
-  description: `${onlyHere} With \`oneWay\` only what \`node\` says to \`peer\` is lost. The link is mended after \`ms\`.`,
+  summary: { en: 'Cut the link between two nodes', es: 'Cortar el enlace entre dos nodos' },
+  description: `${onlyHere} With \`oneWay\`, only traffic from \`node\` to \`peer\` is dropped. The link is restored after \`ms\`.`,
   body: { [json]: { schema: fault({ peer: nodeId, ms, oneWay: { type: 'boolean' } }, ['peer']) } },
   answers: [done],
   errors: ofFaults,
@@ -135,7 +135,7 @@ const cut: Operation = {
       body: { type: json, text: '{"node": 65535}' },
       status: 400,
       code: 'PARAMETER_INVALID',
-      detail: 'node is the id of a node of this cluster',
+      detail: 'node must be the id of a node in this cluster',
     },
   ],
 };
@@ -147,8 +147,8 @@ const revive: Operation = {
   group: 'chaos',
   chaos: true,
   writes: true,
-  summary: { en: 'Start a node that ended', es: 'Arrancar un nodo que terminó' },
-  description: `${onlyHere} Of nodes that \`npm start\` has started.`,
+  summary: { en: 'Restart a dead node', es: 'Reiniciar un nodo caído' },
+  description: `${onlyHere} Works on nodes started by \`npm start\`.`,
   body: { [json]: { schema: fault({}) } },
   answers: [done],
   errors: ofFaults,
@@ -158,7 +158,7 @@ const revive: Operation = {
       body: { type: json, text: '{"node": 65535}' },
       status: 400,
       code: 'PARAMETER_INVALID',
-      detail: 'node is the id of a node of this cluster',
+      detail: 'node must be the id of a node in this cluster',
     },
   ],
 };
@@ -170,8 +170,8 @@ const heal: Operation = {
   group: 'chaos',
   chaos: true,
   writes: true,
-  summary: { en: 'End one fault, or all', es: 'Terminar un fallo, o todos' },
-  description: `${onlyHere} Without \`id\` all faults end: nodes go on or come back, links are mended.`,
+  summary: { en: 'Heal one fault or all faults', es: 'Reparar un fallo o todos' },
+  description: `${onlyHere} Without \`id\`, all faults are healed: nodes resume or restart, and links are restored.`,
   body: { [json]: { schema: { type: 'object', properties: { id: { type: 'string', maxLength: 60 } } } } },
   bodyOptional: true,
   answers: [done],
@@ -182,7 +182,7 @@ const heal: Operation = {
       body: { type: json, text: '{"id": "?"}' },
       status: 400,
       code: 'PARAMETER_INVALID',
-      detail: 'id is that of an active fault',
+      detail: 'id must be the id of an active fault',
     },
   ],
 };
@@ -193,5 +193,5 @@ export const chaosOperations: readonly Operation[] = [
   cut,
   revive,
   heal,
-  kill, // Last, for the examples are sent in this order.
+  kill, // This comes last because the examples are sent in this order.
 ];

@@ -1,4 +1,4 @@
-/** Calls about the cluster as a whole: who belongs to it, and who votes. */
+/** The operations that read and change the cluster's membership and settings. */
 import { maxVoters } from '../../../actors/protocol/configuration.ts';
 import { ifMatch } from './parameters.ts';
 import { schema } from './schemas.ts';
@@ -9,12 +9,13 @@ const look: Operation = {
   method: 'GET',
   path: '/cluster',
   group: 'node',
-  summary: { en: 'Who belongs to the cluster, and who votes', es: 'Quién forma el clúster, y quién vota' },
-  description: 'As this node knows it. The `ETag` is the `revision` in quotes, for `If-Match` of a change.',
+  summary: { en: 'Get the cluster membership', es: 'Consultar los miembros del clúster' },
+  description:
+    "Returns this node's view of the cluster. The `ETag` is the `revision` in quotes. Send it as `If-Match` with a change.",
   answers: [
     {
       status: 200,
-      description: 'The nodes, by id. A lost disk and the one that takes its place have the same id.',
+      description: 'The nodes, sorted by id. A lost disk and its replacement have the same id.',
       headers: ['Log-Id', 'ETag'],
       content: { [json]: { schema: schema('Cluster') } },
     },
@@ -36,7 +37,7 @@ const look: Operation = {
             id: 8001,
             disk: '9f3b61d02c5e4a17',
             role: 'votes',
-            release: '0.4.0',
+            release: '0.8.0',
             format: 4,
             address: '127.0.0.1:9001',
             missing: 0,
@@ -58,27 +59,30 @@ const change: Operation = {
   group: 'node',
   writes: true,
   summary: {
-    en: 'Change who votes, the format, or what is kept',
-    es: 'Cambiar quién vota, el formato, o lo que se guarda',
+    en: 'Change the voters, log format or retention',
+    es: 'Cambiar los votantes, el formato o la retención',
   },
   description:
-    `\`voters\`: these 1, 3, 5 or ${maxVoters} nodes vote from now on. Whoever is new must have copied the log. \`disk\` is ` +
-    'needed where a node has come back on an empty disk, to take the place of the lost one. `format`: what older releases ' +
-    'cannot read may be written from now on; they cannot come back. ' +
-    '`first_id`: messages before this one are removed for good, also from the disks. `keep`: so much is kept from now on, and ' +
-    'what is older is removed by itself. `next_id`: ids go on there, as a restore needs it. Where the node has no API token, only its own machine may ask.',
+    `\`voters\` sets the 1, 3, 5 or ${maxVoters} nodes that vote. A new voter must already have copied the log. Add \`disk\` ` +
+    'when a node has come back on an empty disk that should replace the lost one. `format` enables a newer log format, after ' +
+    'which releases that cannot read it can no longer rejoin. ' +
+    '`first_id` permanently deletes the messages before this id, including from disk. `keep` sets the retention limits, beyond ' +
+    'which old messages are deleted automatically. `next_id` sets the id of the next message, which a restore needs. A node ' +
+    'without an API token accepts changes only from its own machine.',
   parameters: [ifMatch],
   body: { [json]: { schema: schema('ClusterChange') } },
   answers: [
     {
       status: 200,
-      description: 'It is so, now or already.',
+      description: 'The change was applied, or was already in effect.',
       headers: ['Log-Id'],
       content: {
         [json]: {
           schema: {
             type: 'object',
-            properties: { revision: { type: 'integer', minimum: 0, description: 'Of the newest change.' } },
+            properties: {
+              revision: { type: 'integer', minimum: 0, description: 'The revision of the latest change.' },
+            },
             required: ['revision'],
           },
         },

@@ -1,14 +1,14 @@
-/** Examples as lines for a shell. Pure. */
+/** Pure functions that turn examples into shell commands. */
 import { type Example, json, type Operation, type WebSocketTalk } from './vocabulary.ts';
 
-/** In single quotes, where the shell would read more into it than is there. */
+/** Wraps a word in single quotes if it has characters that the shell would interpret. */
 const quoted = (word: string): string => (/^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
 /** `base` is the address of a node, like `http://127.0.0.1:8001`. */
 export function curlOf({ method }: Pick<Operation, 'method'>, example: Example, base: string): string {
   const { path, headers = {}, body } = example;
   const words = ['curl'];
-  // An empty body, and not --request POST: without a Content-Length some load balancers answer 411.
+  // Use an empty body instead of --request POST, because some load balancers return 411 without a Content-Length.
   if (method === 'POST' && body === undefined) words.push('--data', quoted(''));
   if (method === 'PATCH') words.push('--request', method);
   for (const [name, value] of Object.entries(headers)) words.push('--header', quoted(`${name}: ${value}`));

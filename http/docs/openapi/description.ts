@@ -1,18 +1,22 @@
-/** The calls by which this API describes itself. */
+/** The operations that serve the API reference. */
 import { ofParameters } from './errorAnswers.ts';
 import { ifNoneMatch, language } from './parameters.ts';
 import { type Answer, json, type Operation } from './vocabulary.ts';
 
 const html = 'text/html';
-const notModified: Answer = { status: 304, description: 'What the client has is still right.', headers: ['ETag'] };
+const notModified: Answer = {
+  status: 304,
+  description: "The client's cached copy is still current.",
+  headers: ['ETag'],
+};
 
 const document: Operation = {
   id: 'getDescription',
   method: 'GET',
   path: '/openapi.json',
   group: 'description',
-  summary: { en: 'This description, for programs', es: 'Esta descripción, para programas' },
-  description: 'OpenAPI 3.1, with the calls that this very node takes.',
+  summary: { en: 'Get the OpenAPI document', es: 'Obtener el documento OpenAPI' },
+  description: 'An OpenAPI 3.1 document with the endpoints that this node serves.',
   parameters: [ifNoneMatch],
   answers: [
     {
@@ -45,7 +49,7 @@ const page: Operation = {
   path: '/docs',
   group: 'description',
   summary: { en: 'This page', es: 'Esta página' },
-  description: 'For people: one page of HTML that needs no script, no other file and no other host.',
+  description: 'The API reference as a self-contained HTML page. It needs no scripts, other files or other hosts.',
   parameters: [language, ifNoneMatch],
   answers: [
     {
@@ -59,7 +63,7 @@ const page: Operation = {
   errors: [...ofParameters],
   examples: [
     { path: '/docs?lang=es', status: 200, type: html, answer: '<!doctype html>\n<html lang="es">\n…\n' },
-    { path: '/docs?lang=tlh', status: 400, code: 'PARAMETER_INVALID', detail: 'lang is en or es' },
+    { path: '/docs?lang=tlh', status: 400, code: 'PARAMETER_INVALID', detail: 'lang must be en or es' },
   ],
 };
 

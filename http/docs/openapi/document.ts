@@ -1,8 +1,8 @@
 /**
- * The OpenAPI 3.1 document, made from the operations. Pure.
+ * Builds the OpenAPI 3.1 document from the operations. Pure.
  *
- * What OpenAPI 3.1 has no words for stands in extensions: `x-itemSchema` (of each line of NDJSON, or the data of each
- * event), `x-websocket` (what is said on a WebSocket), `x-chaos`, and `x-codeSamples` (commands).
+ * Extensions cover what OpenAPI 3.1 cannot express: `x-itemSchema` (the schema of each NDJSON line or event), `x-websocket`
+ * (the messages on a WebSocket), `x-chaos`, and `x-codeSamples` (shell commands).
  */
 import { type ErrorCode, errors } from '../../answer/errors.ts';
 import { answerHeaders } from './answerHeaders.ts';
@@ -33,17 +33,17 @@ import {
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Of the API; that of package.json. */
+/** The API version. It must equal the version in package.json. */
 export const version = '0.8.0';
 
-const summary = 'A replicated message log: every node takes every call.';
+const summary = 'A replicated message log. Any node can serve any request.';
 const description =
-  'Bodies and answers are UTF-8; a body may also be UTF-16 behind a byte order mark, which is never part of a message. Calls ' +
-  'that GET also answer HEAD. A call that reads or writes messages refuses parameters that it does not know. A path that is ' +
-  'no call is answered with `NOT_FOUND`, another method with `METHOD_NOT_ALLOWED`. Where the node has tokens, writes ' +
-  'need one, or all calls but health do.';
+  'Requests and responses are UTF-8. A request body may also be UTF-16 with a byte order mark, which never becomes part of a ' +
+  'message. GET endpoints also support HEAD. Endpoints that read or write messages reject unknown parameters. An unknown path ' +
+  'returns `NOT_FOUND`, and an unsupported method returns `METHOD_NOT_ALLOWED`. If the node has tokens, either writes or all ' +
+  'requests except health checks need one, depending on its configuration.';
 
-/** `base` is the address that commands name. */
+/** `base` is the node address to use in the example commands. */
 export function openApiOf({ chaos, base }: { readonly chaos: boolean; readonly base: string }): Json {
   const operations = operationsOf(chaos);
   const paths: Record<string, Record<string, Json>> = {};
@@ -55,7 +55,7 @@ export function openApiOf({ chaos, base }: { readonly chaos: boolean; readonly b
   return {
     openapi: '3.1.1',
     info: { title: 'distributed-log', version, summary, description, license: { name: 'MIT', identifier: 'MIT' } },
-    servers: [{ url: './', description: 'The node that this document came from.' }],
+    servers: [{ url: './', description: 'The node that served this document.' }],
     tags: Object.entries(groups)
       .filter(([name]) => used.has(name as keyof typeof groups))
       .map(([name, { en }]) => ({ name, description: en })),
@@ -69,13 +69,13 @@ export function openApiOf({ chaos, base }: { readonly chaos: boolean; readonly b
         token: {
           type: 'http',
           scheme: 'bearer',
-          description: 'A token of the cluster, where it has any, that may do what is named.',
+          description: 'An API token with the listed right. Only needed if the cluster has tokens.',
         },
         session: {
           type: 'apiKey',
           in: 'cookie',
           name: 'dlog_session',
-          description: 'From POST /session; for browsers.',
+          description: 'The cookie that POST /session sets, for browsers.',
         },
       },
     },
@@ -119,7 +119,7 @@ function operationOf(operation: Operation, base: string): Json {
   };
 }
 
-/** One of these is enough. The empty one: a token is needed only where one is set. */
+/** Any one of these requirements is enough. The empty one covers nodes that have no tokens configured. */
 function securityOf(operation: Operation): readonly Json[] {
   const rights = rightsOf(operation);
   const ways = rights.length === 0 ? [[]] : rights.map((right) => [right]);
@@ -132,7 +132,7 @@ const parameterOf = (parameter: Parameter): Json => ({
 });
 
 const labelOf = ({ status, code, body, type }: Example): string =>
-  [body?.type, status ?? 'no answer', code ?? type].filter((part) => part !== undefined).join(' ');
+  [body?.type, status ?? 'no response', code ?? type].filter((part) => part !== undefined).join(' ');
 
 function bodyOf(body: Readonly<Record<string, Content>>, examples: readonly Example[]): Json {
   return Object.fromEntries(
@@ -185,7 +185,7 @@ function answerOf({ status, description, headers = [], content }: Answer, exampl
   };
 }
 
-/** `said`: what the call itself answers with this status, which is no error. */
+/** `said` is the operation's own response with the same status, if it has one that is not an error. */
 function errorAnswer(codes: readonly ErrorCode[], said?: Answer): Json {
   const error: Schema = {
     allOf: [ref('Error'), { type: 'object', properties: { code: { type: 'string', enum: codes } } }],

@@ -1,9 +1,9 @@
-/** What `GET /incidents` answers; its types, with more words, are in http/incidents/view.ts. */
+/** The response schemas of `GET /incidents`. The types are documented in more detail in http/incidents/view.ts. */
 import type { Absence, Cause, EventKind, Incident, NodePast, Why } from '../../incidents/view.ts';
 import type { Schema } from './jsonSchema.ts';
 import { object, ref } from './vocabulary.ts';
 
-/** A record makes the list whole: a value that is forgotten here does not compile. */
+/** Takes a record so that a missing value is a compile error. */
 const oneOf = <Name extends string>(record: Readonly<Record<Name, true>>): Schema => ({
   type: 'string',
   enum: Object.keys(record),
@@ -80,7 +80,7 @@ const causeKinds = oneOf<Cause['kind']>({
 const id: Schema = { type: 'integer', minimum: 1, maximum: 65_535 };
 const idOrNull: Schema = { ...id, type: ['integer', 'null'] };
 const ids: Schema = { type: 'array', items: id };
-const time: Schema = { type: 'number', description: "Milliseconds since 1970, by the answering node's clock." };
+const time: Schema = { type: 'number', description: "Milliseconds since 1970, on the responding node's clock." };
 const ms: Schema = { type: 'number', description: 'Milliseconds.' };
 const msOrNull: Schema = { ...ms, type: ['number', 'null'] };
 const count: Schema = { type: 'integer', minimum: 0 };
@@ -88,40 +88,47 @@ const epoch: Schema = { type: ['integer', 'null'] };
 const listOf = (items: Schema): Schema => ({ type: 'array', items });
 
 export const incidentSchemas = {
-  Incidents: object('What happened to the cluster in some time.', {
-    node: { ...id, description: 'Who answers.' },
+  Incidents: object('What happened to the cluster during a time range.', {
+    node: { ...id, description: 'The node that responded.' },
     from: time,
     to: time,
     known_until: {
       ...time,
-      description: 'What is newer is not judged yet: nobody notices at once that a leader is silent.',
+      description: 'Later events have not been analyzed yet, because it takes time to notice that a leader is silent.',
     },
     leaders: {
-      ...listOf(object('Who led; null: nobody.', { from: time, to: time, leader: idOrNull, epoch })),
-      description: 'A time of which no node here knows is in none.',
+      ...listOf(
+        object('The leader during a period, or null if there was none.', {
+          from: time,
+          to: time,
+          leader: idOrNull,
+          epoch,
+        }),
+      ),
+      description: 'Periods that none of these nodes has a record of are left out.',
     },
     incidents: listOf(ref('Incident')),
     nodes: listOf(ref('NodePast')),
   }),
   Incident: object(
-    'Something that people ask about, and why it was.',
+    'A notable event or disruption, and its cause.',
     {
       kind: incidentKinds,
       from: time,
       to: time,
       goes_on: { type: 'boolean' },
       cause: ref('Cause'),
-      seen_by: { ...ids, description: 'Whose view it is.' },
+      seen_by: { ...ids, description: 'The nodes that observed it.' },
     },
     {
       node: id,
       peer: id,
-      lost: { ...idOrNull, description: 'Who led before.' },
-      next: { ...idOrNull, description: 'Who led after.' },
-      unnoticed_ms: { ...msOrNull, description: 'Until somebody noticed.' },
-      election_ms: { ...msOrNull, description: 'From there until the next one led.' },
+      lost: { ...idOrNull, description: 'The previous leader.' },
+      next: { ...idOrNull, description: 'The next leader.' },
+      unnoticed_ms: { ...msOrNull, description: 'The time until a node noticed.' },
+      election_ms: { ...msOrNull, description: 'The time from then until the next leader took over.' },
       max_ms: { ...ms, description: 'The longest wait, write or round trip.' },
-      failed: { ...count, description: 'Requests that failed.' },
+      failed: { ...count, description: 'The number of failed requests.' },
       voters: ids,
       release: { type: 'string' },
       format: count,
@@ -129,26 +136,26 @@ export const incidentSchemas = {
     },
   ),
   Cause: object(
-    'A kind and what belongs to it; `unknown` where no node can say it.',
+    'The kind of cause and its details. The kind is `unknown` if no node can explain the incident.',
     { kind: causeKinds },
     {
       ...{ node: id, peer: id, to: id, ms, because: ref('Cause') },
       ...{ peers: ids, by: ids, nodes: ids, away: ids, voters: ids },
     },
   ),
-  NodePast: object('What one node kept.', {
+  NodePast: object('The history that one node recorded.', {
     id,
     heard,
     clock: {
       anyOf: [
-        object('How far its clock is ahead, and how wrong that may be.', { ahead_ms: ms, within_ms: ms }),
+        object("How far the node's clock is ahead, and the margin of error.", { ahead_ms: ms, within_ms: ms }),
         { type: 'null' },
       ],
     },
-    since: { ...msOrNull, description: 'Since when it keeps a record.' },
+    since: { ...msOrNull, description: 'When its history starts.' },
     events: listOf(
       object(
-        'What it saw.',
+        'An event that the node observed.',
         { at: time, kind: eventKinds },
         {
           ...{ until: time, epoch, leader: id, peer: id, why: whys, ms, voters: ids },
@@ -157,16 +164,18 @@ export const incidentSchemas = {
       ),
     ),
     slices: listOf(
-      object('What its clients had in `ms` from `from` on.', {
+      object('Client latencies during the `ms` milliseconds that start at `from`.', {
         from: time,
         ms,
         writes: ref('Waits'),
         reads: ref('Waits'),
       }),
     ),
-    absences: listOf(object('When it did not run.', { from: time, to: time, kind: absenceKinds })),
+    absences: listOf(
+      object('A period in which the node was not running.', { from: time, to: time, kind: absenceKinds }),
+    ),
   }),
-  Waits: object('Of requests that ended in this time, and of those that still waited at its end.', {
+  Waits: object('Covers the requests that finished in this period, and those still waiting at its end.', {
     done: count,
     failed: count,
     waiting: count,

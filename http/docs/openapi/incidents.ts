@@ -1,4 +1,4 @@
-/** The call that says what happened. */
+/** The operation that reports the incident history. */
 import { spanAccepted } from '../../incidents/span.ts';
 import { schema } from './schemas.ts';
 import { json, type Operation, type Parameter } from './vocabulary.ts';
@@ -7,7 +7,7 @@ const moment = (name: string, description: string): Parameter => ({
   name,
   in: 'query',
   schema: { type: 'string' },
-  description: `${description} As \`2026-03-01T15:00:00Z\`, or in milliseconds since 1970.`,
+  description: `${description} Use a time such as \`2026-03-01T15:00:00Z\`, or milliseconds since 1970.`,
 });
 
 const incidents: Operation = {
@@ -15,24 +15,24 @@ const incidents: Operation = {
   method: 'GET',
   path: '/incidents',
   group: 'node',
-  summary: { en: 'Why was it slow, or without a leader?', es: '¿Por qué fue lento, o sin líder?' },
+  summary: { en: 'Explain slowdowns and leader outages', es: 'Explicar la lentitud y los periodos sin líder' },
   description:
-    'Each node keeps for 7 days what happened to it and what its clients waited. The node that is asked asks all others that it ' +
-    'reaches, for two seconds at most, and says what follows. Without parameters: of the last hour.',
+    'Each node keeps a 7-day history of its events and client latencies. The node that receives the request collects the ' +
+    'histories of all reachable nodes, waiting at most two seconds, and derives the incidents. The default range is the last hour.',
   parameters: [
     {
       name: 'since',
       in: 'query',
       schema: { type: 'string', default: '1h' },
-      description: `So much until now: ${spanAccepted}.`,
+      description: `How far back to look: ${spanAccepted}.`,
     },
-    moment('from', 'Instead: from then on.'),
-    moment('to', 'Until then; now where absent.'),
+    moment('from', 'The start of the range, instead of `since`.'),
+    moment('to', 'The end of the range. The default is now.'),
   ],
   answers: [
     {
       status: 200,
-      description: 'Who led, what happened and why, and what each node kept.',
+      description: "The leaders, the incidents with their causes, and each node's history.",
       headers: ['Log-Id'],
       content: { [json]: { schema: schema('Incidents') } },
     },

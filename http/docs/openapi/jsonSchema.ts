@@ -1,6 +1,6 @@
 export type JsonType = 'string' | 'integer' | 'number' | 'boolean' | 'object' | 'array' | 'null';
 
-/** What this API needs of JSON Schema 2020-12. */
+/** The subset of JSON Schema 2020-12 that this API needs. */
 export interface Schema {
   readonly $ref?: string;
   readonly description?: string;

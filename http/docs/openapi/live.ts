@@ -1,4 +1,4 @@
-/** The WebSockets of the dashboard and of inspectors. What is said on them is in ../live/protocol.ts. */
+/** The WebSockets for the dashboard and for inspectors. The dashboard's protocol is defined in http/live/protocol.ts. */
 import type { Operation } from './vocabulary.ts';
 
 const opened = {
@@ -12,11 +12,11 @@ const live: Operation = {
   method: 'GET',
   path: '/live',
   group: 'node',
-  summary: { en: 'The feed of the dashboard', es: 'La fuente de datos del panel' },
+  summary: { en: 'The dashboard feed', es: 'La fuente de datos del panel' },
   description:
-    'A WebSocket (RFC 6455, version 13) with what all nodes do, for people: the view of each node, at most ten times a ' +
-    'second. The client says what it wants, like `{"type":"want","everyMs":100,"trace":false,"actors":false,"oneOf":1}`; ' +
-    'the node says `hello` once, then `tick`. Its form may change between versions, and says which one it is.',
+    "A WebSocket (RFC 6455, version 13) that streams each node's view of the cluster, at most ten times per second. The " +
+    'client subscribes with a message like `{"type":"want","everyMs":100,"trace":false,"actors":false,"oneOf":1}`. The node ' +
+    'sends one `hello`, then `tick` messages. The format is versioned and may change between releases.',
   answers: [opened],
   errors: ['UPGRADE_REQUIRED', 'TOO_MANY_VIEWERS', 'FOREIGN_ORIGIN'],
   examples: [{ path: '/live', status: 426, code: 'UPGRADE_REQUIRED' }],
@@ -27,10 +27,10 @@ const inspect: Operation = {
   method: 'GET',
   path: '/inspect',
   group: 'node',
-  summary: { en: 'Every event and state of the actors', es: 'Cada evento y estado de los actores' },
+  summary: { en: 'Stream actor events and states', es: 'Seguir los eventos y estados de los actores' },
   description:
-    'A WebSocket in the form of the inspector of Stately. Only where the node was started with INSPECT=all, and only ' +
-    'from the same machine; else 404.',
+    'A WebSocket that uses the protocol of the Stately inspector. Returns 404 unless the node was started with INSPECT=all ' +
+    'and the request comes from the same machine.',
   answers: [opened],
   errors: ['UPGRADE_REQUIRED', 'TOO_MANY_VIEWERS', 'FOREIGN_ORIGIN', 'NOT_FOUND'],
   examples: [{ path: '/inspect', status: 404, code: 'NOT_FOUND' }],

@@ -1,4 +1,4 @@
-/** What a node has counted. */
+/** The operation that reports a node's metrics. */
 import type { Schema } from './jsonSchema.ts';
 import { schema } from './schemas.ts';
 import { json, type Operation, text } from './vocabulary.ts';
@@ -9,7 +9,7 @@ const lines = [
   '# HELP dlog_node_id Id of this node.',
   '# TYPE dlog_node_id gauge',
   'dlog_node_id 8001',
-  '# HELP dlog_is_leader 1 when this node leads.',
+  '# HELP dlog_is_leader 1 if this node is the leader.',
   '# TYPE dlog_is_leader gauge',
   'dlog_is_leader 0',
 ];
@@ -19,13 +19,13 @@ const getMetrics: Operation = {
   method: 'GET',
   path: '/metrics',
   group: 'metrics',
-  summary: { en: 'Counters and times', es: 'Contadores y tiempos' },
+  summary: { en: 'Get the metrics', es: 'Obtener las métricas' },
   description:
-    'JSON has the most important ones; the text formats, for Prometheus, have more, all with the prefix `dlog_`.',
+    'The JSON format has the main metrics. The text formats for Prometheus have more, with the prefix `dlog_`.',
   answers: [
     {
       status: 200,
-      description: 'By `Accept` as JSON, Prometheus text 0.0.4 or OpenMetrics 1.0.',
+      description: 'JSON, Prometheus text 0.0.4 or OpenMetrics 1.0, depending on `Accept`.',
       content: {
         [json]: { schema: schema('Metrics') },
         [text]: { schema: exposition('Prometheus text format, version 0.0.4.', '^# HELP dlog_') },

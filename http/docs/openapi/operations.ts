@@ -1,6 +1,6 @@
 /**
- * Every call of this API. A new route gets its `Operation` in the list of its concern, or in a new list that is added
- * here; test/http/docs/openapi.test.ts names what is missing.
+ * All operations of this API. When you add a route, add its `Operation` to the list for its topic, or add a new list here.
+ * test/http/docs/openapi.test.ts reports any that are missing.
  */
 import { chaosOperations } from './chaos.ts';
 import { clusterOperations } from './cluster.ts';
@@ -27,6 +27,6 @@ const operations: readonly Operation[] = [
   ...chaosOperations,
 ];
 
-/** Those that a node has, with chaos switched on or off. */
+/** The operations that a node serves with chaos enabled or disabled. */
 export const operationsOf = (chaos: boolean): readonly Operation[] =>
   operations.filter((operation) => chaos || operation.chaos !== true);

@@ -21,32 +21,32 @@ const whole = { type: 'integer', minimum: 0, maximum: Number.MAX_SAFE_INTEGER } 
 export const timeout = query(
   'timeout',
   { type: 'integer', minimum: 1, maximum: maxTimeoutMs, default: defaultTimeoutMs },
-  'How long the call may wait, in milliseconds.',
+  'How long the request may wait, in milliseconds.',
 );
 export const message = query('message', { type: 'string' }, 'The message, instead of a body.');
-export const after = query('after', { ...whole, default: 0 }, 'Only messages with a greater id.');
+export const after = query('after', { ...whole, default: 0 }, 'Return only messages with a greater id.');
 export const last = query(
   'last',
   whole,
-  'Instead of `after`: the last so many messages. A live tail begins with them, and takes no `limit` then.',
+  'Return this many of the newest messages, instead of using `after`. A live tail starts with them, and then cannot have a `limit`.',
 );
-export const limit = query('limit', whole, 'How many messages at most, counted from `after`.');
+export const limit = query('limit', whole, 'The maximum number of messages, counted from `after`.');
 export const consistency = query(
   'consistency',
   { type: 'string', enum: ['session', 'linearizable'], default: 'session' },
-  '`session` shows at least what `Lamport-Time` stands for; `linearizable` everything that was acknowledged to ' +
-    'anybody before the call began.',
+  '`session` returns at least everything up to your `Lamport-Time`. `linearizable` returns everything that was ' +
+    'acknowledged to any client before the request began.',
 );
 export const format = query(
   'format',
   { type: 'string', enum: ['text', 'ndjson'], default: 'text' },
-  '`text`: a frame is a message. `ndjson`: a frame is a batch like the body of `POST /messages`, and one write.',
+  'With `text`, each frame is one message. With `ndjson`, each frame is one atomic batch, like the body of `POST /messages`.',
 );
 export const session = query(
   'session',
   { type: 'string', pattern: '^[\\x21-\\x7e]{1,100}$' },
-  'Visible ASCII, another for each stream of messages; makes each frame a write with the `Idempotency-Key` ' +
-    '`<session>:<n>`, so that a stream can be resumed at any node.',
+  'A unique name for this stream, in printable ASCII without spaces. Each frame is written with the `Idempotency-Key` ' +
+    '`<session>:<n>`, so the stream can be resumed on any node.',
 );
 export const from = query(
   'from',
@@ -56,56 +56,56 @@ export const from = query(
 export const since = query(
   'since',
   whole,
-  'With `session`: the newest Lamport time that you knew when you first sent frame `from`. If keys that old are forgotten, the ' +
-    'stream ends with `KEY_EXPIRED`.',
+  'Requires `session`. The latest Lamport time that you knew when you first sent frame `from`. If keys that old have expired, ' +
+    'the stream ends with `KEY_EXPIRED`.',
 );
 export const sent = query(
   'sent',
   whole,
-  'With `since`: the last frame that you sent before; those behind it are new. Without it all may have been sent.',
+  'Requires `since`. The last frame that you sent earlier, so later frames are known to be new. Without it, any frame may be a resend.',
 );
 export const language = query(
   'lang',
   { type: 'string', enum: languages },
-  'Language of the headings; else `Accept-Language` decides.',
+  'The language of the headings. The default comes from `Accept-Language`.',
 );
 
 export const lamportTime = header(
   'Lamport-Time',
   whole,
-  'The `Lamport-Time` of an earlier answer: this node shows at least as much as that one showed, or waits for it.',
+  'The `Lamport-Time` of an earlier response. The node waits until it has at least everything that response reflected.',
 );
 const idempotencyKey = header(
   'Idempotency-Key',
   { type: 'string', pattern: `^[\\x20-\\x7e]{1,${maxKeyBytes}}$` },
-  'The same key gives the same answer and never a second message, at any node. It is remembered for at least ten minutes. ' +
+  'Repeating a key returns the same response and never appends twice, on any node. Keys are remembered for at least ten minutes. ' +
     'Keys are compared byte for byte, so `"k"` with quotes and `k` without are two different keys.',
 );
 export const logId = header(
   'Log-Id',
   { type: 'string' },
-  'The `Log-Id` of an earlier answer: another log refuses the call.',
+  'The `Log-Id` of an earlier response. The request is refused if the node has a different log.',
 );
 const keySince = header(
   'Key-Since',
   whole,
-  'The newest `Lamport-Time` that you had before you first sent this `Idempotency-Key`. If keys that old are forgotten, the ' +
-    'answer is `KEY_EXPIRED`, never a second message.',
+  'The latest `Lamport-Time` that you had before you first sent this `Idempotency-Key`. If keys that old have expired, the ' +
+    'request fails with `KEY_EXPIRED` instead of risking a duplicate.',
 );
 export const lastEventId = header(
   'Last-Event-ID',
   { type: 'string', pattern: '^\\d{1,16}(@.+)?$' },
-  'Live tail only: the id of the last message that came. Browsers send it when they connect again, some with its `Log-Id`.',
+  'For live tails only: the id of the last message received, optionally with its `Log-Id`. Browsers send it when they reconnect.',
 );
 export const ifNoneMatch = header(
   'If-None-Match',
   { type: 'string' },
-  'The `ETag` of an earlier answer: 304 without a body while that is still right.',
+  'The `ETag` of an earlier response. If it is still current, the response is 304 without a body.',
 );
 export const ifMatch = header(
   'If-Match',
   { type: 'string', pattern: '^(\\*|"\\d{1,16}")$' },
-  'The `ETag` of `GET /cluster`, which is its `revision` in quotes. If the cluster has changed since, nothing is done.',
+  'The `ETag` of `GET /cluster`, which is its `revision` in quotes. If the cluster has changed since, the request is refused.',
 );
 
 export const idIn = (name: string, description: string): Parameter => ({

@@ -21,17 +21,17 @@ const getMessages: Operation = {
   group: 'read',
   summary: { en: 'List messages, or follow them live', es: 'Listar mensajes o seguirlos en vivo' },
   description:
-    'A list is streamed as fast as the client takes it, whatever its size, and ends at what was committed when the call ' +
-    'began. `Accept: text/event-stream` makes it a live tail: what is there, then what comes, with the id of each message ' +
-    'as the id of its event. Whoever has read in another log gets an event of the type `replaced`, then this log from its ' +
-    'beginning. A tail ends where messages are missing, and whoever comes back from there gets `MESSAGE_GONE`. ' +
-    "What asks like a browser's `EventSource`, with `Cache-Control: no-cache`, gets that as an event `gone`, then what " +
-    'follows, and an error that will pass as a tail that ends at once; so it comes back.',
+    'A list of any size is streamed as fast as the client reads it, and ends with the last message that was committed when the ' +
+    'request began. With `Accept: text/event-stream` the response is a live tail: existing messages first, then new ones, with ' +
+    "each message's id as the event id. A client that was reading a different log gets a `replaced` event, then this log from " +
+    'the start. A tail ends at a gap in the ids, and resuming from there returns `MESSAGE_GONE`. ' +
+    "A client that sends `Cache-Control: no-cache`, as a browser's `EventSource` does, gets a `gone` event instead, followed by " +
+    'the messages after the gap. For such a client, a temporary error is a tail that ends immediately, so that it reconnects.',
   parameters: [after, last, limit, ...readParameters, lastEventId],
   answers: [
     {
       status: 200,
-      description: 'Committed messages in the one order, by `Accept` as JSON, NDJSON or server-sent events.',
+      description: 'Committed messages in log order, as JSON, NDJSON or server-sent events, depending on `Accept`.',
       headers: ['Lamport-Time', 'Log-Id', 'Last-Id'],
       content: {
         [json]: { schema: { type: 'array', items: schema('Message') } },
@@ -39,7 +39,11 @@ const getMessages: Operation = {
         [eventStream]: { schema: { type: 'string' }, itemSchema: schema('Message') },
       },
     },
-    { status: 204, description: 'Live tail: all that `limit` allows has come. An `EventSource` ends with this.' },
+    {
+      status: 204,
+      description:
+        'The live tail has already reached its `limit`. This status stops an `EventSource` from reconnecting.',
+    },
   ],
   errors: [...ofReads, 'MESSAGE_GONE', 'NOT_ACCEPTABLE', 'TOO_MANY_TAILS'],
   examples: [
@@ -69,7 +73,7 @@ const getMessages: Operation = {
       path: '/messages?first=1',
       status: 400,
       code: 'UNKNOWN_PARAMETER',
-      detail: '"first" is no parameter of this call, which takes after, last, limit, timeout, consistency',
+      detail: '"first" is not a parameter of this endpoint, which accepts after, last, limit, timeout, consistency',
     },
   ],
 };
@@ -80,7 +84,8 @@ const getMessage: Operation = {
   path: '/messages/:id',
   group: 'read',
   summary: { en: 'Get one message', es: 'Obtener un mensaje' },
-  description: 'With the `Lamport-Time` of the answer that named the id, any node has the message, or waits for it.',
+  description:
+    'Send the `Lamport-Time` of the response that gave you the id, and any node will return the message or wait for it.',
   parameters: [idIn('id', 'Id of the message.'), ...readParameters],
   answers: [
     {
@@ -97,7 +102,7 @@ const getMessage: Operation = {
       path: '/messages/1000000',
       status: 404,
       code: 'MESSAGE_NOT_FOUND',
-      detail: 'no message 1000000; the newest here is 12',
+      detail: 'no message 1000000; the newest on this node is 12',
     },
   ],
 };
@@ -107,15 +112,15 @@ const getRelation: Operation = {
   method: 'GET',
   path: '/messages/:a/relation/:b',
   group: 'read',
-  summary: { en: 'Which of two messages caused which', es: 'Qué mensaje causó cuál' },
+  summary: { en: 'Get the causal order of two messages', es: 'Obtener el orden causal de dos mensajes' },
   description:
-    'a is before b if the node that took b had a already, or if both came in one request, a first. ' +
-    'If neither is before the other they are concurrent.',
-  parameters: [idIn('a', 'Id of a message.'), idIn('b', 'Id of another one.'), ...readParameters],
+    'a is before b if the node that accepted b had already committed a, or if a came first in the same request. ' +
+    'If neither is before the other, they are concurrent.',
+  parameters: [idIn('a', 'Id of the first message.'), idIn('b', 'Id of the second message.'), ...readParameters],
   answers: [
     {
       status: 200,
-      description: 'How a stands to b.',
+      description: 'How a relates to b.',
       headers: ['Lamport-Time', 'Log-Id'],
       content: { [json]: { schema: schema('Relation') } },
     },

@@ -1,4 +1,4 @@
-/** What bodies and answers are made of. An answer may get more members in later versions; none of these will go. */
+/** The schemas of requests and responses. Later versions may add fields to a response, but will not remove any. */
 
 import { maxVoters, newestFormat } from '../../../actors/protocol/configuration.ts';
 import { maxMessagesInWrite } from '../../../actors/protocol/write.ts';
@@ -11,25 +11,33 @@ import { incidentSchemas } from './incidentSchemas.ts';
 import type { Schema } from './jsonSchema.ts';
 import { object, ref } from './vocabulary.ts';
 
-const id: Schema = { type: 'integer', minimum: 1, description: 'Place in the one order: 1, 2, 3 … without gaps.' };
-const lamport: Schema = { type: 'integer', minimum: 1, description: 'Lamport time; rises along the log.' };
+const id: Schema = { type: 'integer', minimum: 1, description: 'The position in the log: 1, 2, 3 … without gaps.' };
+const lamport: Schema = {
+  type: 'integer',
+  minimum: 1,
+  description: 'The Lamport time, which increases along the log.',
+};
 const nodeId: Schema = { type: 'integer', minimum: 1, maximum: 65_535 };
-const disk: Schema = { type: 'string', minLength: 1, maxLength: 64, description: 'Names a data folder.' };
-const origin: Schema = { ...nodeId, description: 'The node that took the message from its client.' };
-const leaderId: Schema = { ...nodeId, type: ['integer', 'null'], description: 'The leader this node knows.' };
+const disk: Schema = { type: 'string', minLength: 1, maxLength: 64, description: 'Identifies a data directory.' };
+const origin: Schema = { ...nodeId, description: 'The node that accepted the message from the client.' };
+const leaderId: Schema = {
+  ...nodeId,
+  type: ['integer', 'null'],
+  description: 'The leader, as far as this node knows.',
+};
 const seen: Schema = {
   type: 'integer',
   minimum: 0,
-  description: 'The newest id that node had committed when it took the message.',
+  description: 'The highest id that this node had committed when it accepted the message.',
 };
 const seconds: Schema = { type: 'number', description: "That node's wall clock, in seconds; for debugging only." };
 const count = (description: string): Schema => ({ type: 'integer', minimum: 0, description });
 const amount = (description: string): Schema => ({ type: 'number', minimum: 0, description });
-const uptime = amount('Seconds since the process began.');
+const uptime = amount('Seconds since the process started.');
 
 type Properties = Readonly<Record<string, Schema>>;
 
-/** A record makes the list whole: a value that is forgotten here does not compile. */
+/** Takes a record so that a missing value is a compile error. */
 const valuesOf = <Name extends string>(record: Readonly<Record<Name, true>>): readonly Name[] =>
   Object.keys(record) as Name[];
 const relations = valuesOf<Relation>({ before: true, after: true, concurrent: true, same: true });
@@ -62,29 +70,33 @@ const healthMembers = {
 } as const satisfies Properties;
 
 const errorMembers: Properties = {
-  error: { type: 'string', description: 'In words.' },
-  code: { type: 'string', enum: errorCodes, description: 'Stable; for programs.' },
+  error: { type: 'string', description: 'A short, human-readable title.' },
+  code: { type: 'string', enum: errorCodes, description: 'A stable, machine-readable code.' },
   outcome: {
     type: 'string',
     enum: ['not_done', 'unknown'],
-    description: '`not_done` is certain and safe to repeat; `unknown`: it may be in the log, or may yet get there.',
+    description:
+      '`not_done`: nothing was written, so a retry is safe. `unknown`: the write may be in the log, or may still be committed.',
   },
   hint: { type: 'string', description: 'What to do about it.' },
 };
 const errorExtras: Properties = {
-  detail: { type: 'string', description: 'What is known of this very case.' },
-  retry_after_ms: count('After how many milliseconds a retry, which is safe, makes sense.'),
-  line: count('The line of the body with the fault, from 1.'),
-  element: count('The element of a JSON array with the fault, from 0.'),
-  position: count('The place of the fault in the JSON text, from 0.'),
-  first_id: count('Of messages that are missing: the first one behind them. It may be yet to come.'),
-  last_id: count('The last one before them; 0: none.'),
+  detail: { type: 'string', description: 'Details of this particular error.' },
+  retry_after_ms: count('How many milliseconds to wait before retrying. Only present when a retry is safe.'),
+  line: count('The line of the body that has the error, counted from 1.'),
+  element: count('The element of the JSON array that has the error, counted from 0.'),
+  position: count('The position of the error in the JSON text, counted from 0.'),
+  first_id: count('For missing messages, the first id after the gap. That message may not exist yet.'),
+  last_id: count('The last id before the gap, or 0 if there is none.'),
 };
 
 const keep = (description: string): Schema => ({
   type: 'object',
   description,
-  properties: { bytes: count('Of the log on disk; 0: no limit.'), seconds: count('Of age; 0: no limit.') },
+  properties: {
+    bytes: count('The maximum size of the log on disk, or 0 for no limit.'),
+    seconds: count('The maximum age of a message, or 0 for no limit.'),
+  },
   required: ['bytes', 'seconds'],
 });
 
@@ -95,13 +107,13 @@ const ids = (description: string): Schema => ({
   description,
 });
 /** What clients see of a rescue. */
-const rescue = object('The log went on without a majority of its nodes.', {
-  first_id: count('From here on acknowledged messages may be lost.'),
-  next_id: count('Here it went on: no message has an id between the two.'),
-  physical_timestamp: { type: 'number', description: 'When, in seconds since 1970.' },
+const rescue = object('A rescue: the log was forced to continue without a majority of its nodes.', {
+  first_id: count('Acknowledged messages from this id on may have been lost.'),
+  next_id: count('The id at which the log continued. No message has an id between the two.'),
+  physical_timestamp: { type: 'number', description: 'The time of the rescue, in seconds since 1970.' },
 });
 
-/** Only while it is so. */
+/** These fields are present only while they apply. */
 const healthExtras: Properties = {
   rescue,
   troubles: {
@@ -110,18 +122,16 @@ const healthExtras: Properties = {
     items: {
       type: 'object',
       properties: {
-        code: { type: 'string', enum: troubleCodes, description: 'Stable; for programs.' },
-        nodes: ids('Which nodes it is about.'),
+        code: { type: 'string', enum: troubleCodes, description: 'A stable, machine-readable code.' },
+        nodes: ids('The affected nodes.'),
         hint: { type: 'string', description: 'What to do about it.' },
       },
       required: ['code', 'hint'],
     },
-    description: 'Everything that needs a person, the gravest first. Healthy nodes may have troubles, too.',
+    description: 'Problems that need an operator, most serious first. A healthy node can report problems too.',
   },
   disk_full: { const: true, description: 'This node refuses writes because its disk is full.' },
-  wrong_secret: ids(
-    'Peers that are not connected and whose `CLUSTER_SECRET` is another one; some may only say to be that peer.',
-  ),
+  wrong_secret: ids('Disconnected peers that have a different `CLUSTER_SECRET`. Their claimed ids are not verified.'),
 };
 
 export const schemas = {
@@ -139,7 +149,7 @@ export const schemas = {
     items: ref('NewMessage'),
     minItems: 1,
     maxItems: maxMessagesInWrite,
-    description: 'Messages of one write: side by side in the log, all or none.',
+    description: 'The messages of one atomic write. They get consecutive ids.',
   },
   Message: object('A committed message.', {
     id,
@@ -149,15 +159,15 @@ export const schemas = {
     physical_timestamp: seconds,
     seen,
   }),
-  Appended: object('A message that a majority has on disk.', {
+  Appended: object('A message that is on disk on a majority of the nodes.', {
     id,
     lamport_timestamp: lamport,
     node_id: origin,
     seen,
     physical_timestamp: seconds,
   }),
-  AppendedBatch: object('Messages that a majority has on disk.', {
-    count: { ...count('How many.'), minimum: 1 },
+  AppendedBatch: object('Messages that are on disk on a majority of the nodes.', {
+    count: { ...count('The number of messages.'), minimum: 1 },
     first_id: id,
     messages: {
       type: 'array',
@@ -168,22 +178,25 @@ export const schemas = {
     seen,
     physical_timestamp: seconds,
   }),
-  StreamLine: object('Answers all frames of a stream after the line before, up to frame `n`.', {
-    n: { type: 'integer', minimum: 1, description: 'Number of a frame.' },
-    first_id: { ...id, description: 'Id of the first of their messages; the others follow on it.' },
-    count: { ...count('How many messages they were.'), minimum: 1 },
-    lamport_timestamp: { ...lamport, description: 'Lamport time of the first; the others follow on it.' },
+  StreamLine: object('Acknowledges all frames since the previous line, up to frame `n`.', {
+    n: { type: 'integer', minimum: 1, description: 'The number of the last acknowledged frame.' },
+    first_id: { ...id, description: 'The id of the first message in these frames. The others follow consecutively.' },
+    count: { ...count('The number of messages in these frames.'), minimum: 1 },
+    lamport_timestamp: {
+      ...lamport,
+      description: 'The Lamport time of the first message. The others follow consecutively.',
+    },
   }),
   StreamFailure: object(
-    'The last line of a stream that failed: an error, for frame `n` and all behind it.',
-    { n: { type: 'integer', minimum: 1, description: 'The first frame without an answer.' }, ...errorMembers },
+    'The last line of a failed stream. The error applies to frame `n` and all later frames.',
+    { n: { type: 'integer', minimum: 1, description: 'The first unacknowledged frame.' }, ...errorMembers },
     errorExtras,
   ),
-  Relation: object('How a stands to b.', {
+  Relation: object('How a relates to b.', {
     relation: { type: 'string', enum: relations, description: '`before`: a could have caused b.' },
   }),
   Healthy: object(
-    'This node serves and knows a leader.',
+    'This node is serving and knows the leader.',
     { status: { const: 'healthy' }, ...healthMembers },
     healthExtras,
   ),
@@ -192,53 +205,53 @@ export const schemas = {
     {
       status: { const: 'unhealthy' },
       reason: { type: 'string', enum: ['no_leader', 'no_id', 'certificate'] },
-      role: { type: 'string', enum: roles, description: 'The part this node plays.' },
+      role: { type: 'string', enum: roles, description: "This node's current role." },
       ...healthMembers,
     },
     {
       trouble: { type: 'string', enum: voteTroubles, description: 'Why it cannot vote.' },
-      hint: { type: 'string', description: 'What to do about the first of the troubles.' },
+      hint: { type: 'string', description: 'What to do about the first problem in `troubles`.' },
       ...healthExtras,
     },
   ),
-  Live: object('Committed messages can be read here.', { status: { const: 'live' }, node_id: nodeId }),
-  NotLive: object('This node still reads its log.', {
+  Live: object('This node can serve committed messages.', { status: { const: 'live' }, node_id: nodeId }),
+  NotLive: object('This node is still loading its log.', {
     status: { const: 'unhealthy' },
     reason: { const: 'starting' },
     node_id: nodeId,
   }),
   LeaderId: { type: ['integer', 'null'], minimum: 1, maximum: 65_535, description: 'Id of the leader, or null.' },
   LamportTime: object("The node's Lamport clock.", { time: { type: 'integer', minimum: 0 } }),
-  Cluster: object('Who belongs to a cluster, as one node knows it.', {
-    revision: count('Of the newest change, for `If-Match`; 0 before the first.'),
-    format: object('What may be written to logs.', {
-      agreed: count('The newest one that all have agreed on.'),
-      known: count('The newest one that this node knows.'),
+  Cluster: object("One node's view of the cluster.", {
+    revision: count('The revision of the latest change, for `If-Match`. It is 0 before the first change.'),
+    format: object('The log format.', {
+      agreed: count('The newest format that the cluster has agreed to write.'),
+      known: count('The newest format that this node supports.'),
     }),
-    first_id: count('Of the first message that there is, or will be.'),
-    keep: keep('What is kept; messages beyond it are removed.'),
-    is_changing: { type: 'boolean', description: 'A change is under way.' },
-    rescue: { anyOf: [rescue, { type: 'null' }], description: 'The newest one, if any.' },
+    first_id: count('The id of the oldest message, or of the next one if the log is empty.'),
+    keep: keep('The retention limits. Messages beyond them are deleted.'),
+    is_changing: { type: 'boolean', description: 'Whether a change is in progress.' },
+    rescue: { anyOf: [rescue, { type: 'null' }], description: 'The most recent rescue, if any.' },
     nodes: { type: 'array', items: ref('ClusterNode') },
   }),
-  ClusterNode: object('A node, which is an id on a disk.', {
+  ClusterNode: object('A node, identified by its id and its disk.', {
     id: nodeId,
     disk,
-    role: { type: 'string', enum: parts, description: '`copies`: it has no vote.' },
+    role: { type: 'string', enum: parts, description: '`copies` means that the node is a learner and does not vote.' },
     release: {
       type: ['string', 'null'],
-      description: 'Null of release 0.2.0 and older, and of whoever was not heard.',
+      description: 'The release that the node runs. Null if it has not been heard from, or is too old to report it.',
     },
-    format: { type: ['integer', 'null'], description: 'The newest log format that it knows.' },
-    address: { type: ['string', 'null'], description: 'Where its peers reach it.' },
-    missing: { type: ['integer', 'null'], minimum: 0, description: 'How many entries of the log it lacks.' },
+    format: { type: ['integer', 'null'], description: 'The newest log format that it supports.' },
+    address: { type: ['string', 'null'], description: 'The address at which its peers reach it.' },
+    missing: { type: ['integer', 'null'], minimum: 0, description: 'How many log entries it is missing.' },
     is_leader: { type: 'boolean' },
     is_up: { type: 'boolean' },
-    log_bytes: { type: ['integer', 'null'], minimum: 0, description: 'What the log takes on its disk.' },
-    free_bytes: { type: ['integer', 'null'], minimum: 0, description: 'What is free there.' },
+    log_bytes: { type: ['integer', 'null'], minimum: 0, description: 'The size of the log on its disk.' },
+    free_bytes: { type: ['integer', 'null'], minimum: 0, description: 'The free space on that disk.' },
   }),
   ClusterChange: {
-    description: 'One of them.',
+    description: 'Exactly one of these changes.',
     oneOf: [
       {
         type: 'object',
@@ -248,7 +261,7 @@ export const schemas = {
             minItems: 1,
             maxItems: maxVoters,
             items: { anyOf: [nodeId, { type: 'object', properties: { id: nodeId, disk }, required: ['id'] }] },
-            description: 'Who votes from now on.',
+            description: 'The new set of voters.',
           },
         },
         required: ['voters'],
@@ -277,20 +290,22 @@ export const schemas = {
       },
       {
         type: 'object',
-        properties: { keep: keep('What is kept from now on.') },
+        properties: { keep: keep('The new retention limits.') },
         required: ['keep'],
       },
     ],
   },
-  Metrics: object('Counted since the process began, or since the last reset.', {
+  Metrics: object('Metrics since the process started or since the last reset.', {
     uptime_seconds: uptime,
-    messages_sent: count('Committed messages that this node took from clients.'),
-    messages_received: count('Committed messages that other nodes took.'),
-    causality_violations: count('Messages stored against the order; stays 0.'),
-    leader_elections: count('Elections that this node saw.'),
-    avg_latency_ms: amount("From a batch's sending to a peer's acknowledgement, over the last minute; at a leader."),
-    p95_latency_ms: amount('The same: 95 of 100 were quicker.'),
-    throughput_msg_per_sec: amount('Over the last 10 seconds.'),
+    messages_sent: count('Committed messages that this node accepted from clients.'),
+    messages_received: count('Committed messages that other nodes accepted.'),
+    causality_violations: count('Batches stored out of causal order. Should always be 0.'),
+    leader_elections: count('Leader elections that this node observed.'),
+    avg_latency_ms: amount(
+      "The average time from sending a batch to a peer's acknowledgement, over the last minute. Measured by the leader.",
+    ),
+    p95_latency_ms: amount('The 95th percentile of the same latency.'),
+    throughput_msg_per_sec: amount('Committed messages per second, over the last 10 seconds.'),
     latency_measurements: {
       type: 'array',
       items: {
@@ -301,9 +316,9 @@ export const schemas = {
     },
   }),
   ...incidentSchemas,
-  Error: object('Why a call was not served.', errorMembers, errorExtras),
+  Error: object('Why a request failed.', errorMembers, errorExtras),
 } as const satisfies Readonly<Record<string, Schema>>;
 
 export type SchemaName = keyof typeof schemas;
-/** A misspelt name does not compile. */
+/** A misspelled name is a compile error. */
 export const schema = (name: SchemaName): Schema => ref(name);

@@ -1,9 +1,9 @@
-/** Calls by which a page shows the API token once, and is known from then on. */
+/** The operations that let a browser exchange an API token for a session cookie. */
 import { rights } from '../../door/rights.ts';
 import type { Schema } from './jsonSchema.ts';
 import { type Answer, json, type Operation } from './vocabulary.ts';
 
-const signedIn: Schema = { type: 'boolean', description: 'Whether this client is known.' };
+const signedIn: Schema = { type: 'boolean', description: 'Whether this client is authenticated.' };
 
 const answer: Answer = {
   status: 200,
@@ -16,12 +16,13 @@ const look: Operation = {
   method: 'GET',
   path: '/session',
   group: 'node',
-  summary: { en: 'Is a token needed, and was it shown?', es: '¿Hace falta una clave, y se ha mostrado?' },
-  description: 'What the dashboard asks before all else.',
+  summary: { en: 'Get the authentication status', es: 'Consultar el estado de autenticación' },
+  description:
+    'Reports whether a token is required and whether this client has a valid one. The dashboard requests this first.',
   answers: [
     {
       status: 200,
-      description: 'So it is.',
+      description: 'The authentication status.',
       content: {
         [json]: {
           schema: {
@@ -29,8 +30,8 @@ const look: Operation = {
             properties: {
               token_for: { type: 'string', enum: ['nothing', 'writes', 'all'] },
               signed_in: signedIn,
-              name: { type: 'string', description: 'Of the token.' },
-              may: { type: 'array', items: { type: 'string', enum: rights }, description: 'What it may do.' },
+              name: { type: 'string', description: "The token's name." },
+              may: { type: 'array', items: { type: 'string', enum: rights }, description: "The token's rights." },
             },
             required: ['token_for', 'signed_in'],
           },
@@ -47,10 +48,10 @@ const begin: Operation = {
   method: 'POST',
   path: '/session',
   group: 'node',
-  summary: { en: 'Sign a browser in', es: 'Identificar un navegador' },
+  summary: { en: 'Sign in from a browser', es: 'Iniciar sesión en un navegador' },
   description:
-    'With the token as a bearer token. The answer sets a cookie that stands for it for a week; no script and no other site ' +
-    'can read or send it. Programs send the token with each call instead.',
+    'Send the token as a bearer token. The response sets a cookie that replaces it for a week. Scripts cannot read the cookie, ' +
+    'and other sites cannot send it. Programs should send the token with every request instead.',
   writes: true,
   answers: [answer],
   errors: [],
@@ -62,8 +63,8 @@ const end: Operation = {
   method: 'POST',
   path: '/session/end',
   group: 'node',
-  summary: { en: 'Sign a browser out', es: 'Terminar la sesión de un navegador' },
-  description: 'Takes the cookie back.',
+  summary: { en: 'Sign out from a browser', es: 'Cerrar sesión en un navegador' },
+  description: 'Clears the session cookie.',
   writes: true,
   answers: [answer],
   errors: [],

@@ -1,4 +1,4 @@
-/** Calls by which a node speaks of itself. */
+/** The operations that report a node's own status. */
 import { schema } from './schemas.ts';
 import { json, type Operation, text } from './vocabulary.ts';
 
@@ -7,18 +7,19 @@ const health: Operation = {
   method: 'GET',
   path: '/health',
   group: 'node',
-  summary: { en: 'Does this node serve, and is there a leader?', es: '¿Sirve este nodo, y hay líder?' },
-  description: '503 says why not, and what to do where a person is needed.',
+  summary: { en: 'Check health', es: 'Comprobar el estado del nodo' },
+  description:
+    'Checks that this node is serving and knows the leader. A 503 response gives the reason, and what to do if an operator is needed.',
   answers: [
     {
       status: 200,
-      description: 'It does, and there is.',
+      description: 'The node is serving and knows the leader.',
       headers: ['Lamport-Time', 'Log-Id'],
       content: { [json]: { schema: schema('Healthy') } },
     },
     {
       status: 503,
-      description: 'It does not, or there is none.',
+      description: 'The node is not serving, or knows no leader.',
       content: { [json]: { schema: schema('Unhealthy') } },
     },
   ],
@@ -37,11 +38,11 @@ const live: Operation = {
   method: 'GET',
   path: '/health/live',
   group: 'node',
-  summary: { en: 'Can this node be read? For load balancers', es: '¿Se puede leer de este nodo? Para balanceadores' },
-  description: 'Also without a leader: committed messages can be read then.',
+  summary: { en: 'Check liveness, for load balancers', es: 'Comprobar la disponibilidad, para balanceadores' },
+  description: 'Succeeds even without a leader, because committed messages can still be read.',
   answers: [
-    { status: 200, description: 'It can.', content: { [json]: { schema: schema('Live') } } },
-    { status: 503, description: 'Not yet.', content: { [json]: { schema: schema('NotLive') } } },
+    { status: 200, description: 'The node can serve reads.', content: { [json]: { schema: schema('Live') } } },
+    { status: 503, description: 'The node is still starting.', content: { [json]: { schema: schema('NotLive') } } },
   ],
   errors: [],
   examples: [{ path: '/health/live', status: 200, answer: { status: 'live', node_id: 8001 } }],
@@ -52,9 +53,11 @@ const leader: Operation = {
   method: 'GET',
   path: '/leader',
   group: 'node',
-  summary: { en: 'Who leads', es: 'Quién lidera' },
-  description: 'As this node knows it.',
-  answers: [{ status: 200, description: 'An id, or null.', content: { [json]: { schema: schema('LeaderId') } } }],
+  summary: { en: 'Get the leader', es: 'Consultar el líder' },
+  description: 'Returns the leader, as far as this node knows.',
+  answers: [
+    { status: 200, description: "The leader's id, or null.", content: { [json]: { schema: schema('LeaderId') } } },
+  ],
   errors: [],
   examples: [{ path: '/leader', status: 200, answer: 8003 }],
 };
@@ -64,8 +67,8 @@ const state: Operation = {
   method: 'GET',
   path: '/state',
   group: 'node',
-  summary: { en: 'This node and its leader, as text', es: 'Este nodo y su líder, como texto' },
-  description: 'Two words: the id of the node, and that of its leader or `none`.',
+  summary: { en: 'Get the node and leader ids as text', es: 'Obtener los ids del nodo y del líder como texto' },
+  description: "Returns two words: this node's id, then the leader's id or `none`.",
   answers: [
     {
       status: 200,
@@ -82,9 +85,11 @@ const lamportTime: Operation = {
   method: 'GET',
   path: '/lamport_time',
   group: 'node',
-  summary: { en: "The node's Lamport clock", es: 'El reloj de Lamport del nodo' },
-  description: 'It also counts what is no message.',
-  answers: [{ status: 200, description: 'The time.', content: { [json]: { schema: schema('LamportTime') } } }],
+  summary: { en: "Get the node's Lamport clock", es: 'Consultar el reloj de Lamport del nodo' },
+  description: 'The clock also advances on events other than messages.',
+  answers: [
+    { status: 200, description: 'The current Lamport time.', content: { [json]: { schema: schema('LamportTime') } } },
+  ],
   errors: [],
   examples: [{ path: '/lamport_time', status: 200, answer: { time: 191 } }],
 };

@@ -1,11 +1,11 @@
 /**
- * How the calls of this API are described: once, as typed values. The OpenAPI document (document.ts), the page at /docs
- * (../page.ts) and the tests are made from them.
+ * The types that describe this API. Each operation is described once, and the OpenAPI document (document.ts), the page at /docs
+ * (../page.ts) and the tests are generated from that description.
  *
- * D1. Every route of app.ts has exactly one `Operation`, in a list of operations.ts.
- * D2. Limits, codes and words that the code has are taken from it, never typed again.
- * D3. Every example is a request that can be sent to a node as it is, in the order of the operations; its answer here has
- *     the members of the real one.
+ * - Every route in app.ts has exactly one `Operation`, listed in operations.ts.
+ * - Limits, codes and texts that exist in the code are imported from it, never duplicated.
+ * - Every example is a request that can be sent to a node unchanged, in the order of the operations. The example response has
+ *   the same fields as the real one.
  */
 import type { ErrorCode } from '../../answer/errors.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
@@ -24,11 +24,11 @@ export interface Parameter {
 
 export interface Content {
   readonly schema: Schema;
-  /** Of each line of NDJSON, or of the data of each server-sent event. */
+  /** The schema of each NDJSON line, or of the data of each server-sent event. */
   readonly itemSchema?: Schema;
 }
 
-/** One answer that is no error: by media type what is in it. */
+/** A response that is not an error, with its content by media type. */
 export interface Answer {
   readonly status: number;
   readonly description: string;
@@ -42,25 +42,25 @@ export interface RequestBody {
 }
 
 export interface Example {
-  /** With its query. */
+  /** The path, including the query string. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: RequestBody;
-  /** Undefined where the node ends instead of answering. */
+  /** Undefined if the node exits instead of responding. */
   readonly status: number | undefined;
-  /** The value of a JSON answer, or the text of another one; for errors it is made from `code`. */
+  /** The value of a JSON response, or the text of any other. Error responses are generated from `code`. */
   readonly answer?: unknown;
-  /** Of the answer; JSON where absent. */
+  /** The media type of the response. Default: JSON. */
   readonly type?: string;
   readonly code?: ErrorCode;
   readonly detail?: string;
 }
 
-/** What is said once a WebSocket is open. */
+/** The messages that are exchanged on an open WebSocket. */
 export interface WebSocketTalk {
   readonly send: string;
   readonly receive: string;
-  /** Of each line that the server sends. */
+  /** The schema of each line that the server sends. */
   readonly lineSchema: Schema;
   readonly closeCodes: Readonly<Record<number, string>>;
   readonly example: {
@@ -71,36 +71,36 @@ export interface WebSocketTalk {
 }
 
 export interface Operation {
-  /** Unique; the anchor on the page. */
+  /** A unique id, also used as the anchor on the page. */
   readonly id: string;
   readonly method: 'GET' | 'POST' | 'PATCH';
-  /** As the router is told it: `/messages/:id`. */
+  /** The path in the router's syntax: `/messages/:id`. */
   readonly path: string;
   readonly group: Group;
-  /** Only there where chaos is switched on. */
+  /** Whether the operation exists only when chaos is enabled. */
   readonly chaos?: boolean;
-  /** Guarded as a write: needs the token where one is set, and no foreign page. */
+  /** Whether it is guarded as a write, which needs a token if any is configured and is refused for foreign origins. */
   readonly writes?: boolean;
   readonly summary: Said;
   readonly description: string;
   readonly parameters?: readonly Parameter[];
   readonly body?: Readonly<Record<string, Content>>;
-  /** A parameter may stand for it. */
+  /** Whether the request is valid without a body, for example because a parameter replaces it. */
   readonly bodyOptional?: boolean;
   readonly answers: readonly Answer[];
-  /** Beside those of every call (errorAnswers.ts). */
+  /** The errors that it can return in addition to the common ones in errorAnswers.ts. */
   readonly errors: readonly ErrorCode[];
   readonly examples: readonly Example[];
   readonly webSocket?: WebSocketTalk;
 }
 
-/** In the order in which they are shown. */
+/** The groups of operations, in display order. */
 export const groups = {
   write: { en: 'Write', es: 'Escribir' },
   read: { en: 'Read', es: 'Leer' },
-  node: { en: 'The node', es: 'El nodo' },
+  node: { en: 'Node', es: 'Nodo' },
   metrics: { en: 'Metrics', es: 'Métricas' },
-  description: { en: 'This description', es: 'Esta descripción' },
+  description: { en: 'API reference', es: 'Referencia de la API' },
   chaos: { en: 'Chaos', es: 'Caos' },
 } as const satisfies Readonly<Record<string, Said>>;
 export type Group = keyof typeof groups;
@@ -114,7 +114,7 @@ export const form = 'application/x-www-form-urlencoded';
 export const ref = (name: string): Schema => ({ $ref: `#/components/schemas/${name}` });
 
 type Properties = Readonly<Record<string, Schema>>;
-/** All of `required` are always there. */
+/** An object schema in which every property of `required` is mandatory. */
 export const object = (description: string, required: Properties, optional: Properties = {}): Schema => ({
   type: 'object',
   description,

@@ -47,8 +47,9 @@ const postMessage: Operation = {
   writes: true,
   summary: { en: 'Append one message', es: 'Añadir un mensaje' },
   description:
-    'Answers once a majority of the nodes has the message on disk. The message is a body, or the parameter `message`, ' +
-    'but not both. A body without a Content-Type is text. A form has this one field; one that begins with a brace is taken as JSON. ' +
+    'Responds once a majority of the nodes have the message on disk. Send the message in the body or in the `message` ' +
+    'parameter, but not both. A body without a Content-Type is treated as text. A form must have only the `message` field, ' +
+    'and a form body that starts with a brace is parsed as JSON. ' +
     unconditional,
   parameters: [message, ...writeParameters],
   bodyOptional: true,
@@ -60,7 +61,7 @@ const postMessage: Operation = {
   answers: [
     {
       status: 200,
-      description: 'It is committed.',
+      description: 'The message is committed.',
       headers: ['Lamport-Time', 'Log-Id'],
       content: { [json]: { schema: schema('Appended') } },
     },
@@ -102,10 +103,10 @@ const postMessages: Operation = {
   path: '/messages',
   group: 'write',
   writes: true,
-  summary: { en: 'Append many messages', es: 'Añadir muchos mensajes' },
+  summary: { en: 'Append a batch of messages', es: 'Añadir un lote de mensajes' },
   description:
-    'All or none of them, side by side in the log. ' +
-    `At most ${maxMessagesInWrite} messages and ${maxBatchBodyBytes / 1024 / 1024} MiB. ${unconditional}`,
+    'Appends all of the messages with consecutive ids, or none of them. ' +
+    `The limit is ${maxMessagesInWrite} messages and ${maxBatchBodyBytes / 1024 / 1024} MiB. ${unconditional}`,
   parameters: writeParameters,
   body: {
     [json]: { schema: schema('NewMessages') },
@@ -114,7 +115,7 @@ const postMessages: Operation = {
   answers: [
     {
       status: 200,
-      description: 'They are committed.',
+      description: 'The messages are committed.',
       headers: ['Lamport-Time', 'Log-Id'],
       content: { [json]: { schema: schema('AppendedBatch') } },
     },
@@ -140,10 +141,10 @@ const append: Operation = {
   writes: true,
   summary: { en: 'Append a stream of messages', es: 'Añadir un flujo de mensajes' },
   description:
-    'A WebSocket (RFC 6455, version 13): the client sends frames without waiting, the node answers them in their order, ' +
-    'as fast as the cluster takes them. Messages enter the log in the order of the frames. A stream that broke is resumed ' +
-    'with the same `session` at any node, `from` the first frame without an answer, by the same frames again: every ' +
-    'message is in the log once.',
+    'A WebSocket (RFC 6455, version 13). The client sends frames without waiting, and the node acknowledges them in order as ' +
+    'the cluster commits them. Messages enter the log in frame order. To resume a broken stream, connect to any node with the ' +
+    'same `session`, set `from` to the first unacknowledged frame, and resend the same frames from there. Every message is ' +
+    'appended exactly once.',
   parameters: [format, session, from, since, sent, timeout, lamportTime, logId],
   answers: [
     {
@@ -167,18 +168,18 @@ const append: Operation = {
   examples: [{ path: '/append', status: 426, code: 'UPGRADE_REQUIRED' }],
   webSocket: {
     send:
-      'Frames, numbered from `from`: with `format=text` each is a message, with `format=ndjson` a batch. ' +
-      'A close frame when all is sent; the answers that are due still come.',
+      'Frames, numbered starting at `from`. Each is one message with `format=text`, or one batch with `format=ndjson`. ' +
+      'Send a close frame when you are done. Outstanding acknowledgements are still delivered.',
     receive:
-      'Text frames of NDJSON, one or more lines each: answers, and after the first failure an error as the last line.',
+      'Text frames with one or more NDJSON lines each. The lines are acknowledgements. After a failure, the last line is an error.',
     lineSchema: { oneOf: [schema('StreamLine'), schema('StreamFailure')] },
     closeCodes: {
-      1000: 'all is answered',
-      1001: 'the node stops',
-      1008: 'the client did wrong; the reason is the code of the error',
+      1000: 'all frames were answered',
+      1001: 'the node is shutting down',
+      1008: 'client error; the close reason is the error code',
       1009: 'a message or batch is too large',
-      1011: 'a bug of the node',
-      1013: 'try again later; the reason is the code of the error',
+      1011: 'a bug in the node',
+      1013: 'try again later; the close reason is the error code',
     },
     example: {
       session: 'numbers-1',

@@ -29,7 +29,7 @@ Bodies(
       }, 20).unref();
       // The rate is first checked after ten times `stallMs`.
       const text = await trickling.ends();
-      assert.match(text, /^HTTP\/1.1 408 [\s\S]*Connection: close[\s\S]*less than 1024 bytes a second/);
+      assert.match(text, /^HTTP\/1.1 408 [\s\S]*Connection: close[\s\S]*less than 1024 bytes per second/);
       assert.is(steady.received, '');
       clearInterval(drip);
       send(1_000_000);

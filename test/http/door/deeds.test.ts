@@ -39,7 +39,7 @@ Deeds('record the caller, the address, the request and the outcome', async () =>
       assert.equal(deedsOf(given), [
         ['anna', here, 'PATCH /cluster {"first_id":7}', 'done'],
         ['anna', here, 'PATCH /cluster {"keep":{"bytes":0,"seconds":60}}', 'CLUSTER_REFUSED, because'],
-        ['ben', here, 'PATCH /cluster', 'RIGHT_MISSING, this needs admin; ben may read, write'],
+        ['ben', here, 'PATCH /cluster', 'RIGHT_MISSING, this needs admin; ben only has read, write'],
         ['anna', here, 'POST /metrics/reset', 'done'],
       ]);
       assert.is(given.lines.filter(({ fields }) => fields.forwarded_for === '192.0.2.7').length, 1);

@@ -70,10 +70,10 @@ Rights(
   'that are missing are named in the error',
   inWorld(async ({ port }) => {
     const { status, json } = await call(port, '/', { headers: bearer('read'), body: '{"message":"a"}' });
-    assert.equal([status, json.detail], [403, 'this needs write; may-read may read']);
+    assert.equal([status, json.detail], [403, 'this needs write; may-read only has read']);
     assert.match(String(json.hint), 'distributed-log token');
     const cluster = await call(port, '/cluster', { headers: bearer('write') });
-    assert.is(cluster.json.detail, 'this needs read or admin; may-write may write');
+    assert.is(cluster.json.detail, 'this needs read or admin; may-write only has write');
   }, closed),
 );
 

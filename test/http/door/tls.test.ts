@@ -78,7 +78,7 @@ Tls(
       const answer = await new RawClient(port).say('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n').ends();
       assert.match(answer, /^HTTP\/1.1 400 /);
       assert.match(answer, '"code":"HTTPS_REQUIRED"');
-      assert.match(answer, 'begin the address with https://');
+      assert.match(answer, 'use an https:// address');
       const nonsense = new RawClient(port);
       await nonsense.say('\x00\x01 nonsense').ends();
     },

@@ -44,7 +44,7 @@ tests:
         eval_time: 5s
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c, epoch: '131075' }
-            exp_annotations: { summary: '2 nodes say that they lead in epoch 131075' }
+            exp_annotations: { summary: '2 nodes claim to be the leader in epoch 131075' }
       - { alertname: SplitBrain, eval_time: 10s, exp_alerts: [] }
 
   - name: a message was stored against the order
@@ -57,7 +57,7 @@ tests:
         eval_time: 5s
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c, instance: a }
-            exp_annotations: { summary: a has stored 2 batches against the order }
+            exp_annotations: { summary: a has stored 2 batches out of causal order }
 
   - name: a majority is lost
     interval: 5s
@@ -70,7 +70,7 @@ tests:
         eval_time: 25s
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c }
-            exp_annotations: { summary: 'no node knows a leader: writes wait and are refused' }
+            exp_annotations: { summary: 'no node has a leader, so writes wait and are then refused' }
 
   - name: a node ends, and its peers hear nothing of it
     interval: 5s
@@ -87,7 +87,7 @@ tests:
         eval_time: 35s
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, instance: b, job: distributed-log }
-            exp_annotations: { summary: b does not answer }
+            exp_annotations: { summary: b is not responding }
       - { alertname: LinkDown, eval_time: 1m, exp_alerts: [] }
 
   - name: a link is cut in one direction while both nodes run
@@ -103,7 +103,7 @@ tests:
         eval_time: 35s
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, instance: a, peer: '2' }
-            exp_annotations: { summary: 'a hears nothing of 2, which runs' }
+            exp_annotations: { summary: 'a is not hearing from 2, which is running' }
 
   - name: a node that runs does not keep up; a dead one cannot
     interval: 5s
@@ -149,7 +149,7 @@ tests:
         eval_time: 60s
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c, instance: a }
-            exp_annotations: { summary: 'a refuses writes: its disk has no room for the next segment' }
+            exp_annotations: { summary: 'a is refusing writes: its disk has no room for the next segment' }
 
   - name: a node has lost its folder
     interval: 5s
@@ -161,7 +161,7 @@ tests:
         eval_time: 1m
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c, instance: a }
-            exp_annotations: { summary: a cannot vote; its /health says why }
+            exp_annotations: { summary: a cannot vote; see its /health for the reason }
 
   - name: a certificate for 90 days is not renewed, while one for 6 days is renewed in time
     interval: 1m

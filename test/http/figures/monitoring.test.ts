@@ -68,7 +68,7 @@ Metrics(
   'are listed in the page about monitoring, in the words that nodes use',
   inExposition((_, families) => {
     const rows = [...families.values()].map(({ name, type, help }) => `| \`${name}\` | ${type} | ${help} |`);
-    const table = ['| metric | type | what it tells |', '| --- | --- | --- |', ...rows.sort()].join('\n');
+    const table = ['| metric | type | description |', '| --- | --- | --- |', ...rows.sort()].join('\n');
     const [, listed = ''] = /<!-- metrics -->\n([\s\S]*?)\n<!-- \/metrics -->/.exec(monitoringText('README.md')) ?? [];
     assert.is(listed, table);
   }),

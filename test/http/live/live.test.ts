@@ -212,7 +212,7 @@ Door(
       [
         '{"type":"want","everyMs":1,"trace":false,"actors":false,"oneOf":1}',
         1008,
-        'everyMs is 0 or an integer 100..10000',
+        'everyMs must be 0 or an integer from 100 to 10000',
       ],
       [Buffer.from('{}'), 1003, 'text frames only'],
       [`"${'x'.repeat(2000)}"`, 1009, 'message too long'],
@@ -222,7 +222,7 @@ Door(
     }
     const flood = await new LiveClient(port).opened();
     for (let i = 0; i < 21; i++) flood.want();
-    assert.equal(await flood.ends(), { code: 1008, reason: 'more than 20 messages in a second' });
+    assert.equal(await flood.ends(), { code: 1008, reason: 'more than 20 messages per second' });
     await until(() => node.watchers.size === 0, 'no watch is left');
   }),
 );
@@ -278,7 +278,7 @@ Door('closes with 1001 when the node stops, and records chart points even withou
   const [point] = later.hello?.history.points ?? [];
   assert.equal(point?.slice(1), [10, 1.5, 2.5]);
   const stopped = world.stop();
-  assert.equal(await client.ends(), { code: 1001, reason: 'the node stops' });
+  assert.equal(await client.ends(), { code: 1001, reason: 'the node is stopping' });
   await later.ends();
   await stopped;
 });

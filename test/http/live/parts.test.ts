@@ -19,15 +19,15 @@ Parts('every member of a subscription is validated', () => {
   for (const [change, why] of [
     [{ type: 'send' }, 'unknown type "send"'],
     [{ type: undefined }, 'unknown type none'],
-    [{ everyMs: 99 }, 'everyMs is 0 or an integer 100..10000'],
-    [{ everyMs: 10_001 }, 'everyMs is 0 or an integer 100..10000'],
-    [{ everyMs: 100.5 }, 'everyMs is 0 or an integer 100..10000'],
-    [{ everyMs: '100' }, 'everyMs is 0 or an integer 100..10000'],
-    [{ trace: 1 }, 'trace, actors and messages are true or false'],
-    [{ messages: 0 }, 'trace, actors and messages are true or false'],
-    [{ oneOf: 0 }, 'oneOf is an integer 1..1000000000'],
-    [{ oneOf: 1e10 }, 'oneOf is an integer 1..1000000000'],
-    [{ more: 1 }, 'unknown member "more"'],
+    [{ everyMs: 99 }, 'everyMs must be 0 or an integer from 100 to 10000'],
+    [{ everyMs: 10_001 }, 'everyMs must be 0 or an integer from 100 to 10000'],
+    [{ everyMs: 100.5 }, 'everyMs must be 0 or an integer from 100 to 10000'],
+    [{ everyMs: '100' }, 'everyMs must be 0 or an integer from 100 to 10000'],
+    [{ trace: 1 }, 'trace, actors and messages must be true or false'],
+    [{ messages: 0 }, 'trace, actors and messages must be true or false'],
+    [{ oneOf: 0 }, 'oneOf must be an integer from 1 to 1000000000'],
+    [{ oneOf: 1e10 }, 'oneOf must be an integer from 1 to 1000000000'],
+    [{ more: 1 }, 'unknown field "more"'],
   ] as const)
     assert.is(parseWant(JSON.stringify({ ...good, ...change })), why);
   assert.is(parseWant('{'), 'not JSON');

@@ -201,7 +201,7 @@ Patience(
       client.say(Buffer.concat([frameOf('whole'), frameOf('half of a frame').subarray(0, 9)]));
       assert.match(
         await client.ends(),
-        /"n":1,"first_id"[\s\S]*"n":2,"error":"Request timeout"[\s\S]*no byte of a message/,
+        /"n":1,"first_id"[\s\S]*"n":2,"error":"Request timeout"[\s\S]*a message stalled/,
       );
     },
     { limits: { stallMs: 100, heartbeatMs: 10_000 } },
@@ -260,7 +260,7 @@ Patience(
         send(Math.min(900_000, Math.ceil(10 * (performance.now() - began))));
         trickling.say(frame.subarray(trickled, ++trickled));
       }, 20).unref();
-      assert.match(await trickling.ends(), /Request timeout[\s\S]*less than 1024 bytes a second/);
+      assert.match(await trickling.ends(), /Request timeout[\s\S]*less than 1024 bytes per second/);
       assert.ok(!steady.closed, 'the other one goes on');
       clearInterval(drip);
       send(frame.length);

@@ -40,7 +40,7 @@ Gone(
     const gone = (await (await fetch(`${world.url}/messages/4`)).json()) as Readonly<Record<string, unknown>>;
     const { detail, last_id } = gone;
     assert.is(last_id, 3);
-    assert.match(String(detail), /^messages 4 to 1000 do not exist: what was acknowledged there was lost/);
+    assert.match(String(detail), /^messages 4 to 1000 cannot be read: anything acknowledged there was lost/);
   }),
 );
 

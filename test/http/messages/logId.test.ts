@@ -51,7 +51,9 @@ Logs(
     const { length } = node.appends;
     assert.equal(new Set(await outcomes(theirs)), new Set(['412 LOG_REPLACED']));
     const stream = new RawClient(port).say(handshake('/append', `Log-Id: ${theirs}\r\n`));
-    await stream.hears(/^HTTP\/1.1 412 [\s\S]*"LOG_REPLACED".*"you mean log c1-65537, this is c1-73537".*"c1-73537"/);
+    await stream.hears(
+      /^HTTP\/1.1 412 [\s\S]*"LOG_REPLACED".*"you asked for log c1-65537, but this is log c1-73537".*"c1-73537"/,
+    );
     node.log = null;
     assert.equal(new Set(await outcomes(ours)), new Set(['503 LOG_NOT_CAUGHT_UP']));
     assert.is(node.appends.length, length, 'nothing was written');

@@ -104,7 +104,7 @@ Writes(
     const late = await fetch(url, asJson({ message: 'a' }, { ...key, 'key-since': '41' }));
     const { code, outcome, hint } = await jsonOf(late);
     assert.equal([late.status, code, outcome], [409, 'KEY_EXPIRED', 'unknown']);
-    assert.match(String(hint), /read before you write again/);
+    assert.match(String(hint), /Read the log before you write again/);
   }),
 );
 Writes(

@@ -83,7 +83,7 @@ Reads(
       const answer = await fetch(url + path, { method });
       const { code, detail } = await jsonOf(answer);
       assert.equal([answer.status, code], [400, 'UNKNOWN_PARAMETER'], path);
-      assert.is(detail, `"${name}" is no parameter of this call, which takes ${known}`);
+      assert.is(detail, `"${name}" is not a parameter of this endpoint, which accepts ${known}`);
     }
     assert.is(node.appends.length, 0);
     assert.is(

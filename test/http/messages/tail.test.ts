@@ -103,7 +103,7 @@ Tails(
     world.node.fill(['4']);
     assert.is(idsOf(await fresh.hears(/id: 4\n/)), '4');
     const both = tail(world, '?last=1&limit=1');
-    await both.hears(/^HTTP\/1.1 400 [\s\S]*last and limit of a live tail exclude each other/);
+    await both.hears(/^HTTP\/1.1 400 [\s\S]*in a live tail, last and limit cannot be combined/);
     for (const each of [client, fresh, both]) each.hangUp();
   }),
 );
