@@ -65,7 +65,7 @@ const cases: Readonly<Record<string, () => Promise<void>>> = {
       cutOff(own);
       other.node.fill(['second']);
       assert.is(await soon(nextId), 2);
-      assert.match(notices.join(), new RegExp(`${own.url}: .*cut off from the majority; reading on at ${other.url}`));
+      assert.match(notices.join(), new RegExp(`${own.url}: .*cut off from the majority; switching to ${other.url}`));
     }),
   'leaves a node that calls itself healthy but falls behind': () =>
     inScene(async ({ other, nextId }) => {

@@ -21,11 +21,11 @@ export const answerHeaders = {
     description: 'How many seconds to wait before retrying. Only sent when a retry is safe.',
     schema: { type: 'integer', minimum: 1 },
   },
-  'How to send a token.': { description: 'How a token is sent.', schema: { type: 'string' } },
+  'WWW-Authenticate': { description: 'How to send a token.', schema: { type: 'string' } },
   Allow: { description: 'The methods that this path supports.', schema: { type: 'string' } },
   Upgrade: { description: '`websocket`', schema: { type: 'string' } },
-  'Completes the WebSocket handshake (RFC 6455).': {
-    description: 'The handshake of RFC 6455.',
+  'Sec-WebSocket-Accept': {
+    description: 'Completes the WebSocket handshake (RFC 6455).',
     schema: { type: 'string' },
   },
   'Sec-WebSocket-Version': { description: '`13`', schema: { type: 'string' } },

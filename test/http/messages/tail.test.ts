@@ -186,7 +186,7 @@ Tails(
       const text = await client.hears(/id: 2\n/);
       const { code, detail, log_id } = JSON.parse(replaced.exec(text)?.[1] ?? '{}');
       assert.equal([code, log_id], ['LOG_REPLACED', 'c1-73537'], said);
-      assert.match(detail, /^you have read up to (500|1) of (another log|log c1-65537), this is c1-73537$/);
+      assert.match(detail, /^you have read up to (500|1) of (another log|log c1-65537), but this is log c1-73537$/);
       assert.is(idsOf(text), '0,1,2');
       client.hangUp();
     }
