@@ -68,7 +68,7 @@ Door("exposes neither messages nor tokens over HTTPS, and enforces each token's 
     assert.is((await command(['read'])).out, `${message}\n`);
     const refused = await command(['read'], '', watcher.token);
     assert.is(refused.code, 1);
-    assert.match(refused.err, 'Right missing: this needs read; prometheus may metrics');
+    assert.match(refused.err, 'Right missing: this needs read; prometheus only has metrics');
     assert.ok(recorder.heard().length > 5_000);
     for (const secret of [message, token, 'Authorization']) assert.not.match(recorder.heard(), secret);
 

@@ -216,8 +216,8 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
       }
       const lanes = (title: string): number | undefined => data.get(title)?.length;
 
-      assert.is(lanes('Who leads'), 3);
-      const whoLed = data.get('Who leads')?.filter(({ values }) => values.includes(2));
+      assert.is(lanes('Leader history'), 3);
+      const whoLed = data.get('Leader history')?.filter(({ values }) => values.includes(2));
       for (const node of [node2, node3])
         assert.ok(
           whoLed?.some(({ metric }) => metric.instance === node),
@@ -234,7 +234,7 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
         'Nodes serving': 3,
         Leader: 3,
         Leaders: 1,
-        'Failures survived': 1,
+        'Failures tolerated': 1,
         'Causality violations': 0,
         'Cannot vote': 0,
       })) {
@@ -243,7 +243,7 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
           return (await prometheus.now(substituted(expr)))[0]?.values[0] === value;
         });
       }
-      assert.ok(Number(data.get('Messages held')?.[0]?.values[0]) >= 1_200);
+      assert.ok(Number(data.get('Newest message')?.[0]?.values[0]) >= 1_200);
 
       for (const { name, expr, titleFormat } of dashboard.annotations.list) {
         const marks = await prometheus.since(substituted(expr), begin);

@@ -93,7 +93,7 @@ Route(
       ['from=yesterday', /^from is a time such as/],
       ['from=2026-03-01T15:00', /^from is a time such as/],
       ['from=2999-03-01T15:00:00Z', /before now/],
-      ['last=3h', /no parameter of this call, which takes from, to, since/],
+      ['last=3h', /not a parameter of this endpoint, which accepts from, to, since/],
     ] as const) {
       const { status, json } = await call(port, `/incidents?${query}`);
       assert.is(status, 400, query);
