@@ -1,9 +1,9 @@
 /**
- * Appends the lines of its input, each once and in order, whichever nodes end meanwhile:
+ * Appends the lines of standard input, exactly once and in order, even if nodes fail along the way:
  *
  *   node docs/append.mjs <session> <ws://node> …
  *
- * A token comes from API_TOKEN. The exit code is 0 only if a node has acknowledged every line.
+ * The token is read from API_TOKEN. The exit code is 0 only if a node has acknowledged every line.
  */
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
@@ -54,7 +54,7 @@ function parsed(line) {
   }
 }
 
-/** Goes on where the last stream ended; resolves with the code of its close frame. */
+/** Resumes where the previous stream ended, and resolves with the WebSocket close code. */
 function stream(node) {
   const url = `${node}/append?session=${encodeURIComponent(session)}&from=${answered + 1}`;
   const socket = new WebSocket(url, { headers: token ? { authorization: `Bearer ${token}` } : {} });
@@ -66,7 +66,7 @@ function stream(node) {
   let sent = answered;
   const send = () => {
     if (socket.readyState !== WebSocket.OPEN) return;
-    // While the node does not read, what is sent stays here.
+    // Backpressure: if the node is not reading, stop once 1 MB is buffered and try again shortly.
     while (sent < messages.length && socket.bufferedAmount < 1_000_000) socket.send(messages[sent++]);
     if (sent < messages.length) setTimeout(send, 1);
   };
@@ -80,7 +80,7 @@ function stream(node) {
       else if (isAcknowledgement) answered = n;
       else return giveUp(`this is not an answer from a node: ${line.slice(0, 200)}`);
     }
-    // Not before: 30 s behind its close frame ws gives up, and a busy node may need longer for what is on the way to it.
+    // Don't close earlier: ws drops the socket 30 s after its close frame, and a busy node may need longer to answer.
     if (answered === messages.length) socket.close();
   });
   socket.on('unexpected-response', (_, { statusCode, statusMessage, headers: { location } }) => {
@@ -98,8 +98,8 @@ for (let turn = 0; answered < messages.length; turn++) {
   const node = nodes[turn % nodes.length];
   const code = await stream(node);
   if (isRefused) break;
-  if (answered < messages.length) process.stderr.write(`${node}: ended with ${code} behind message ${answered}\n`);
-  if (code === 1008 || code === 1009) break; // What the client did wrong does not get better.
+  if (answered < messages.length) process.stderr.write(`${node}: closed with code ${code} after message ${answered}\n`);
+  if (code === 1008 || code === 1009) break; // The client is at fault, so a retry would fail too.
   if (answered === before) await pause(500);
 }
 process.stdout.write(`${answered} of ${messages.length} messages appended\n`);

@@ -1,7 +1,7 @@
 /**
- * `GET /cluster` and `PATCH /cluster`: who belongs to the cluster, and how a person changes that (PROTOCOL R28).
+ * `GET /cluster` shows the membership and settings, and `PATCH /cluster` changes them (R28).
  *
- * What may be changed, and when, the leader decides (actors/protocol/changes.ts).
+ * The leader decides which changes are allowed, and when (actors/protocol/changes.ts).
  */
 import type { Context } from 'koa';
 import type { OrderOutcome, Trouble } from '../actors/facade.ts';
@@ -18,7 +18,7 @@ import { viewOf } from './figures/clusterView.ts';
 
 const bodyBytesMax = 4096;
 
-/** The ETag names the revision, which is what `If-Match` of a change is compared with. */
+/** The ETag is the revision, so a client can make a change conditional with `If-Match`. */
 export function getCluster({ node }: Edge, ctx: Context): void {
   const view = viewOf(node.cluster());
   sendJson(ctx, 200, view, ['ETag', `"${view.revision}"`]);
@@ -26,7 +26,7 @@ export function getCluster({ node }: Edge, ctx: Context): void {
 
 export async function patchCluster(edge: Edge, ctx: Context): Promise<void> {
   const { node, log, limits, bodyRoom: room, access } = edge;
-  // The guard has seen the token, where there is one (door/guards.ts G3).
+  // If tokens are configured, door/guards.ts has already checked this one. Without tokens, only local callers are allowed.
   if (!access.isNeeded && !isLocal(ctx)) return refuse(ctx, onlyHere());
   const revision = revisionIn(ctx.req.headers['if-match']);
   if (revision instanceof Refusal) return refuse(ctx, revision);
@@ -53,7 +53,7 @@ const onlyHere = (): Refusal =>
     hint: 'Send the request from the machine that runs the node, or give all nodes an API_TOKEN.',
   });
 
-/** Null where none is given. */
+/** Parses `If-Match`. Returns null if the change is unconditional. */
 function revisionIn(header: string | undefined): number | null | Refusal {
   if (header === undefined || header === '*') return null;
   const revision = parseInteger(/^"(\d+)"$/.exec(header.trim())?.[1] ?? '');

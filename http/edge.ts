@@ -1,4 +1,4 @@
-/** What the routes share: the node behind them, the options, and what is counted. */
+/** What the HTTP routes share: the node, the options and the metrics. */
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
 import type { Chaos } from './chaos.ts';
@@ -17,45 +17,45 @@ import type { TailBlocks } from './messages/tailBlocks.ts';
 
 export interface HttpLimits {
   readonly maxConnections: number;
-  /** Beyond those so many clients still hear why they are refused; then connections are closed unheard. */
+  /** Connections beyond `maxConnections` that still get an error response. Any more are closed without one. */
   readonly maxSurplus: number;
-  /** Requests that the node works at; above them connections are read no further for a while (door/intake.ts). */
+  /** Requests in progress. Above this, admission control stops reading from connections for a while (door/intake.ts). */
   readonly maxWaiting: number;
-  /** How long such a connection may be left unread before it is turned away. */
+  /** How long admission control may hold a connection before rejecting it. */
   readonly holdMs: number;
-  /** Unanswered requests of all connections; more are refused unheard. */
+  /** Unanswered requests across all connections. Any more are rejected without being processed. */
   readonly maxRequests: number;
-  /** Unanswered requests of one connection; beyond them it is told so, and ends. */
+  /** Unanswered requests on one connection. A connection that exceeds this gets an error and is closed. */
   readonly maxPipelined: number;
-  /** Of all bodies that are not complete yet. */
+  /** Total size of all request bodies that are still being received. */
   readonly maxBodyBytes: number;
-  /** Live tails (SSE); each holds a connection and at most one block of messages. */
+  /** Live tails (SSE). Each holds a connection and at most one block of messages. */
   readonly maxTails: number;
-  /** Append streams (WebSockets); each holds a connection and at most the next three. */
+  /** Append streams (WebSockets). Each holds a connection, and buffers that the next three limits bound. */
   readonly maxStreams: number;
-  /** Frames, and bytes of them, that one stream may have unanswered before no more is read. */
+  /** Unanswered frames, and their size, at which the node stops reading from a stream. */
   readonly maxStreamFrames: number;
   readonly maxStreamBytes: number;
-  /** Of answers that the client of a stream has not taken yet; beyond them nothing more of it is read. */
+  /** Size of the answers that a stream's client has not read yet, at which the node stops reading from the stream. */
   readonly maxStreamAnswerBytes: number;
   /** Open dashboards (WebSockets). */
   readonly maxViewers: number;
-  /** Of ticks that a dashboard has not taken yet; beyond them it misses some. */
+  /** Size of the updates that a dashboard has not read yet. Above this, it misses updates. */
   readonly maxViewerBytes: number;
-  /** Bytes of all headers, and of the URL, together. */
+  /** Total size of the headers and the URL. */
   readonly maxHeaderBytes: number;
   readonly maxHeaderCount: number;
   readonly maxUrlBytes: number;
-  /** Until all headers are there. */
+  /** Time limit for receiving all headers. */
   readonly headersTimeoutMs: number;
-  /** Longest pause in a body that comes, and of a reader that takes nothing of an answer. */
+  /** How long a client may stall while it sends a body or reads a response. */
   readonly stallMs: number;
   readonly keepAliveMs: number;
   readonly heartbeatMs: number;
-  /** How long clients may take to go before the node stops, unless they were silent for `quietMs`: those go at once. */
+  /** How long clients get to disconnect before the node stops. Those idle for `quietMs` are disconnected at once. */
   readonly leaveMs: number;
   readonly quietMs: number;
-  /** How long answers under way may take while the server stops. */
+  /** How long responses in progress get to finish during shutdown. */
   readonly stopGraceMs: number;
 }
 
@@ -63,7 +63,7 @@ export const defaultLimits: HttpLimits = {
   maxConnections: 10_000,
   maxSurplus: 100,
   maxWaiting: 1_024,
-  holdMs: 2_000, // A load that has gone is felt no longer than this.
+  holdMs: 2_000, // A backlog outlasts the overload that caused it by at most this long.
   maxRequests: 8_192,
   maxPipelined: 1_000,
   maxBodyBytes: 256 * 1024 * 1024,
@@ -79,7 +79,7 @@ export const defaultLimits: HttpLimits = {
   maxUrlBytes: 8 * 1024,
   headersTimeoutMs: 10_000,
   stallMs: 30_000,
-  keepAliveMs: 65_000, // Longer than the 60 s of common balancers, so that they close first and lose no request.
+  keepAliveMs: 65_000, // Longer than the 60 s of common load balancers, so they close first and no request is lost.
   heartbeatMs: 15_000,
   leaveMs: 2_000,
   quietMs: 1_000,
@@ -93,33 +93,33 @@ export interface Edge {
   readonly metrics: HttpMetrics;
   readonly eventLoop: EventLoop;
   readonly diary: Diary;
-  /** Who calls, and what he may do. */
+  /** Authenticates callers and checks their rights. */
   readonly access: Access;
   /** Origins (`https://log.example`) whose pages may call this API, and whose host names this node answers to. */
   readonly allowedOrigins: readonly string[];
-  /** Ends the process, at once; set only where chaos is switched on. */
+  /** Kills the process immediately. Set only if chaos testing is enabled. */
   readonly kill: (() => void) | undefined;
-  /** The other faults; only where `kill` is. */
+  /** Injects the other faults. Set only if `kill` is. */
   readonly chaos: Chaos | undefined;
   readonly tailBlocks: TailBlocks;
   readonly bodyRoom: BodyRoom;
   readonly turns: Turns;
-  /** For long answers: a round of its own, so that what is short does not wait for them. */
+  /** A separate queue for long responses, so that short ones don't wait behind them. */
   readonly longTurns: Turns;
   readonly longReads: LongReads;
-  /** Ends of the live tails, for the stop. */
+  /** Functions that end the open live tails, called on shutdown. */
   readonly tails: Set<() => void>;
   readonly webSockets: WebSockets;
-  /** The append streams, for the stop. */
+  /** The open append streams, which are ended on shutdown. */
   readonly streams: Set<{ end(): void; endWithin(ms: number): void }>;
   readonly feed: Feed;
   readonly liveSockets: WebSockets;
   readonly inspector: Inspector | undefined;
-  /** Where the dashboard was built; by default beside the compiled sources. */
+  /** The directory of the built dashboard. By default it is next to the compiled sources. */
   readonly dashboardFolder: string | undefined;
   openConnections(): number;
   /** The validity of the HTTPS certificate in use; null without HTTPS. */
   certificateValidity(): Validity | null;
-  /** Peers that have lately come with another secret, or did not know this node's. */
+  /** Peers whose handshake recently failed because their cluster secret differs from ours. */
   wrongSecretWith(): readonly number[];
 }

@@ -21,7 +21,7 @@ export function adviceForAbsent(view: ClusterView, called = 'distributed-log'): 
   const silent = absent.filter((id) => !emptied.includes(id));
   const causes = [
     silent.length > 0 ? `There is no connection to ${named(silent)}.` : '',
-    emptied.length > 0 ? `The data folder of ${named(emptied)} is not the one that votes.` : '',
+    emptied.length > 0 ? `The data folder of ${named(emptied)} is not the one it joined the cluster with.` : '',
   ].filter((cause) => cause !== '');
   const network = silent.length > 0 ? ', or repair the network' : '';
   const advice = `${causes.join(' ')} Start ${absent.length > 1 ? 'each' : 'it'} with its original data folder${network}.`;
@@ -36,10 +36,10 @@ export function adviceForAbsent(view: ClusterView, called = 'distributed-log'): 
   return `No majority of the voters is connected. ${advice} If those folders are gone for good, stop ${survivor} and run on its machine: ${called} rescue FOLDER`;
 }
 
-/** Releases before 0.3.0 know only log format 1, and a leader that runs one never hears a request for a change. */
+/** Release 0.1.0 knows only log format 1, and a leader that runs it never receives admin requests. */
 export function leaderTooOld({ nodes }: ClusterView): string | null {
   const leader = nodes.find(({ is_leader }) => is_leader);
   if (leader?.format !== 1) return null;
   const old = nodes.filter(({ format, is_up }) => is_up && format === 1).map(({ id }) => id);
-  return `the leader, node ${leader.id}, runs a release before 0.3.0, which cannot change the cluster. Restart ${named(old)} with the new release first`;
+  return `the leader, node ${leader.id}, runs release 0.1.0, which cannot change the cluster. Restart ${named(old)} with the new release first`;
 }

@@ -1,22 +1,22 @@
 /**
- * What a person may have to do about the cluster, and by which command. Pure: `distributed-log status`, `/health`, the dashboard
- * and `npm run cloud` all say this.
+ * Suggests what an operator should do next, and with which command. Pure: `distributed-log status`, `/health`, the dashboard
+ * and `npm run cloud` all give this advice.
  *
- * S1. A command is named only if the leader would take it (actors/protocol/changes.ts), or waits for what is missing.
+ * A command is suggested only if the leader would accept it (actors/protocol/changes.ts), or if it waits until the leader does.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterView, MemberView } from './clusterView.ts';
 
-/** Since this format voters can change. */
+/** The first log format that supports membership changes. */
 export const formatOfChanges = 2;
-/** And since this one messages can go. */
+/** The first log format that supports trimming and retention. */
 export const formatOfLimits = 3;
 
-export type Step = { /** Behind `distributed-log`. */ readonly command: string } & (
+export type Step = { /** The arguments to `distributed-log`. */ readonly command: string } & (
   | { readonly kind: 'upgrade' | 'upgradeFirst'; readonly format: number }
-  /** Somebody copies the log who can take the place of these. */
+  /** Learners are available to replace the `lost` voters. */
   | { readonly kind: 'replace'; readonly lost: readonly NodeId[] }
-  /** The disks of these would be full before a message goes. */
+  /** The disks of `nodes` would fill up before retention removes anything. */
   | { readonly kind: 'keepLess'; readonly nodes: readonly NodeId[]; readonly days: number; readonly gb: number }
 );
 
@@ -28,7 +28,7 @@ export function hasMajority({ nodes }: ClusterView): boolean {
   });
 }
 
-/** What helps now, in its order; nothing while a change is under way, or where no majority is heard. */
+/** Returns the steps to take, in order. There are none during a membership change or without a majority. */
 export function stepsFor(view: ClusterView): readonly Step[] {
   const { is_changing, format, nodes } = view;
   const voters = nodes.filter(({ role }) => role === 'votes');
@@ -44,7 +44,7 @@ export function stepsFor(view: ClusterView): readonly Step[] {
       replacement,
       ...limits,
     ];
-  // A node of release 0.3.0 does not say what the others know.
+  // If a node has not reported its format, assume the lowest one that it could have.
   const knows = (node: MemberView): boolean => (node.format ?? (node.release ? 2 : 1)) >= format.known;
   const canUpgrade = format.agreed < format.known && down.length === 0 && voters.every(knows);
   return [...(canUpgrade ? [{ kind: 'upgrade', ...upgrade } as const] : []), ...limits];
@@ -52,14 +52,14 @@ export function stepsFor(view: ClusterView): readonly Step[] {
 
 const bytesInGb = 1e9;
 const secondsInDay = 86_400;
-/** Of what a log can take on its disk: files go whole, and the next one is always ready. */
+/** The share of its space that a log can use, given that segments are deleted whole and the next one is preallocated. */
 const usable = 0.9;
-/** So much is advised: other things need room later, too. From there on a limit that is not reached yet comes too late. */
+/** The share that we recommend, which leaves room for other files. A log that is larger without hitting a limit is at risk. */
 const advised = 0.8;
 
 /**
- * Whose disk is full before `keep` removes anything. `expected`: how big the log would get by its limit of age, if anybody knows;
- * else only a log that takes most of its room says that it will not do.
+ * Suggests a size limit if a voter's disk would fill up before retention removes anything. `expected` is the size that the log
+ * would reach under its age limit. Without that estimate or a pure size limit, we warn only once the log uses most of its space.
  */
 export function keepLess(
   { nodes }: ClusterView,
@@ -88,7 +88,7 @@ export function keepCommand({ bytes, seconds }: ClusterView['keep']): string {
   return `keep${days + gb || ' --all'}`;
 }
 
-/** Who copies the log beside voters that are all there may do so on purpose. */
+/** Pairs voters that are down with learners. While all voters are up, a learner may be intentional, so nothing is suggested. */
 function replacementIn(voters: readonly MemberView[], nodes: readonly MemberView[]): Step | null {
   const there = nodes.filter(({ role, is_up }) => role === 'copies' && is_up);
   const others = there.filter(({ id }) => !voters.some((voter) => voter.id === id));
@@ -107,7 +107,7 @@ function replacementIn(voters: readonly MemberView[], nodes: readonly MemberView
   return { kind: 'replace', lost, command: `voters ${ids.sort((a, b) => a - b).join()}${more}` };
 }
 
-/** Why a step is to be done; the command follows behind a colon. */
+/** The reason for each step. It is followed by a colon and the command. */
 export interface Reasons {
   readonly upgrade: (format: number) => string;
   readonly upgradeFirst: () => string;
@@ -116,11 +116,11 @@ export interface Reasons {
   readonly keepLess: (nodes: string, days: number, gb: number) => string;
 }
 export const english: Reasons = {
-  upgrade: (format) => `All voters know log format ${format}. If no older release is to come back`,
-  upgradeFirst: () => 'Voters can change once the log is upgraded',
+  upgrade: (format) => `All voters support log format ${format}. If you won't need to downgrade`,
+  upgradeFirst: () => 'To change the voters, upgrade the log format first',
   replace: (lost) => `If the data folder of ${lost} is gone for good`,
   keepLess: (nodes, days, gb) =>
-    `The log will fill the disk of ${nodes} before old messages go. To keep at most ${gb} GB, ${days > 0 ? `for up to ${days} days` : 'with no age limit'}`,
+    `The log will fill the disk of ${nodes} before old messages are removed. To keep at most ${gb} GB, ${days > 0 ? `for up to ${days} days` : 'with no age limit'}`,
 };
 export function reasonFor(step: Step, reasons: Reasons = english): string {
   switch (step.kind) {

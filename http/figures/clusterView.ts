@@ -5,7 +5,7 @@ export interface MemberView
   extends Pick<ClusterNode, 'id' | 'disk' | 'role' | 'release' | 'format' | 'address' | 'missing'> {
   readonly is_leader: boolean;
   readonly is_up: boolean;
-  /** What the log takes on its disk, and what is free there. Null while unknown; absent at nodes of release 0.4.0 and older. */
+  /** The size of the node's log, and the free space on its disk. Null if unknown. */
   readonly log_bytes?: number | null;
   readonly free_bytes?: number | null;
 }
@@ -17,7 +17,7 @@ export interface RescueView {
 export interface ClusterView extends Pick<ClusterStatus, 'revision' | 'format' | 'keep'> {
   readonly first_id: number;
   readonly is_changing: boolean;
-  /** Absent at nodes of release 0.3.0. */
+  /** The most recent rescue, or null if there has been none. */
   readonly rescue?: RescueView | null;
   readonly nodes: readonly MemberView[];
 }

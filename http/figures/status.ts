@@ -1,4 +1,4 @@
-/** What the node says of itself: health, leader, state, Lamport time. */
+/** The routes that report the node's own status: health, leader, state and Lamport time. */
 import type { Context } from 'koa';
 import type { NodeStatus } from '../../actors/status.ts';
 import { jsonType, send, sendJson, textType } from '../answer/answer.ts';
@@ -40,7 +40,7 @@ function unhealthyReason(status: NodeStatus, troubles: readonly HealthTrouble[])
 
 export const isLeader = ({ leaderId, nodeId }: NodeStatus): boolean => leaderId === nodeId;
 
-/** 200 while committed messages can be read here, leader or not: what load balancers ask. */
+/** The check for load balancers: 200 while this node can serve committed messages, with or without a leader. */
 export function getLive({ node }: Edge, ctx: Context): void {
   const { serving, nodeId } = node.status();
   if (serving) sendJson(ctx, 200, { status: 'live', node_id: nodeId });

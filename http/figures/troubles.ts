@@ -1,8 +1,8 @@
 /**
- * What is wrong, as /health lists it: to each trouble its code, the nodes that it is about, and what a person can do.
+ * The problems that /health reports. Each has a code, the nodes it affects, and a hint about what to do.
  *
- * Whoever finds another kind adds a function to `kinds`. The gravest comes first: its hint is also the hint of an unhealthy
- * node.
+ * To detect a new problem, add a function to `kinds`. That list is ordered by severity, because an unhealthy node uses the
+ * first problem's hint as its top-level hint.
  */
 import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
 import { describeValidity, expiresSoon, isValidAt } from '../door/certificate.ts';
@@ -33,24 +33,24 @@ export const troubleCodes = [
 ] as const;
 export interface HealthTrouble {
   readonly code: (typeof troubleCodes)[number];
-  /** Ids, ascending; not where it concerns the node that answers alone. */
+  /** Node ids in ascending order. Absent if the problem affects only the reporting node. */
   readonly nodes?: readonly number[];
   readonly hint: string;
 }
 type Kind = (status: NodeStatus, edge: Edge) => HealthTrouble | readonly HealthTrouble[] | null;
 
-/** One for each node: both addresses are in the words. */
+/** Reports each duplicate node separately, because the hint names both of its addresses. */
 const twoProcesses: Kind = ({ doubles }) =>
   doubles.map(({ node, first, second }) => ({
     code: 'TWO_PROCESSES',
     nodes: [node],
-    hint: `Two processes run as node ${node}: the first at ${first}, the second at ${second}. The second takes no part. Stop one of them; if that is the first, start the other again: it votes once it has caught up.`,
+    hint: `Two processes are running as node ${node}: the first at ${first}, the second at ${second}. The second is ignored. Stop one of them. If you stop the first, restart the second: it can vote once it has caught up.`,
   }));
 
 const refusedFor = ({ refused }: NodeStatus, cause: RefusedPeer['cause']): readonly number[] =>
   refused.filter((peer) => peer.cause === cause).map(({ id }) => id);
 
-/** Such a node copies nothing, and what it knows about the voters is out of date. */
+/** A node that a rescue left behind replicates nothing, and its view of the membership is out of date. */
 const isLeftBehind = (status: NodeStatus): boolean =>
   status.leaderId === null && status.refused.some(({ cause }) => cause === 'rescuedThere' || cause === 'rescuedTwice');
 
@@ -60,12 +60,12 @@ const leftBehind: Kind = (status) => {
   const hints = {
     rescuedThere: () =>
       status.leaderId === null
-        ? `The cluster was rescued without this node, which is now refused by ${rescued} and copies nothing. Stop this node, move its data folder aside, and start it with an empty one.`
-        : `The log was rescued at ${rescued}, but this cluster still has a majority, so two logs take writes now. Back up both, and decide which one goes on. Start the nodes of the other with empty data folders.`,
+        ? `The cluster was rescued without this node, which is now refused by ${rescued} and no longer replicates. Stop this node, move its data folder aside, and start it with an empty one.`
+        : `The log was rescued at ${rescued}, but this cluster still has a majority, so two logs are now accepting writes. Back up both, and decide which one to keep. Start the nodes of the other with empty data folders.`,
     rescuedHere: (nodes: string) =>
       `The cluster was rescued without ${nodes}, and refuses every data folder from before the rescue. Stop ${nodes}, move the data aside, and start again with an empty folder.`,
     rescuedTwice: (nodes: string) =>
-      `This node and ${nodes} come from different rescues, and refuse each other. The cluster that was rescued last goes on (see "rescue" in /health). Stop the other nodes, move their data folders aside, and start them with empty ones.`,
+      `This node and ${nodes} come from different rescues, and refuse each other. The cluster that was rescued last is the one to keep (see "rescue" in /health). Stop the other nodes, move their data folders aside, and start them with empty ones.`,
   };
   return (['rescuedThere', 'rescuedHere', 'rescuedTwice'] as const).flatMap((cause) => {
     const nodes = refusedFor(status, cause);
@@ -74,7 +74,7 @@ const leftBehind: Kind = (status) => {
   });
 };
 
-/** The cluster as it would be without refusals. A refused voter is running, and another trouble says what it needs. */
+/** The cluster view with refused voters counted as up. They are running, and another problem explains what they need. */
 function viewWithRefused(status: NodeStatus, edge: Edge): ClusterView {
   const view = viewOf(edge.node.cluster());
   const running = [...withOtherSecret(status, edge), ...refusedFor(status, 'release')];
@@ -89,7 +89,7 @@ const noMajority: Kind = (status, edge) => {
   return { code: 'NO_MAJORITY', nodes, hint: adviceForAbsent(view) };
 };
 
-/** A node that has just started may wait this long for its peers to call. */
+/** How long a node that has just started waits for its peers to connect before it reports them as down. */
 const connectingSeconds = 10;
 const voterDown: Kind = (status, edge) => {
   if (status.uptimeSeconds < connectingSeconds || status.identityTrouble !== null || isLeftBehind(status)) return null;
@@ -100,18 +100,18 @@ const voterDown: Kind = (status, edge) => {
   return { code: 'VOTER_DOWN', nodes, hint: adviceForAbsent(view) + steps };
 };
 
-/** A node copies the log from the leader, and only a leader can give it a vote (PROTOCOL R25). */
+/** A learner replicates the log from the leader, and only a leader can make it a voter (R25). */
 const notVoting: Kind = (status, { node }) => {
   const { identityTrouble: code, nodeId, leaderId } = status;
   if ((code !== 'IDENTITY_LOST' && code !== 'NOT_A_VOTER') || isLeftBehind(status)) return null;
   const cause =
     code === 'IDENTITY_LOST'
-      ? 'The cluster knows this node with another data folder, so it does not vote. Start it with that folder, if it is still there.'
-      : 'This node is not one of the voters, which may be as you want it.';
+      ? 'The cluster knows this node with another data folder, so it does not vote. If you still have the original folder, start the node with it.'
+      : 'This node is not one of the voters, which may be intentional.';
   const next =
     leaderId === null
-      ? 'It copies nothing until it reaches a leader.'
-      : `It copies the log. ${commandsFor(nodeId, viewOf(node.cluster()))}`;
+      ? 'It cannot replicate the log until it reaches a leader.'
+      : `It replicates the log as a learner. ${commandsFor(nodeId, viewOf(node.cluster()))}`;
   return { code, hint: `${cause} ${next}` };
 };
 
@@ -123,7 +123,7 @@ const mismatch: Kind = (status) => {
   const hint =
     strangers.length > 0
       ? `This node and ${named(nodes)} have data folders of different clusters. Stop the node that is in the wrong place, and correct its DATA_DIR or PEERS.`
-      : `This node and ${named(nodes)} have different lists in PEERS. Give every node the same list, and restart those that had another.`;
+      : `This node and ${named(nodes)} have different lists in PEERS. Give every node the same list, and restart the ones you changed.`;
   return { code: 'CONFIG_MISMATCH', ...(nodes.length > 0 && { nodes }), hint };
 };
 
@@ -131,84 +131,88 @@ const damaged: Kind = (status) => {
   const { identityTrouble, damageFound, memoryLost, leaderId } = status;
   if (isLeftBehind(status)) return null;
   if (damageFound) {
-    const hint = 'The log on this disk is damaged. Restart this node: it then takes the damaged part from the others.';
+    const hint =
+      'The log on this disk is damaged. Restart this node: it will fetch the damaged part from the other nodes.';
     return { code: 'DAMAGED', hint };
   }
   if (identityTrouble !== 'DAMAGED') return null;
   const [cause, lastResort] = memoryLost
     ? [
         'This node keeps its log in memory, and lost it in a restart.',
-        'If a majority has lost the log, stop all nodes, then start them again: they begin an empty log.',
+        'If a majority has lost the log, stop all nodes, then start them again: they will create an empty log.',
       ]
     : [
         'The log on this disk is damaged; keep a copy of the folder.',
         'If a majority is damaged, stop all nodes, copy all folders, and run distributed-log rescue FOLDER on the one with the most messages.',
       ];
-  const withoutLeader = leaderId === null ? ` No node leads now: start those that are down. ${lastResort}` : '';
-  return { code: 'DAMAGED', hint: `${cause} It votes again once it has the log from a leader.${withoutLeader}` };
+  const withoutLeader = leaderId === null ? ` There is no leader: start the nodes that are down. ${lastResort}` : '';
+  return {
+    code: 'DAMAGED',
+    hint: `${cause} The node can vote again once it has fetched the log from a leader.${withoutLeader}`,
+  };
 };
 
-/** By which a node that copies gets a vote. */
+/** Returns the commands that make a learner a voter. */
 function commandsFor(self: number, view: ClusterView): string {
   const steps = stepsFor(view);
   if (steps.some(({ command }) => command.startsWith('voters')))
     return steps.map((step) => `${reasonFor(step)}: distributed-log ${step.command}.`).join(' ');
   const isVoter = view.nodes.some(({ id, role }) => id === self && role !== 'copies');
-  return `To let it vote: distributed-log voters LIST${isVoter ? ` --new-disk ${self}` : ''}, where LIST names all who shall vote.`;
+  return `To make it a voter: distributed-log voters LIST${isVoter ? ` --new-disk ${self}` : ''}, where LIST is the full list of voters.`;
 }
 
-/** Of those who came with another secret the ones that are not connected by now. */
+/** Returns the peers that had a different secret and have not connected since. */
 function withOtherSecret({ peers }: NodeStatus, { wrongSecretWith }: Edge): readonly number[] {
   const unlinked = new Set(peers.filter(({ link }) => link !== 'up').map(({ id }) => id));
   return wrongSecretWith().filter((id) => unlinked.has(id));
 }
 const wrongSecret: Kind = (status, edge) => {
   const nodes = withOtherSecret(status, edge);
-  const hint = `This node and ${named(nodes)} have different values of CLUSTER_SECRET. Give every node the same one, and restart those that had another.`;
+  const hint = `This node and ${named(nodes)} have different values of CLUSTER_SECRET. Give every node the same one, and restart the ones you changed.`;
   return nodes.length === 0 ? null : { code: 'WRONG_SECRET', nodes, hint };
 };
 
 const oldRelease: Kind = (status) => {
   const nodes = refusedFor(status, 'release');
-  const hint = `This node refuses ${named(nodes)}, whose release is too old for this cluster. Install the release that this node runs there, and restart.`;
+  const hint = `This node refuses ${named(nodes)}, whose release is too old for this cluster. Upgrade ${named(nodes)} to the release that this node runs.`;
   return nodes.length === 0 ? null : { code: 'OLD_RELEASE', nodes, hint };
 };
 
-/** A new node does not serve before all of them are there; a formed cluster is content with a majority. */
+/** Forming a cluster takes all of its voters. After that, a majority is enough. */
 const notFormed: Kind = ({ serving, clusterId, voters }) => {
-  const hint = `This node belongs to no cluster yet: one is formed once all of ${voters.join(', ')} have met. Start those that do not run.`;
+  const hint = `This node is not part of a cluster yet. The cluster forms once all of ${voters.join(', ')} are connected. Start any that are not running.`;
   return serving && clusterId === null ? { code: 'NOT_FORMED', hint } : null;
 };
 
-/** The lowest id calls nobody, so nobody can tell it that it is at a wrong address, or a copy of the node that is at the right one. */
+/** The node with the lowest id never dials, so it cannot find out that it is at the wrong address or is a duplicate. */
 const notCalled: Kind = ({ nodeId, clusterId, peers, leaderId, refused }) => {
   const isAlone = peers.length > 0 && refused.length === 0 && peers.every(({ link }) => link === 'down');
-  const hint = `No other node calls this one. Start those that do not run; they call the address that their PEERS have for node ${nodeId}, and whoever runs there is node ${nodeId} to them.`;
+  const hint = `No other node is connecting to this one. Start any that are not running, and check that their PEERS list this node's address for node ${nodeId}.`;
   return clusterId !== null && leaderId === null && isAlone ? { code: 'NOT_CALLED', hint } : null;
 };
 
 const nearlyFull = 0.9;
 function lessLog({ node }: Edge): string {
   const upgrade = node.cluster().format.agreed < formatOfLimits ? ' Both need distributed-log upgrade first.' : '';
-  return `To remove old messages: distributed-log trim ID, and distributed-log keep --days N --gb N from then on.${upgrade}`;
+  return `To remove old messages: distributed-log trim ID. To set retention limits: distributed-log keep --days N --gb N.${upgrade}`;
 }
-/** Also of the others: where a majority has no room, no node takes writes. */
+/** Includes the peers' disks, because no node accepts writes while a majority is out of space. */
 const fullDisks: Kind = ({ nodeId, diskFull, peers }, edge) => {
   const others = peers.flatMap((peer) => (peer.diskFull ? [peer.id] : []));
   const nodes = [...(diskFull ? [nodeId] : []), ...others].sort((a, b) => a - b);
-  const hint = `There is no room on the disk of ${named(nodes)}. ${lessLog(edge)} Or make room, or move the data folder to a larger disk; writes go on by themselves.`;
+  const hint = `There is no space left on the disk of ${named(nodes)}. ${lessLog(edge)} You can also free up space, or move the data folder to a larger disk. Writes resume automatically.`;
   return nodes.length === 0 ? null : { code: 'DISK_FULL', nodes, hint };
 };
 
-/** Early enough to do something about it. */
+/** Warns while there is still time to act. */
 const nearlyFullDisk: Kind = ({ diskFull, diskUsed }, edge) => {
   if (diskFull || diskUsed === null || diskUsed < nearlyFull) return null;
   const percent = Math.floor(diskUsed * 100);
-  const hint = `The disk of this node is ${percent} % full; without room it takes no writes. ${lessLog(edge)}`;
+  const hint = `The disk of this node is ${percent} % full, and the node stops accepting writes when it runs out of space. ${lessLog(edge)}`;
   return { code: 'DISK_NEARLY_FULL', hint };
 };
 
-/** Of any voter: `keep` would remove nothing in time. */
+/** Reports voters whose disks would fill up before retention removes anything. */
 const smallDisks: Kind = (_, { node }) =>
   stepsFor(viewOf(node.cluster())).flatMap((step) => {
     if (step.kind !== 'keepLess') return [];
@@ -216,10 +220,10 @@ const smallDisks: Kind = (_, { node }) =>
     return [{ code: 'DISK_TOO_SMALL', nodes: step.nodes, hint }];
   });
 
-/** Said while there still are some. */
+/** Warns before the node runs out of connections. */
 const fewConnections: Kind = (_, { openConnections, limits: { maxConnections } }) => {
   const open = openConnections();
-  const hint = `Clients have ${open} of ${maxConnections} connections; beyond these they are refused. Close those that nobody uses, or raise MAX_CONNECTIONS, and the number of files that this process may open (ulimit -n).`;
+  const hint = `Clients are using ${open} of ${maxConnections} connections, and new ones are refused at the limit. Close idle connections, or raise MAX_CONNECTIONS and the open file limit (ulimit -n).`;
   return open < 0.9 * maxConnections ? null : { code: 'FEW_CONNECTIONS_LEFT', hint };
 };
 

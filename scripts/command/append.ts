@@ -1,4 +1,4 @@
-/** `distributed-log append`: lines become messages, in their order. */
+/** `distributed-log append`: appends lines as messages, in order. */
 import { LogError } from '../../client/node.ts';
 import { quoted } from '../cluster/shell.ts';
 import { inSession, inWrites, type Job } from './appending.ts';
@@ -13,14 +13,14 @@ const sessionPattern = /^[\x21-\x7e]{1,100}$/;
 
 export const append = clientCommand({
   word: 'append',
-  summary: 'writes the lines of files, or of standard input, as messages',
+  summary: 'append lines from files or standard input as messages',
   usage: '[FILE …] [--session NAME]',
-  help: `A line is a message. Empty lines at the end of a file are none.
+  help: `Appends each line as one message. Empty lines at the end of a file are ignored.
 
-  --ndjson              a line is JSON: "text" or {"message": "text"}
-  --session NAME        names this input: run again after a break, no message is there twice
-  --from N              begin with message N of the input
-  --json                a line of JSON for each write: {"count":12,"first_id":45}`,
+  --ndjson              parse each line as JSON: "text" or {"message": "text"}
+  --session NAME        name this import, so that running it again after an interruption creates no duplicates
+  --from N              start at message N of the input
+  --json                print a line of JSON for each write: {"count":12,"first_id":45}`,
   flags: ['ndjson'],
   values: ['session', 'from'],
   files: [0, Number.POSITIVE_INFINITY],
@@ -38,7 +38,8 @@ export const append = clientCommand({
       return `${called} append ${options.map((word) => quoted(word)).join(' ')}${input}`;
     };
     return async (talk) => {
-      if (process.stdin.isTTY && files.includes('-')) process.stderr.write('A line is a message; Ctrl-D ends.\n');
+      if (process.stdin.isTTY && files.includes('-'))
+        process.stderr.write('Type one message per line. Press Ctrl-D to finish.\n');
       const total = await checked({ files, isNdjson }, talk);
       await awaitLeader(talk);
       const job: Job = { texts: textsOf({ files, isNdjson, from }, talk.signal), from, total, again };
@@ -69,11 +70,11 @@ async function awaitLeader({ log, signal }: Talk): Promise<void> {
 interface Input {
   readonly files: readonly string[];
   readonly isNdjson: boolean;
-  /** The number of the first message that is wanted. */
+  /** The number of the first message to yield, counting from 1. */
   readonly from?: number;
 }
 
-/** Messages as they come, those of a piece of a file together. */
+/** Yields the messages as they are read, one array per chunk of input. */
 async function* textsOf({ files, isNdjson, from = 1 }: Input, signal: AbortSignal): AsyncGenerator<readonly string[]> {
   let left = from - 1;
   for (const file of files) {
@@ -89,8 +90,8 @@ async function* textsOf({ files, isNdjson, from = 1 }: Input, signal: AbortSigna
 }
 
 /**
- * Messages stay for ever. So of files with a fault further on none is written: all are read before, but for what can be read
- * only once. Returns how many messages there are, where that is known.
+ * Validates all files before anything is written, because an append cannot be undone. Pipes are skipped, since they can be read
+ * only once. Returns the number of messages, or undefined if an input was skipped.
  */
 async function checked(input: Input, { progress, signal }: Talk): Promise<number | undefined> {
   const files = input.files.filter((file) => !isPassing(file));

@@ -1,7 +1,7 @@
 /**
- * Brings the messages of an input into the log, and says where to go on when it ends too soon.
+ * Writes the input of `append` to the log, and says how to resume if it stops early.
  *
- * P1. They get there in their order; what is written is always the first part of the input.
+ * Messages are appended in order, so what has been written is always a prefix of the input.
  */
 import { LogError, type Tally } from '../../client/node.ts';
 import { called } from './called.ts';
@@ -11,18 +11,18 @@ import { piecesOf } from './pieces.ts';
 
 export interface Job {
   readonly texts: AsyncIterable<readonly string[]>;
-  /** The number of the first of them in the whole input. */
+  /** The position of the first of `texts` in the whole input, counting from 1. */
   readonly from: number;
-  /** How many the whole input has, where that is known. */
+  /** The number of messages in the whole input, if known. */
   readonly total: number | undefined;
-  /** The command that goes on with this message. */
+  /** Returns the command line that resumes at message `next`. */
   again(next: number): string;
 }
 
-/** After Ctrl-C, for answers that are on their way. */
+/** How long to wait for outstanding acknowledgements after Ctrl-C. */
 const lastAnswersMs = 5_000;
 
-/** One write after the other (P1). */
+/** Sends one batch at a time, which keeps the messages in order. */
 export async function inWrites(job: Job, { log, out, progress, isJson, signal }: Talk): Promise<void> {
   const lastAnswers = laterThan(signal, lastAnswersMs);
   let [count, firstId, lastId, underWay] = [0, 0, 0, 0];
@@ -51,7 +51,7 @@ export async function inWrites(job: Job, { log, out, progress, isJson, signal }:
   if (failure !== undefined) throw failure;
 }
 
-/** Each message is a write of its own, named by the session and its number: so a second one finds it there. */
+/** Each message is its own write, keyed by the session and its number, so a second run is deduplicated. */
 export async function inSession(
   job: Job,
   session: string,
@@ -59,7 +59,7 @@ export async function inSession(
 ): Promise<void> {
   let tally: Tally = { count: 0, next: job.from };
   let failure: unknown;
-  /** One by one. After Ctrl-C or a fault no more come, so that those on their way are answered. */
+  /** What ended the input early: Ctrl-C or an error. The generator then ends normally, so writes in flight still finish. */
   let end: unknown;
   async function* single(): AsyncGenerator<string> {
     try {
@@ -89,7 +89,7 @@ export async function inSession(
   if (failure !== undefined) throw failure;
 }
 
-// ----------------------------------------------------------------------------------------------------------- words
+// ---------------------------------------------------------------------------------------------------------- output
 
 const messages = (count: number): string => `${count} message${count === 1 ? '' : 's'}`;
 
@@ -97,7 +97,7 @@ function summaryOf(count: number, firstId: number, lastId: number): string {
   if (count === 0) return messages(0);
   if (count === 1) return `1 message: ${firstId}`;
   const others = lastId - firstId + 1 - count;
-  return `${messages(count)}: ${firstId} to ${lastId}${others > 0 ? `, and ${others} of others between them` : ''}`;
+  return `${messages(count)}: ${firstId} to ${lastId}${others > 0 ? `, interleaved with ${others} from other clients` : ''}`;
 }
 
 const standing = ({ from, total }: Job, count: number): string =>
@@ -105,14 +105,14 @@ const standing = ({ from, total }: Job, count: number): string =>
 
 interface Left {
   readonly count: number;
-  /** The first message that nobody has acknowledged. */
+  /** The first message that has not been acknowledged. */
   readonly next: number;
-  /** How many a write held that was not answered. */
+  /** The number of messages in the write that got no answer. */
   readonly underWay: number;
   again(next: number): string;
 }
 
-/** What is left to do: nothing but to try again where nothing was written. */
+/** Adds instructions for resuming to an error. If nothing was written, the error is returned unchanged. */
 function endingOf(error: unknown, { count, next, underWay, again }: Left): unknown {
   const outcome = error instanceof LogError ? error.outcome : undefined;
   if (count === 0 && (outcome === undefined || outcome === 'not_done')) return error;
@@ -123,16 +123,16 @@ function endingOf(error: unknown, { count, next, underWay, again }: Left): unkno
   const behind = next + underWay;
   const way = isOpen
     ? [
-        `${underWay === 1 ? `Message ${next}` : `Messages ${next} to ${behind - 1}`} of the input may be in the log, or still get there. To look: ${called} read --last ${underWay}`,
-        `If so, go on with: ${again(behind)}`,
-        `If not, with: ${again(next)}`,
+        `${underWay === 1 ? `Message ${next}` : `Messages ${next} to ${behind - 1}`} of the input may be in the log, or may still arrive. To check: ${called} read --last ${underWay}`,
+        `If so, resume with: ${again(behind)}`,
+        `If not, resume with: ${again(next)}`,
       ]
-    : [`To go on: ${again(outcome === 'done' ? behind : next)}`];
+    : [`To resume: ${again(outcome === 'done' ? behind : next)}`];
   return new Ending(isStopped ? 'interrupted' : 'partly', [...reason, ...way].join('\n'), { cause: error });
 }
 const isAborted = (error: unknown): boolean => error instanceof LogError && error.code === 'ABORTED';
 
-/** Fires so long after the other. */
+/** Returns a signal that aborts `ms` after the given one. */
 function laterThan(signal: AbortSignal, ms: number): AbortSignal {
   const later = new AbortController();
   signal.addEventListener('abort', () => setTimeout(() => later.abort(signal.reason), ms).unref(), { once: true });

@@ -1,15 +1,11 @@
-/**
- * What stands behind a command's word, and what is wrong with it.
- *
- * A1. A fault does not end the reading: all are told together.
- */
+/** Parses the arguments of a command. Parsing continues after an error, so that all errors are reported together. */
 import { parseArgs } from 'node:util';
 
 export interface Accepted {
   /** Options without a value. */
   readonly flags: readonly string[];
   readonly values: readonly string[];
-  /** How many files; none by default. */
+  /** The allowed number of positional arguments. Default: none. */
   readonly files?: readonly [min: number, max: number];
 }
 
@@ -35,7 +31,7 @@ export class Arguments {
       if (token.kind !== 'option') continue;
       const { name, rawName, value, inlineValue } = token;
       if (!known.has(name))
-        this.faults.push(`${rawName}: unknown; there are ${[...known].map((one) => `--${one}`).join(', ')}`);
+        this.faults.push(`${rawName}: unknown option; accepted: ${[...known].map((one) => `--${one}`).join(', ')}`);
       else if (flags.includes(name) && value !== undefined) this.faults.push(`${rawName}: takes no value`);
       else if (values.includes(name) && (value === undefined || value === '' || (!inlineValue && /^-./.test(value))))
         this.faults.push(`${rawName}: (nothing given)`);
@@ -44,7 +40,9 @@ export class Arguments {
     }
     const { length } = this.files;
     if (length > filesMax)
-      this.faults.push(`${this.files[filesMax]}: ${filesMax === 0 ? 'no file is taken here' : 'one file is taken'}`);
+      this.faults.push(
+        `${this.files[filesMax]}: ${filesMax === 0 ? 'unexpected argument' : 'only one file is accepted'}`,
+      );
     if (length < filesMin) this.faults.push('FILE: (nothing given)');
   }
 
@@ -59,12 +57,12 @@ export class Arguments {
     if (text === undefined) return undefined;
     const value = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
     if (value >= min && value <= max) return value;
-    const accepted = max === Number.MAX_SAFE_INTEGER ? `from ${min} on` : `${min}..${max}`;
+    const accepted = max === Number.MAX_SAFE_INTEGER ? `${min} or greater` : `${min}..${max}`;
     this.faults.push(`--${name}: ${text}; accepted: integer ${accepted}`);
     return undefined;
   }
-  /** Two that say different things of the same. */
+  /** Reports an error if both options are given. */
   exclude(one: string, other: string): void {
-    if (this.has(one) && this.has(other)) this.faults.push(`--${one} and --${other} exclude each other`);
+    if (this.has(one) && this.has(other)) this.faults.push(`--${one} and --${other} cannot be used together`);
   }
 }

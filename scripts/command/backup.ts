@@ -17,12 +17,12 @@ import { askNodes, isLed } from './nodes.ts';
 
 export const backup = clientCommand({
   word: 'backup',
-  summary: 'writes all messages to a file, and later what is new',
+  summary: 'save all messages to a file, or add the new ones to an earlier backup',
   usage: 'FILE [--stale]',
   help: `The first run saves all messages, and later runs add the new ones. restore reads the file.
 
-  --stale               works without a majority, by reading the node that has the most; the newest messages may be missing
-  --json                one object: {"count":1000,"new":10,"bytes":130000}`,
+  --stale               work without a majority by reading the most up-to-date node; the newest messages may be missing
+  --json                print JSON: {"count":1000,"new":10,"bytes":130000}`,
   flags: ['stale'],
   values: [],
   files: [1, 1],
@@ -84,7 +84,7 @@ async function copyMessages(file: BackupFile, { log, isStale, signal, progress, 
   if (file.firstId > 1) {
     const oldest = await firstIn(log, options);
     if (oldest !== undefined && oldest.id < file.firstId)
-      throw file.refusal(`it begins with message ${file.firstId}, and the log has earlier ones`);
+      throw file.refusal(`it starts at message ${file.firstId}, and the log has earlier ones`);
   }
   const checkMissing = async (from: number, to: number): Promise<void> => {
     if (file.count === 0) return;

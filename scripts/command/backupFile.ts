@@ -187,7 +187,10 @@ export class BackupFile {
     return this.refusal('it does not end with messages of this log');
   }
   refusal(why: string): Ending {
-    return new Ending('failed', `${this.path} cannot go on: ${why}. It was left as it is; back up to a new file.`);
+    return new Ending(
+      'failed',
+      `${this.path} cannot be extended: ${why}. It was left unchanged; back up to a new file.`,
+    );
   }
 }
 

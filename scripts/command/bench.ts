@@ -1,11 +1,11 @@
-/** `distributed-log bench`: how quick a cluster is, as clients on this machine see it. */
+/** `distributed-log bench`: measures a cluster's latency and throughput as seen from this machine. */
 import { LogError, type Session } from '../../client/node.ts';
 import { clientCommand, type Talk } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { askNode, askNodes } from './nodes.ts';
 import { aligned } from './table.ts';
 
-/** Of each measurement but the writes. */
+/** The duration of each measurement, except for writes, which run to a count. */
 const spanMs = 1_000;
 const listedMax = 100_000;
 const content = 'x'.repeat(100);
@@ -23,13 +23,13 @@ interface Row {
 
 export const bench = clientCommand({
   word: 'bench',
-  summary: 'measures round trips and reads; writes only when told to',
+  summary: 'measure round trips and reads, and optionally writes',
   usage: '[--clients N] [--write N]',
-  help: `Takes some seconds.
+  help: `Measures latency and throughput from this machine. Takes a few seconds.
 
-  --clients N           so many at once, each with one call after the other (1)
-  --write N             writes N messages of ${content.length} bytes, too. They stay in the log for ever
-  --json                one object`,
+  --clients N           number of concurrent clients, each making one call at a time (default: 1)
+  --write N             also append N messages of ${content.length} bytes, which stay in the log
+  --json                print JSON`,
   flags: [],
   values: ['clients', 'write'],
   plan: (given) => {
@@ -42,7 +42,7 @@ export const bench = clientCommand({
   },
 });
 
-/** Resolves with how many messages the call brought or took. */
+/** Resolves with the number of messages that the call read or wrote. */
 type Call = (session: Session<string>) => Promise<number>;
 
 async function measured({ log, target, progress, signal }: Talk, clients: number, writes: number): Promise<Row[]> {
@@ -76,14 +76,14 @@ async function measured({ log, target, progress, signal }: Talk, clients: number
     for await (const { id } of session.read({ last: 1, linearizable: true, signal })) lastId = id;
     return 1;
   };
-  await readLast(log); // Where nobody leads, there is nothing to measure.
+  await readLast(log); // Fail early if there is no leader.
   for (const { url, health } of await askNodes(target.urls)) {
     if (health === undefined) process.stderr.write(`${url} does not answer\n`);
     else await measure(`round trip to ${health.node_id}`, () => roundTrip(url));
   }
   if (lastId > 0) {
     let firstId = 1;
-    // A trim or a rescue leaves ids without a message. The error says where the log goes on, so later calls start there.
+    // A trim or a rescue leaves ids without a message. The error says where the log continues, so later calls start there.
     const skippingGaps =
       (call: Call): Call =>
       (session) =>
@@ -107,7 +107,7 @@ async function measured({ log, target, progress, signal }: Talk, clients: number
   }
   await measure('read the last, linearizable', readLast);
   if (writes > 0) {
-    process.stderr.write(`writing ${writes} messages of ${content.length} bytes: they stay in the log for ever\n`);
+    process.stderr.write(`writing ${writes} messages of ${content.length} bytes: they will stay in the log\n`);
     const write: Call = async (session) => ((await session.append(content, { signal })) ? 1 : 0);
     await measure('write', write, writes);
   }
@@ -122,6 +122,6 @@ async function roundTrip(url: string): Promise<number> {
 
 const tableOf = (rows: readonly Row[]): string =>
   aligned([
-    ['', 'clients', 'count', 'a second', 'median ms', '99 % ms', 'slowest ms'],
+    ['', 'clients', 'count', 'per second', 'median ms', 'p99 ms', 'slowest ms'],
     ...rows.map(({ what, ...figures }) => [what, ...Object.values(figures).map(String)]),
   ]);

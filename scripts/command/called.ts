@@ -1,7 +1,7 @@
-/** How people call this command: hints repeat it. */
+/** How the user invoked this command, so that hints can show a command line that works. */
 import { basename, dirname } from 'node:path';
 
-/** `npx` finds it in a folder where it is installed, and in a checkout; the shell does where it is installed for all. */
+/** A global install is on the PATH. A local install or a checkout needs `npx`. */
 export function calledAs(started: string | undefined): string {
   const isOnPath =
     started !== undefined && basename(started) === 'distributed-log' && basename(dirname(started)) !== '.bin';

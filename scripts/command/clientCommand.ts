@@ -1,8 +1,8 @@
 /**
- * What all commands share that talk to a cluster: arguments, connection, Ctrl-C, a reader that goes, and how errors end them.
+ * What the commands that talk to a cluster share: arguments, the connection, Ctrl-C, a closed output pipe, and exit codes.
  *
- * C1. Results go to standard output, all else to standard error.
- * C2. However it ends, the process has nothing left to wait for.
+ * - Results go to standard output, and everything else to standard error.
+ * - However a command ends, it leaves nothing that keeps the process alive.
  */
 import { connect, type Log, LogError } from '../../client/node.ts';
 import { textIn } from '../node/textFile.ts';
@@ -16,7 +16,7 @@ import { Output } from './output.ts';
 import { Progress } from './progress.ts';
 import { type Target, targetOf, targetWords } from './target.ts';
 
-/** What a command has while it runs. */
+/** The context of a running command. */
 export interface Talk {
   readonly log: Log<string>;
   readonly target: Target;
@@ -24,17 +24,17 @@ export interface Talk {
   readonly isJson: boolean;
   readonly out: Output;
   readonly progress: Progress;
-  /** Aborted by Ctrl-C, and when nobody reads the output any more; its reason is how the command ends. */
+  /** Aborted on Ctrl-C or when the output fails. Its reason is the `Ending` that the command exits with. */
   readonly signal: AbortSignal;
 }
 
 export interface ClientCommand extends Accepted {
   readonly word: string;
   readonly summary: string;
-  /** What stands behind the word, such as `[FILE …]`. */
+  /** The arguments in the usage line, such as `[FILE …]`. */
   readonly usage: string;
   readonly help: string;
-  /** Takes its options out of the arguments, and tells what is to be done with them. */
+  /** Reads the command's own options, and returns the function that does the work. */
   plan(given: Arguments): (talk: Talk) => Promise<void>;
 }
 
@@ -54,25 +54,25 @@ export function clientCommand(one: ClientCommand): Command {
       const work = plan(given);
       const target = targetOf(given, process.env, textIn);
       if (target !== undefined) return run(work, given, target);
-      process.stderr.write(`${name}:\n  ${given.faults.join('\n  ')}\n${name} --help says more.\n`);
+      process.stderr.write(`${name}:\n  ${given.faults.join('\n  ')}\nSee ${name} --help.\n`);
       return exitCodes.misused;
     },
   };
 }
 
-/** npm passes on the Ctrl-C that the terminal has sent to this process already. */
+/** npm forwards the SIGINT that the terminal has already sent us. Signals this close together count as one key press. */
 const sameKeyMs = 500;
 
 async function run(work: (talk: Talk) => Promise<void>, given: Arguments, target: Target): Promise<number> {
   const end = new AbortController();
   let interruptedAt = Number.POSITIVE_INFINITY;
   const interrupt = (): void => {
-    if (performance.now() - interruptedAt > sameKeyMs) process.exit(exitCodes.interrupted); // Somebody is in a hurry.
+    if (performance.now() - interruptedAt > sameKeyMs) process.exit(exitCodes.interrupted); // A second Ctrl-C.
     interruptedAt = Math.min(interruptedAt, performance.now());
     end.abort(new Ending('interrupted'));
   };
   process.on('SIGINT', interrupt);
-  process.stderr.on('error', () => {}); // Nobody hears that nobody hears.
+  process.stderr.on('error', () => {}); // There is nowhere left to report this.
   const out = new Output(process.stdout, (ending) => end.abort(ending));
   const progress = new Progress(process.stderr);
   const { urls, timeoutMs, auth } = target;
@@ -94,7 +94,7 @@ async function run(work: (talk: Talk) => Promise<void>, given: Arguments, target
   return ending?.code ?? exitCodes.done;
 }
 
-/** Bugs go on as they are. */
+/** Turns an expected error into an `Ending`. Anything else is a bug, and is rethrown. */
 async function endingOf(error: unknown, signal: AbortSignal, { urls }: Target): Promise<Ending> {
   if (error instanceof Ending) return error;
   if (signal.aborted && signal.reason instanceof Ending) return signal.reason;
@@ -104,10 +104,10 @@ async function endingOf(error: unknown, signal: AbortSignal, { urls }: Target): 
   return isLed(nodes) ? new Ending('failed', wordsOf(error)) : withoutLeader(nodes);
 }
 
-/** What happened, and what to do. */
+/** Formats an error with its hint. */
 export const wordsOf = ({ message, hint }: LogError): string => (hint === undefined ? message : `${message}\n${hint}`);
 
-export const toGoOn = 'To go on, run the same command again.';
-/** For commands that find out themselves where they ended. */
+export const toGoOn = 'To resume, run the same command again.';
+/** After Ctrl-C, says to run the command again. For commands that work out by themselves where to resume. */
 export const goingOn = (error: unknown, signal: AbortSignal): unknown =>
   signal.aborted && signal.reason.code === exitCodes.interrupted ? new Ending('interrupted', toGoOn) : error;

@@ -22,7 +22,7 @@ export interface Seen {
   readonly isLeader: boolean;
   readonly view: ClusterView;
 }
-/** Why no node showed the cluster. `isTooOld`: nothing is wrong, but none of them has the call. */
+/** Why no node returned a view. `isTooOld` means that nothing is wrong, but no node has the route. */
 export interface Unseen {
   readonly isTooOld: boolean;
   readonly words: string;
@@ -51,14 +51,14 @@ export async function clusterSeenBy(nodes: readonly NodeAnswer[], target: Target
   if (best !== undefined || failures.length === 0) return best;
   const failure = failures.find((one) => !lacksRoute(one));
   if (failure) return { isTooOld: false, words: `Cannot read the cluster from ${failure.url}: ${failure.words}` };
-  const words = 'These nodes run a release before 0.3.0, which can neither show nor change the cluster.';
+  const words = 'These nodes run release 0.1.0, which can neither show nor change the cluster.';
   return { isTooOld: true, words: `${words} Restart them with the new release first.` };
 }
 
 const isView = ({ revision, format, nodes }: Partial<ClusterView>, status: number): boolean =>
   status === 200 && Number.isSafeInteger(revision) && typeof format?.agreed === 'number' && Array.isArray(nodes);
 
-/** When the oldest message was written, in Unix seconds; null where there is none, or nobody tells. */
+/** Returns when the oldest message was written, in Unix seconds, or null if the log is empty or the call fails. */
 export async function oldestAt(url: string, { auth, timeoutMs }: Target): Promise<number | null> {
   type Messages = readonly { readonly physical_timestamp?: number }[];
   const reply = await callNode<Messages>(url, { path: '/messages?limit=1', auth, timeoutMs, isResult: Array.isArray });
@@ -85,7 +85,7 @@ export async function clusterNow({ target, signal }: Caller): Promise<Seen> {
 
 export const unchanged = (why: string): Ending => new Ending('failed', `Nothing was changed: ${why}`);
 
-/** Ends the command, before it asks anything, if a node's release stands in the way of a change that needs this log format. */
+/** Ends the command before it prompts if a node's release is too old for a change that needs this log format. */
 export function checkReleases(view: ClusterView, needed: number): void {
   const tooOld = leaderTooOld(view);
   if (tooOld !== null) throw unchanged(tooOld);
@@ -93,7 +93,7 @@ export function checkReleases(view: ClusterView, needed: number): void {
   if (old.length === 0) return;
   const who = named(old.map(({ id }) => id));
   throw unchanged(
-    `this needs log format ${needed}, which the release on ${who} does not know. Restart ${who} with the new release first`,
+    `this needs log format ${needed}, which the release on ${who} does not support. Restart ${who} with the new release first`,
   );
 }
 
@@ -111,9 +111,9 @@ export class OutcomeUnknown extends Ending {
     this.isUnderWay = kind === 'refused';
   }
 }
-const unsure = 'The change may be made, or may yet be: status tells. To give the same command again does no harm.';
+const unsure = 'The change may or may not take effect. Check with status; it is safe to run the same command again.';
 
-/** `revision` is the one that the person saw: the leader refuses the change if there has been another since. */
+/** `revision` is the one that the user saw. The leader refuses the change if the cluster has changed since. */
 export async function changeCluster(
   { url, revision, change }: { readonly url: string; readonly revision: number; readonly change: Change },
   { target: { auth }, signal }: Caller,
@@ -124,7 +124,7 @@ export async function changeCluster(
     auth,
     timeoutMs: changeMs,
     signal,
-    // A proxy that turns the call into a GET brings a revision too, beside the nodes.
+    // If a proxy turns the PATCH into a GET, the response has a revision too, but it also has `nodes`.
     isResult: (body, status) => status === 200 && Number.isSafeInteger(body.revision) && !('nodes' in body),
   });
   if (reply.kind === 'result') return { kind: 'done', revision: reply.body.revision };
@@ -143,5 +143,8 @@ export async function confirmState({ url, isLeader, view }: Seen, change: Change
   if ((isLeader && !is_changing) || leaderTooOld(view) !== null) return revision;
   const told = await changeCluster({ url, revision, change }, caller);
   if (told.kind === 'done') return told.revision;
-  throw new Ending('failed', `It seems to be so already, but the leader has not confirmed it: ${told.words}`);
+  throw new Ending(
+    'failed',
+    `The cluster appears to be in this state already, but the leader has not confirmed it: ${told.words}`,
+  );
 }

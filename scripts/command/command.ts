@@ -1,6 +1,6 @@
-/** One word that `distributed-log` understands. */
+/** A subcommand of `distributed-log`. */
 export interface Command {
-  /** A line of the list of commands. */
+  /** Its line in the list of commands. */
   readonly summary: string;
   /** What `--help` shows. */
   readonly help: string;

@@ -1,7 +1,7 @@
 /**
- * What a list of voters means for a cluster. Pure.
+ * Plans the membership change for a list of voters. Pure.
  *
- * Of two nodes with one id, which are a lost disk and an empty one, the second is meant only where a person says so.
+ * A lost disk and its empty replacement have the same node id. The replacement is chosen only if the user passes `--new-disk`.
  */
 
 import type { VoterChoice } from '../../actors/protocol/changes.ts';
@@ -12,21 +12,21 @@ import { formatOfChanges } from '../../http/figures/clusterSteps.ts';
 import type { ClusterView, MemberView } from '../../http/figures/clusterView.ts';
 import { called } from './called.ts';
 
-/** `8001,8002 8004` as ids; a fault where it is something else. */
+/** Parses a list such as `8001,8002 8004`. Returns an error message if it is invalid. */
 export function idsIn(words: readonly string[], name: string): readonly number[] | string {
   const texts = words
     .join()
     .split(/[\s,]+/)
     .filter((text) => text !== '');
   const wrong = texts.find((text) => !/^\d{1,5}$/.test(text) || !isNodeId(Number(text)));
-  if (wrong !== undefined) return `${name}: ${wrong}; accepted: ids of nodes, such as 8001,8002,8004`;
+  if (wrong !== undefined) return `${name}: ${wrong}; accepted: node ids, such as 8001,8002,8004`;
   return texts.map(Number);
 }
 
 export function faultOfVoters(ids: readonly number[]): string | undefined {
-  if (ids.length === 0) return 'LIST: (nothing given); accepted: ids of nodes, such as 8001,8002,8004';
+  if (ids.length === 0) return 'LIST: (nothing given); accepted: node ids, such as 8001,8002,8004';
   const isSound = ids.length % 2 === 1 && ids.length <= maxVoters && new Set(ids).size === ids.length;
-  return isSound ? undefined : `LIST: ${ids.join()}; accepted: 1, 3, 5 or ${maxVoters} nodes, each once`;
+  return isSound ? undefined : `LIST: ${ids.join()}; accepted: 1, 3, 5 or ${maxVoters} distinct nodes`;
 }
 
 export type Plan =
@@ -36,7 +36,7 @@ export type Plan =
       readonly kind: 'change';
       readonly voters: readonly VoterChoice[];
       readonly newcomers: readonly MemberView[];
-      /** What will happen. */
+      /** A description of the change, for the user to confirm. */
       readonly words: string;
     };
 
@@ -51,27 +51,27 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
     const isNewDisk = newDisks.includes(id);
     const voter = voters.find((one) => one.id === id);
     const newcomer = copying.find((one) => one.id === id);
-    // When the command is run a second time, the new disk votes already.
+    // On a second run of the command, the new disk is already a voter.
     if (voter && (!isNewDisk || (voter.is_up && !newcomer))) continue;
     if (newcomer) newcomers.push(newcomer);
-    else if (isNewDisk) return refused(`Node ${id} does not run on a new disk: start it with an empty folder first.`);
-    else return refused(`Node ${id} is not there: start it with the PEERS and the secret of the others first.`);
+    else if (isNewDisk) return refused(`Node ${id} is not running on a new disk: start it with an empty folder first.`);
+    else return refused(`Node ${id} is not connected: start it first, with the same PEERS and secret as the others.`);
   }
   const stray = newDisks.find((id) => !ids.includes(id));
-  if (stray !== undefined) return refused(`--new-disk ${stray} is not among those who shall vote.`);
+  if (stray !== undefined) return refused(`--new-disk ${stray} is not in the list of voters.`);
   const leaving = voters.filter(({ id }) => !ids.includes(id));
   if (newcomers.length === 0 && leaving.length === 0) return unchanged(voters, copying);
   if (format.agreed < formatOfChanges)
-    return refused(`Voters can change once the log is upgraded. First: ${called} upgrade\n${meaningOfUpgrade}`);
+    return refused(`To change the voters, upgrade the log format first: ${called} upgrade\n${meaningOfUpgrade}`);
   const lines = [
     ...newcomers.map(({ id, missing }) => {
-      const how = newDisks.includes(id) ? 'votes on its new disk. The lost one never votes again' : 'votes from now on';
-      return `${id} ${how}${missing ? `, once it has copied the other ${missing} entries` : ''}.`;
+      const how = newDisks.includes(id) ? 'will become a voter in place of its lost disk' : 'will become a voter';
+      return `${id} ${how}${missing ? ` after it has caught up (${missing} entries behind)` : ''}.`;
     }),
     ...leaving.map(
-      ({ id, is_up }) => `${id} does not vote any more${is_up ? '; it goes on copying until you stop it' : ''}.`,
+      ({ id, is_up }) => `${id} will no longer vote${is_up ? '; it keeps replicating until you stop it' : ''}.`,
     ),
-    `Then ${ids.length} vote: ${listed(ids)}. ${(ids.length - 1) / 2} of them may fail.`,
+    `Voters after the change: ${listed(ids)}. The cluster can tolerate ${(ids.length - 1) / 2} of ${ids.length} failing.`,
   ];
   const isNew = (id: number): MemberView | undefined => newcomers.find((one) => one.id === id);
   const choices = ids.map((id): VoterChoice => {
@@ -82,13 +82,17 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
 }
 
 export const meaningOfUpgrade =
-  'After an upgrade nodes of older releases cannot join or come back, and a folder cannot go back to them.';
+  'After an upgrade, nodes on older releases cannot join or rejoin, and older releases cannot open the data folders.';
 
-/** The list names the voters that there are. That is not what the person wants if one of them runs on another disk. */
+/** The list matches the current voters. If one of them now runs on another disk, the user probably forgot `--new-disk`. */
 function unchanged(voters: readonly MemberView[], copying: readonly MemberView[]): Plan {
   const ids = voters.map(({ id }) => id);
   const back = copying.filter(({ id }) => ids.includes(id)).map(({ id }) => id);
   if (back.length > 0)
-    return refused(`${listed(back)} cannot vote on a new disk unless you say so: add --new-disk ${back.join()}`);
-  return { kind: 'done', voters: voters.map(({ id, disk }) => ({ id, disk })), words: `${listed(ids)} vote already.` };
+    return refused(`${listed(back)} cannot vote on a new disk unless you confirm it: add --new-disk ${back.join()}`);
+  return {
+    kind: 'done',
+    voters: voters.map(({ id, disk }) => ({ id, disk })),
+    words: `The voters are already ${listed(ids)}.`,
+  };
 }

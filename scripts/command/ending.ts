@@ -1,18 +1,18 @@
-/** How a command ends: docs/command.md lists it. */
+/** The exit codes, as listed in docs/command.md. */
 export const exitCodes = {
   done: 0,
   failed: 1,
   misused: 2,
-  /** No node answers, or none leads. */
+  /** No node answers, or there is no leader. */
   noLeader: 3,
-  /** Some of what was to be written may be in the log. */
+  /** The command may have partly succeeded. */
   partly: 4,
   interrupted: 130,
-  /** Nobody reads what the command says. */
+  /** The output pipe was closed (128 + SIGPIPE). */
   unheard: 141,
 } as const;
 
-/** Thrown from wherever a command ends; without words, nothing is said. */
+/** Thrown to end a command with an exit code. The message, if any, is printed to standard error. */
 export class Ending extends Error {
   readonly code: number;
 

@@ -14,13 +14,13 @@ const recallMs = 2_000;
 
 export const incidents = clientCommand({
   word: 'incidents',
-  summary: 'tells why it was slow, or without a leader',
+  summary: 'explain slowdowns and periods without a leader',
   usage: '[--since 3h]',
-  help: `One node asks all that it reaches. Times are those of this machine.
+  help: `Shows the incident history of all reachable nodes. Times are in this machine's time zone.
 
-  --since LENGTH        so much until now: ${spanAccepted}; default 1h
-  --from, --to TIME     instead: ${momentAccepted}
-  --json                the answer of GET /incidents`,
+  --since LENGTH        how far to look back: ${spanAccepted} (default: 1h)
+  --from, --to TIME     a time range instead: ${momentAccepted}
+  --json                print the response of GET /incidents`,
   flags: [],
   values: ['since', 'from', 'to'],
   plan: (given) => {
@@ -65,7 +65,7 @@ async function ask({ urls, auth, timeoutMs }: Talk['target'], query: string): Pr
     });
     if (reply.kind === 'result') return reply.body;
     failure ??= lacksRoute(reply)
-      ? `${url} runs a release before 0.6.0, which keeps nothing`
+      ? `${url} runs release 0.1.0, which keeps no incident history`
       : `Cannot read the incidents from ${url}: ${reply.words}`;
   }
   throw failure === undefined ? withoutLeader(nodes) : new Ending('failed', failure);
@@ -82,19 +82,19 @@ function tableOf({ incidents: found, leaders, nodes, from, to, known_until }: In
     rows.length === 0
       ? `Nothing happened in the ${duration(to - from)} up to ${timeOf(known_until)}.\n`
       : aligned(rows),
-    shares === '' ? '' : `Led: ${shares}.\n`,
+    shares === '' ? '' : `Leaders: ${shares}.\n`,
     ...silent.map((line) => `${line}\n`),
   ].join('');
 }
 
-/** What this answer cannot know. */
+/** Explains which part of a node's history is missing from the answer. */
 function missing({ id, heard, since }: NodePast, from: number): readonly string[] {
-  if (heard === 'unreachable') return [`${id} was not reached; it tells what it saw when it is back.`];
-  if (heard === 'too_old') return [`${id} keeps no record: it runs a release before 0.6.0.`];
-  return since !== null && since > from ? [`${id} keeps a record since ${timeOf(since)}.`] : [];
+  if (heard === 'unreachable') return [`${id} is unreachable; its history will be available when it is back.`];
+  if (heard === 'too_old') return [`${id} has no history: it runs release 0.1.0.`];
+  return since !== null && since > from ? [`${id} has history only since ${timeOf(since)}.`] : [];
 }
 
-/** On the clock of whoever asks, as `2026-03-01 15:00:00.250`. */
+/** Formats a time in the local time zone, as in `2026-03-01 15:00:00.250`. */
 function timeOf(at: number): string {
   const here = new Date(at - new Date(at).getTimezoneOffset() * 60_000);
   return here.toISOString().slice(0, -1).replace('T', ' ');

@@ -1,10 +1,10 @@
-/** The files of a command, piece by piece; `-` is standard input. */
+/** Reads a command's input files in chunks. `-` is standard input. */
 import { createReadStream, statSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import { Ending } from './ending.ts';
 import { type Line, LineCutter } from './lines.ts';
 
-/** What came in one piece: of a pipe all that waits there, so that its lines can go on together. */
+/** The chunk size for files. A pipe yields whatever it has buffered, so that those lines can be sent together. */
 const pieceBytes = 256 * 1024;
 
 export const nameOf = (file: string): string => (file === '-' ? 'standard input' : file);
@@ -21,11 +21,11 @@ export async function* linesOf(file: string, signal: AbortSignal): AsyncGenerato
   yield cutter.end();
 }
 
-/** What can be read but once, such as a pipe. */
+/** Whether the input can be read only once, like a pipe. */
 export const isPassing = (file: string): boolean =>
   file === '-' || statSync(file, { throwIfNoEntry: false })?.isFile() === false;
 
-/** An error of the system, in the words that other tools have for it; any other one as it is. */
+/** Formats a system error as Unix tools do ("FILE: no such file or directory"). Other errors are returned unchanged. */
 export function fileTrouble(file: string, error: unknown): unknown {
   const [, words] = /^E[A-Z]+: ([^,]+)/.exec(error instanceof Error ? error.message : '') ?? [];
   return words === undefined ? error : new Ending('failed', `${nameOf(file)}: ${words}`, { cause: error });

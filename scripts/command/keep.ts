@@ -1,4 +1,4 @@
-/** `distributed-log keep`: how much of the log is kept from now on. */
+/** `distributed-log keep`: sets the retention limits. */
 import { formatOfLimits, keepCommand, keepLess, reasonFor } from '../../http/figures/clusterSteps.ts';
 import type { ClusterView } from '../../http/figures/clusterView.ts';
 import { called } from './called.ts';
@@ -9,16 +9,16 @@ import { confirm } from './question.ts';
 
 export const keep = clientCommand({
   word: 'keep',
-  summary: 'sets how much of the log is kept: older messages go by themselves',
+  summary: 'set retention limits, so that old messages are deleted automatically',
   usage: '([--days N] [--gb N] | --all) [--yes]',
-  help: `Sets both limits: one that you leave out ends. A message goes when it is beyond either of them.
-Says what will happen, and asks.
+  help: `Sets both retention limits: one that you leave out is removed. A message is deleted once it exceeds either limit.
+Describes the change and asks for confirmation.
 
-  --days N              messages older than N days go
-  --gb N                messages go when the log takes more than N GB at a node
-  --all                 no message goes by itself
-  --yes                 does not ask
-  --json                one object: {"keep":{"bytes":0,"seconds":604800}}`,
+  --days N              delete messages older than N days
+  --gb N                delete the oldest messages when a node's log exceeds N GB
+  --all                 keep all messages
+  --yes                 do not ask for confirmation
+  --json                print JSON: {"keep":{"bytes":0,"seconds":604800}}`,
   flags: ['all', 'yes'],
   values: ['days', 'gb'],
   plan: (given) => {
@@ -45,16 +45,14 @@ Says what will happen, and asks.
         if (told.kind === 'refused') throw unchanged(told.words);
       }
       const { isJson, out } = talk;
-      await out.say(
-        isJson ? `${JSON.stringify({ keep: limits })}\n` : `It is so from now on: ${bothLimits(limits)}.\n`,
-      );
+      await out.say(isJson ? `${JSON.stringify({ keep: limits })}\n` : `Retention is set: ${bothLimits(limits)}.\n`);
     };
   },
 });
 
-/** Of a younger log nobody can say how much comes in a day. */
+/** A log younger than this gives no useful estimate of its growth rate. */
 const leastSeconds = 3600;
-/** What the log will take once messages go for their age, if as much comes as until now. */
+/** Estimates the size of the log under an age limit, assuming that it keeps growing at the same rate. */
 function expectedBytes({ nodes }: ClusterView, { seconds }: Limits, oldest: number | null): number | null {
   const age = oldest === null ? 0 : Date.now() / 1000 - oldest;
   if (seconds === 0 || age < leastSeconds) return null;
@@ -62,22 +60,22 @@ function expectedBytes({ nodes }: ClusterView, { seconds }: Limits, oldest: numb
   return (bytes / age) * seconds;
 }
 
-/** Says which limit of `before` ends, and how to keep it. */
+/** Says which limit of `before` will be removed, and how to keep it. */
 function endingLimits(before: Limits, after: Limits): readonly string[] {
   const both = { bytes: after.bytes || before.bytes, seconds: after.seconds || before.seconds };
   const toKeep = after.bytes + after.seconds > 0 ? ` To keep it: ${called} ${keepCommand(both)}` : '';
   return [
-    ...(both.seconds > after.seconds ? [`The age limit of ${ageIn(before)} ends.${toKeep}`] : []),
-    ...(both.bytes > after.bytes ? [`The size limit of ${sizeIn(before)} ends.${toKeep}`] : []),
+    ...(both.seconds > after.seconds ? [`The age limit of ${ageIn(before)} will be removed.${toKeep}`] : []),
+    ...(both.bytes > after.bytes ? [`The size limit of ${sizeIn(before)} will be removed.${toKeep}`] : []),
   ];
 }
 
 function wordsOf(limits: Limits): string {
   const { bytes, seconds } = limits;
-  if (bytes + seconds === 0) return 'No message goes by itself any more.';
+  if (bytes + seconds === 0) return 'Messages will no longer be deleted automatically.';
   const conditions = [
     seconds > 0 ? `are older than ${ageIn(limits)}` : [],
-    bytes > 0 ? `have ${sizeIn(limits)} of the log behind them` : [],
+    bytes > 0 ? `fall outside the newest ${sizeIn(limits)} of the log` : [],
   ].flat();
-  return `Messages go, at all nodes and for good, once they ${conditions.join(' or ')}.`;
+  return `Messages will be permanently deleted from all nodes once they ${conditions.join(' or ')}.`;
 }

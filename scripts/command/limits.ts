@@ -1,4 +1,4 @@
-/** The retention limits of a log, in words. */
+/** Formats retention limits. */
 import type { ClusterView } from '../../http/figures/clusterView.ts';
 
 export type Limits = ClusterView['keep'];
@@ -6,7 +6,7 @@ export type Limits = ClusterView['keep'];
 export const secondsInDay = 86_400;
 export const bytesInGb = 1e9;
 
-/** The API also takes limits that are no whole days or GB. */
+/** The API also accepts limits that are not whole days or GB. */
 export function ageIn({ seconds }: Limits): string {
   if (seconds % secondsInDay !== 0) return `${seconds} seconds`;
   return seconds === secondsInDay ? '1 day' : `${seconds / secondsInDay} days`;

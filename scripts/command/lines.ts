@@ -1,14 +1,14 @@
 /**
- * Lines of text files, in whatever way people saved them: UTF-8, with a byte order mark or without one; with one also UTF-16.
- * A line ends with LF, CRLF or CR.
+ * Splits text files into lines. Accepts UTF-8 with or without a byte order mark, and UTF-16 with one. Lines end with LF, CRLF
+ * or CR.
  *
- * L1. Only a piece of a file is in memory, however long it is.
- * L2. What is no text ends the reading, with the name of the file and the line. No character is replaced.
+ * - Only one chunk and the current line are in memory, however long the file is.
+ * - Invalid text is an error that names the file and the line. No character is ever replaced.
  */
 import { TextDecoder } from 'node:util';
 
 export interface Line {
-  /** From 1. */
+  /** The line number, counting from 1. */
   readonly number: number;
   /** The line without its line end. */
   readonly text: string;
@@ -16,7 +16,7 @@ export interface Line {
   readonly isEnded: boolean;
 }
 
-/** What is wrong with a file, and where. */
+/** An error in an input file, with its location. */
 export class InputFault extends Error {
   constructor(name: string, line: number, why: string) {
     super(`${name}, line ${line}: ${why}`);
@@ -45,11 +45,11 @@ const byMark: Readonly<Record<string, Spelling>> = {
   '\xfe\xff': spelling('UTF-16BE', (ascii) => [0, ascii]),
 };
 
-/** Takes a file piece by piece, and gives the lines that end in each. */
+/** Takes a file chunk by chunk, and returns the lines that each chunk completes. */
 export class LineCutter {
   readonly #file: string;
   #spelling: Spelling | undefined;
-  /** Begins with what stands behind the last line end. */
+  /** A buffer that starts with the bytes after the last line end. */
   #room: Buffer = Buffer.alloc(0);
   #length = 0;
   #count = 0;
@@ -90,16 +90,16 @@ export class LineCutter {
   get isUtf8(): boolean {
     return this.#spelling === undefined || this.#spelling === utf8;
   }
-  /** What stands behind the last line end, until more is taken. */
+  /** The bytes after the last line end. Valid only until the next `take`. */
   get rest(): Buffer {
     return this.#room.subarray(0, this.#length);
   }
-  /** As a line. */
+  /** Returns the remaining bytes, if any, as the last line. */
   end(): Line[] {
     return this.#length === 0 ? [] : [this.#line(this.rest, false)];
   }
 
-  /** The room doubles: a long line is copied a few times, not with each piece. */
+  /** The buffer grows by doubling, so a long line is copied a few times rather than once per chunk. */
   #add(piece: Buffer): void {
     const length = this.#length + piece.length;
     if (length > this.#room.length) {

@@ -1,6 +1,4 @@
-/**
- * `distributed-log WORD …`: finds the command that is meant. Each is loaded when it is wanted, so none costs the others time.
- */
+/** `distributed-log COMMAND …`: dispatches to a subcommand. Subcommands are loaded lazily to keep startup fast. */
 import { release } from '../release.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
@@ -30,7 +28,7 @@ export type Asked =
   | { readonly what: 'help' | 'run'; readonly word: string; readonly args: readonly string[] }
   | { readonly what: 'unknown'; readonly word: string };
 
-/** Without a word it is `start`. What stands behind `--` is no option of ours. */
+/** The default command is `start`. Anything after `--` is not treated as an option. */
 export function askedBy(given: readonly string[], words: readonly string[]): Asked {
   const [first = 'start'] = given;
   const end = given.indexOf('--');
@@ -55,7 +53,7 @@ async function list(): Promise<string> {
     '',
     ...lines,
     '',
-    `${called} COMMAND --help says more; --version tells the version. Without a command it is start.`,
+    `See ${called} COMMAND --help for details. --version prints the version. The default command is start.`,
   ].join('\n');
 }
 
@@ -70,7 +68,7 @@ export async function main(given: readonly string[]): Promise<number> {
   if (asked.what === 'list') return answer(await list());
   const load = asked.what === 'unknown' ? undefined : commands[asked.word];
   if (asked.what === 'unknown' || load === undefined) {
-    process.stderr.write(`${asked.word}: there is no such command\n\n${await list()}\n`);
+    process.stderr.write(`${asked.word}: unknown command\n\n${await list()}\n`);
     return 2;
   }
   hearThroughShell();

@@ -1,21 +1,23 @@
-/** `distributed-log node`: one node, configured by the environment, as `npm run node`. */
+/** `distributed-log node`: runs one node, configured by environment variables, like `npm run node`. */
 import { variables } from '../node/config/variables.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
 
 export const node: Command = {
-  summary: 'one node, for servers: configured by the environment',
-  help: `Runs one node, until SIGTERM. It takes no options; the environment configures it:
+  summary: 'run one node on a server, configured by environment variables',
+  help: `Runs one node until SIGTERM. It takes no options, and is configured by these environment variables:
 
 ${variables.map(({ name, accepted, byDefault, meaning }) => `  ${name}\n      ${meaning}\n      ${accepted} (${byDefault})`).join('\n')}
 
-The nodes of a cluster run on one machine each. To try them on this one: ${called} start`,
+Each node of a cluster normally runs on its own machine. To try a whole cluster on this one: ${called} start`,
   run: async (args) => {
     if (args.length > 0) {
-      process.stderr.write(`${args.join(' ')}: not taken; the environment configures a node: ${called} node --help\n`);
+      process.stderr.write(
+        `${args.join(' ')}: unexpected; a node is configured by environment variables. See ${called} node --help\n`,
+      );
       return 2;
     }
     await import('../node/main.ts');
-    return 0; // It ends its process itself.
+    return 0; // The node exits the process itself.
   },
 };

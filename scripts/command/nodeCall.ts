@@ -18,13 +18,13 @@ export interface NodeCall<T> {
 
 export type Reply<T> = { readonly kind: 'result'; readonly body: T; readonly logId: string | null } | Failure;
 export interface Failure {
-  /** The node refused, something else than a node answered, or nothing did. */
+  /** The node refused, something other than a node answered, or nothing answered. */
   readonly kind: 'refused' | 'foreign' | 'silent';
   /** The node's error code, if it refused. */
   readonly code?: string;
   /** The HTTP status, if anything answered. */
   readonly status?: number;
-  /** Whether a change may have been made all the same. */
+  /** Whether the change may have been made despite the failure. */
   readonly mayBeDone: boolean;
   readonly words: string;
 }
@@ -47,7 +47,7 @@ export async function callNode<T>(url: string, call: NodeCall<T>): Promise<Reply
   const first = new URL(url + path);
   try {
     for (let at = first, redirects = 0; ; redirects++) {
-      // Like fetch, we send the token to no other origin than the one that the user named.
+      // Like fetch, we send the token only to the origin that the user named.
       const token = at.origin === first.origin ? call.auth?.() : undefined;
       const headers = {
         Accept: 'application/json',
@@ -82,7 +82,7 @@ function replyTo<T>(call: NodeCall<T>, answer: Response, text: string, movedTo: 
   const { code, error, outcome, detail, hint }: ErrorBody = body ?? {};
   if (status < 400 || typeof code !== 'string' || typeof error !== 'string') {
     const mayBeDone = status < 300 || status >= 500;
-    return { kind: 'foreign', status, mayBeDone, words: `answers ${status}, but is no node of a log` };
+    return { kind: 'foreign', status, mayBeDone, words: `answers ${status}, but is not a distributed-log node` };
   }
   const refusal = { kind: 'refused', code, status, mayBeDone: outcome === 'unknown' } as const;
   if (code === 'TOKEN_REQUIRED' && detail === undefined) return { ...refusal, words: tokenAdvice(call, movedTo) };
@@ -105,20 +105,20 @@ function objectIn(text: string): object | undefined {
   }
 }
 
-/** A node answers so when its release does not have the route yet. */
+/** Whether the node's release is too old to have the route. */
 export const lacksRoute = ({ kind, status }: Failure): boolean => kind === 'refused' && status === 404;
 
-const unknownAuthority = 'its certificate is of an authority unknown here; NODE_EXTRA_CA_CERTS names a private one';
+const unknownAuthority = 'its certificate is signed by an unknown authority; set NODE_EXTRA_CA_CERTS to trust it';
 const reasons: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,
   SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority,
-  ECONNREFUSED: 'nothing runs there',
-  ECONNRESET: 'hung up',
-  UND_ERR_SOCKET: 'hung up',
-  ENOTFOUND: 'there is no such name',
-  EAI_AGAIN: 'its name cannot be looked up now',
+  ECONNREFUSED: 'connection refused',
+  ECONNRESET: 'connection closed',
+  UND_ERR_SOCKET: 'connection closed',
+  ENOTFOUND: 'host not found',
+  EAI_AGAIN: 'DNS lookup failed temporarily',
 };
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);

@@ -1,4 +1,4 @@
-/** How each node stands, by its own `/health`, and what a person can do about it. */
+/** Asks each node for its `/health`, and turns the answers into advice for the operator. */
 import { absentVoters, adviceForAbsent, named } from '../../http/figures/clusterAdvice.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
 import type { ClusterView } from '../../http/figures/clusterView.ts';
@@ -27,7 +27,7 @@ export interface NodeAnswer {
 
 const patienceMs = 3_000;
 
-/** All at once, in the order of their addresses. */
+/** Asks all nodes in parallel. The answers are in the order of `urls`. */
 export const askNodes = (urls: readonly string[]): Promise<readonly NodeAnswer[]> => Promise.all(urls.map(askNode));
 
 export async function askNode(url: string): Promise<NodeAnswer> {
@@ -37,27 +37,27 @@ export async function askNode(url: string): Promise<NodeAnswer> {
     isResult: ({ node_id, leader_id }) => typeof node_id === 'number' && leader_id !== undefined,
   });
   if (reply.kind === 'result') return { url, health: reply.body, ...(reply.logId !== null && { log_id: reply.logId }) };
-  if (reply.code === 'HTTPS_REQUIRED') return { url, reason: 'speaks HTTPS: its address begins with https://' };
+  if (reply.code === 'HTTPS_REQUIRED') return { url, reason: 'requires HTTPS: use an https:// address' };
   return { url, reason: reply.words.replace('\n', '. ') };
 }
 
-/** A node without a vote is unhealthy, but it knows the leader and passes calls on to it. */
+/** A learner reports itself as unhealthy, but it knows the leader and forwards calls to it. */
 export const knowsLeader = ({ health }: NodeAnswer): boolean => health !== undefined && health.leader_id !== null;
 export const isLed = (nodes: readonly NodeAnswer[]): boolean => nodes.some(knowsLeader);
 
-/** Whether the node reports this trouble about itself. */
+/** Whether the node reports this problem about itself. */
 const reports = ({ health }: NodeAnswer, code: string): boolean =>
   health?.troubles?.some((trouble) => trouble.code === code && trouble.nodes === undefined) ?? false;
 
 const isLeftBehind = (node: NodeAnswer): boolean => reports(node, 'LEFT_BEHIND');
 
-/** What each is, in a word or two. */
+/** Describes a node's state in a few words. */
 export function stateOf(node: NodeAnswer): string {
   const { health, reason = '' } = node;
   if (health === undefined) return `down: ${reason}`;
   if (health.is_leader) return 'leads';
   if (health.leader_id !== null) return `follows ${health.leader_id}`;
-  if (health.role === 'starting') return 'starts';
+  if (health.role === 'starting') return 'starting';
   return isLeftBehind(node) ? 'refused after a rescue' : 'knows no leader';
 }
 
@@ -72,16 +72,16 @@ export function mixedLogs(nodes: readonly NodeAnswer[]): string | undefined {
   return other && `${led[0]?.url} and ${other.url} serve different logs. Give only one cluster's addresses in --urls.`;
 }
 
-/** What a person can do; empty when all is well. With the cluster's `view`, it also covers nodes whose address nobody gave. */
+/** Returns advice, or nothing if all is well. With the cluster's `view`, it also covers nodes that are not in `--urls`. */
 export function adviceFor(nodes: readonly NodeAnswer[], view?: ClusterView): readonly string[] {
   if (nodes.every(({ health }) => health === undefined))
-    return [`No node answers. Give their addresses by --urls, or start three nodes on this machine: ${called} start`];
-  // What such a node knows about the voters is out of date.
+    return [`No node answers. Give their addresses with --urls, or start three nodes on this machine: ${called} start`];
+  // A node that was left behind has an outdated view of the membership.
   if (!isLed(nodes) && nodes.some(isLeftBehind)) return hintsOf(nodes, []);
-  const lead = isLed(nodes) ? [] : ['No node leads: a majority must run and reach each other.'];
+  const lead = isLed(nodes) ? [] : ['There is no leader: a majority of the voters must be running and connected.'];
   if (view === undefined) return [...lead, ...adviceForDown(nodes, true), ...hintsOf(nodes, [])];
   const mayBeVoters = absentVoters(view).some((id) => !answers(nodes, id));
-  // /health speaks of small disks.
+  // The /health hints already cover disks that are too small.
   const steps = stepsFor(view).filter(({ kind }) => kind !== 'keepLess');
   return [
     ...lead,
@@ -101,11 +101,11 @@ function adviceForDown(nodes: readonly NodeAnswer[], mayBeVoters: boolean): read
   const urls = nodes.flatMap(({ url, health }) => (health === undefined ? [url] : [])).join(', ');
   if (urls === '') return [];
   return mayBeVoters
-    ? [`Start again what is down: ${urls}. It catches up by itself.`]
+    ? [`Restart the nodes that are down: ${urls}. They catch up automatically.`]
     : [`No voter is down, but no node answers at ${urls}. Correct that address, or drop it if its node was removed.`];
 }
 
-/** Each of these troubles already says why a running node is not connected. */
+/** Each of these problems already says why a running node is not connected. */
 const refusals = ['LEFT_BEHIND', 'WRONG_SECRET', 'OLD_RELEASE', 'CONFIG_MISMATCH', 'TWO_PROCESSES'];
 
 function adviceForVoters(nodes: readonly NodeAnswer[], view: ClusterView): readonly string[] {

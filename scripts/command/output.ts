@@ -1,8 +1,8 @@
 /**
- * What a command says on standard output.
+ * A command's buffered standard output.
  *
- * O1. Who says much waits for the reader, so little of it is in memory. What is said in one turn leaves in one piece.
- * O2. When the reader has gone, or the disk behind it is full, `onEnd` hears how the command is to end.
+ * - A fast writer waits for the reader (backpressure), so little is buffered. Output from one event loop turn is one write.
+ * - If the pipe is closed or the disk is full, `onEnd` is called with the `Ending` that the command should exit with.
  */
 import { createWriteStream, fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
@@ -36,7 +36,7 @@ export class Output {
     if (this.#waiting.length >= pieceLength) await this.flush();
   }
 
-  /** Resolves when the reader has all, or has gone. */
+  /** Resolves when everything has been written, or the write has failed. */
   flush(): Promise<void> {
     const text = this.#waiting;
     this.#waiting = '';

@@ -9,7 +9,7 @@ export class Pieces {
   #texts: string[] = [];
   #size = 0;
 
-  /** The piece before this message, once that is full. */
+  /** Adds a message. If it does not fit in the current batch, returns that batch and starts a new one. */
   add(text: string): readonly string[] | undefined {
     const { length } = JSON.stringify(text);
     const isFull = this.#texts.length === messagesMax || (this.#texts.length > 0 && this.#size + length > bytesMax);
@@ -19,7 +19,7 @@ export class Pieces {
     return piece;
   }
 
-  /** What is left. */
+  /** Returns the current batch and starts a new one. */
   end(): readonly string[] {
     const piece = this.#texts;
     [this.#texts, this.#size] = [[], 0];
@@ -27,7 +27,7 @@ export class Pieces {
   }
 }
 
-/** All of them at once. */
+/** Splits all of `texts` into batches. */
 export function piecesOf(texts: Iterable<string>): (readonly string[])[] {
   const pieces = new Pieces();
   const found = [...texts].flatMap((text) => {

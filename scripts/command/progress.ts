@@ -1,4 +1,4 @@
-/** One line on a terminal that says how far long work has come, and is gone when the work is done. Elsewhere nothing. */
+/** A progress line that is erased when the work is done. It is shown only on a terminal. */
 import type { WriteStream } from 'node:tty';
 
 const everyMs = 200;

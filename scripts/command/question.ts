@@ -1,11 +1,11 @@
-/** Asks before something is done that is not easily undone. */
+/** Prompts for confirmation before an action that is hard to undo. */
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { Ending } from './ending.ts';
 
 /** Resolves with the line that the person types, or with '' if the input ends first (Ctrl-D). */
 export async function ask(question: string, signal?: AbortSignal): Promise<string> {
-  // Not as a terminal: Ctrl-C stays a signal then.
+  // Without terminal mode, Ctrl-C still raises SIGINT.
   const lines = createInterface({ input: process.stdin, terminal: false });
   process.stderr.write(question);
   try {
@@ -16,10 +16,11 @@ export async function ask(question: string, signal?: AbortSignal): Promise<strin
   }
 }
 
-/** Returns when the person wants it. Where nobody can be asked, `--yes` must have said so. */
+/** Returns if the user agrees, and throws otherwise. Without a terminal, `--yes` is required. */
 export async function confirm(isSure: boolean, signal: AbortSignal): Promise<void> {
   if (isSure) return;
-  if (!process.stdin.isTTY) throw new Ending('misused', 'Nothing was changed. Where nobody can be asked, add --yes.');
-  if (!/^\s*y(?:es)?\s*$/i.test(await ask('Do that? (y/n) ', signal)))
+  if (!process.stdin.isTTY)
+    throw new Ending('misused', 'Nothing was changed. To confirm without a terminal, add --yes.');
+  if (!/^\s*y(?:es)?\s*$/i.test(await ask('Continue? (y/n) ', signal)))
     throw new Ending('failed', 'Nothing was changed.');
 }

@@ -1,4 +1,4 @@
-/** `distributed-log read`: messages as texts, one a line, or as the API has them. */
+/** `distributed-log read`: prints messages one per line, as text or in the API's JSON format. */
 import { clientCommand } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { over, wereTrimmed, wordsOfMissing } from './missing.ts';
@@ -6,17 +6,17 @@ import { lineOf } from './record.ts';
 
 export const read = clientCommand({
   word: 'read',
-  summary: 'shows messages, or follows them',
+  summary: 'print messages, or follow the log',
   usage: '[--after ID | --last N] [--limit N] [--follow]',
-  help: `Writes each message as a line: all that there are, if nothing else is asked. If some of them are trimmed before
-they are read, it shows the rest and exits with 1.
+  help: `Prints one message per line, by default the whole log. If some messages are trimmed before they are read, it prints
+the rest and exits with 1.
 
   --after ID            start after this id
-  --last N              begin with the last N
-  --limit N             end after N
-  --follow              go on with what comes, until Ctrl-C
-  --linearizable        see all that was acknowledged to anybody before
-  --json                with ids and times, as GET /messages in NDJSON`,
+  --last N              start with the last N messages
+  --limit N             stop after N messages
+  --follow              keep printing new messages until Ctrl-C
+  --linearizable        include every write that was acknowledged before this read
+  --json                print ids and times too, in the NDJSON format of GET /messages`,
   flags: ['follow', 'linearizable'],
   values: ['after', 'last', 'limit'],
   plan: (given) => {
@@ -37,7 +37,7 @@ they are read, it shows the rest and exits with 1.
         isIncomplete ||= await wereTrimmed(log, from, to, { signal });
       };
       for await (const message of over(read, { ...place, signal }, missed)) {
-        progress.clear(); // While no node answered, it said so.
+        progress.clear(); // Erase any notice that no node was answering.
         const line = isJson ? lineOf(message).trimEnd() : message.text;
         await out.say(`${isTTY ? visible(line, isJson) : line}\n`);
       }
@@ -47,7 +47,7 @@ they are read, it shows the rest and exits with 1.
   },
 });
 
-/** On a terminal a message must not move the cursor, nor look like two. JSON stays JSON. */
+/** Escapes control characters, so a message cannot move the terminal's cursor or look like two lines. JSON stays valid. */
 export const visible = (text: string, isJson = false): string =>
   text.replace(/[^\P{Cc}\t]/gu, (control) => {
     const hex = control.charCodeAt(0).toString(16).padStart(2, '0');

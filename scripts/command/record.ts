@@ -44,7 +44,7 @@ export class BackupParser {
     const fault = (why: string): InputFault => new InputFault(this.#file, number, why);
     const json = text.trim(); // This also removes a byte order mark.
     if (json === '') return undefined;
-    if (json.includes('\0')) throw fault('it holds NULs, as no back-up does');
+    if (json.includes('\0')) throw fault('it contains NUL bytes, which a backup never does');
     let fields: Readonly<Record<string, unknown>>;
     try {
       fields = Object(JSON.parse(json));
@@ -62,7 +62,7 @@ export class BackupParser {
     if (typeof content !== 'string')
       throw fault('this is not a message of a backup, because its content is not a string');
     if (!mayFollow(this.lastId, id))
-      throw fault(`this is not message ${this.lastId + 1}; a back-up has all, in their order`);
+      throw fault(`expected message ${this.lastId + 1}; a backup must list every message in order`);
     this.lastId = id;
     return { id, content: storable(this.#file, number, content) };
   }

@@ -1,6 +1,6 @@
 /**
- * `distributed-log rescue FOLDER`: a majority of the voters is gone for good, and the log of this stopped node is the best
- * that is left (PROTOCOL R42).
+ * `distributed-log rescue FOLDER`: disaster recovery. When a majority of the voters is permanently lost, it makes the best
+ * surviving node the only voter (R42).
  */
 import { leastGap } from '../../actors/protocol/configuration.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
@@ -21,26 +21,27 @@ import { ask } from './question.ts';
 const name = `${called} rescue`;
 
 export const rescue: Command = {
-  summary: 'goes on with the log of one stopped node, when a majority is gone for good',
+  summary: 'recover from one stopped node after a majority is permanently lost',
   help: `${name} FOLDER [--last-id ID] [--next-id ID]
 
-FOLDER is the data folder of a stopped node. Asks the other voters whether they live; only if no majority can come back, and none
-has more, it says what will be lost, and asks. Give it CLUSTER_SECRET and PEERS as that node has them.
+FOLDER is the data folder of a stopped node. The command first contacts the other voters, and refuses if a majority is still
+available or another node has a newer log. Otherwise it says what will be lost and asks for confirmation. Run it with the same
+CLUSTER_SECRET and PEERS as the node.
 
-  --last-id ID          does not ask: ID is the last message that the log has
-  --next-id ID          the id of the next message; else the next billion. It must be greater than any that a client has seen`,
+  --last-id ID          confirm without a prompt; ID must be the id of the last message in the log
+  --next-id ID          the id of the next message, above any id that a client has seen (default: the next billion)`,
   run: async (args) => {
     const given = new Arguments(args, { flags: [], values: ['last-id', 'next-id'], files: [1, 1] });
     const wanted = { lastId: given.integer('last-id'), nextId: given.integer('next-id') };
     const reader = new Reader(process.env, textIn);
-    const peers = process.env.PEERS?.trim() ? (reader.peers() ?? []) : []; // Else the log says where they are.
+    const peers = process.env.PEERS?.trim() ? (reader.peers() ?? []) : []; // Default: the addresses in the log.
     const secret = reader.clusterSecret() ?? loopbackSecret;
     const tls = reader.word('PEER_TLS', tlsUses, 'preferred');
     const segmentBytes = reader.integer('SEGMENT_MB', 32) * 1024 * 1024;
     for (const { variable, value, accepted } of reader.faults)
       given.faults.push(`${variable}: ${value}; accepted: ${accepted}`);
     if (given.faults.length > 0) {
-      process.stderr.write(`${name}:\n  ${given.faults.join('\n  ')}\n${name} --help says more.\n`);
+      process.stderr.write(`${name}:\n  ${given.faults.join('\n  ')}\nSee ${name} --help.\n`);
       return exitCodes.misused;
     }
     const [folder = ''] = given.files;
@@ -51,14 +52,14 @@ has more, it says what will be lost, and asks. Give it CLUSTER_SECRET and PEERS 
       const links = new WebSocketLinks({
         self: nodeId,
         peers: new Map(peers.map((peer) => [peer.id, peer])),
-        host: '127.0.0.1', // It only calls.
+        host: '127.0.0.1', // Unused: these links only dial.
         port: 0,
         secret,
         tls,
       });
       await rescueWith(node, links, wanted).finally(() => links.stop());
       process.stdout.write(
-        `Done. Start node ${nodeId}: it leads alone. Then stop the others and start them in empty folders, even those that you emptied before the rescue. Then name all who shall vote:\n` +
+        `Done. Start node ${nodeId}, which is now the only voter. Then stop the others and start them with empty folders, even those that you emptied before the rescue. Finally, set the full list of voters:\n` +
           `${called} voters LIST\n`,
       );
       return exitCodes.done;
@@ -92,7 +93,7 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
   if (!mayRescue) throw new Ending('failed', `Nothing was changed. ${words}`);
   const least = log.nextId + leastGap;
   if (nextId < least)
-    throw new Ending('misused', `Nothing was changed. --next-id: ${nextId}; accepted: integer from ${least} on`);
+    throw new Ending('misused', `Nothing was changed. --next-id: ${nextId}; accepted: integer ${least} or greater`);
   process.stderr.write(`${words}\n`);
   const said = wanted.lastId ?? (await typed(lastId));
   if (said !== lastId) throw new Ending('failed', `Nothing was changed: the last message is ${lastId}, not ${said}.`);
@@ -101,8 +102,8 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
 
 async function typed(lastId: number): Promise<number> {
   if (!process.stdin.isTTY)
-    throw new Ending('misused', `Nothing was changed. Where nobody can be asked, add --last-id ${lastId}`);
-  const answer = await ask(`To do that, type the id of the last message, ${lastId}: `);
+    throw new Ending('misused', `Nothing was changed. To confirm without a terminal, add --last-id ${lastId}`);
+  const answer = await ask(`To confirm, type the id of the last message, ${lastId}: `);
   if (!/^\s*\d{1,16}\s*$/.test(answer)) throw new Ending('failed', 'Nothing was changed.');
   return Number(answer);
 }

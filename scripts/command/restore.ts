@@ -21,12 +21,12 @@ const formatOfGaps = 3;
 
 export const restore = clientCommand({
   word: 'restore',
-  summary: 'writes a back-up into a new cluster',
+  summary: 'load a backup into a new cluster',
   usage: 'FILE',
   help: `The cluster must be new and empty. Ids, order and contents are kept, but times are not. If the backup skips ids, the log is
 upgraded to the newest format. At the end, every message is read back and compared. If a restore is interrupted, run it again.
 
-  --json                one object: {"count":1000}`,
+  --json                print JSON: {"count":1000}`,
   flags: [],
   values: [],
   files: [1, 1],
@@ -49,7 +49,7 @@ export async function restoreLog(job: RestoreJob): Promise<number> {
   const total = await checkFile(job);
   const options = { linearizable: true, signal };
   const there = await lastIdIn(log, options);
-  if (there > 0) warn(`${there} messages are there already\n`);
+  if (there > 0) warn(`The cluster already has messages up to id ${there}\n`);
   const firstFreeId = await idAfter(log, there, options);
   const existing = messagesIn(job);
   const parser = new BackupParser(nameOf(path));
@@ -70,7 +70,8 @@ export async function restoreLog(job: RestoreJob): Promise<number> {
       progress.tell(() => `${count}${total === undefined ? '' : ` of ${total}`} messages`);
     }
     const { lastId, trailer } = parser;
-    if (there > lastId) throw new Ending('failed', `the cluster has message ${there}, the back-up ends with ${lastId}`);
+    if (there > lastId)
+      throw new Ending('failed', `the cluster has message ${there}, but the backup ends at ${lastId}`);
     if (trailer && trailer.nextId > nextId) await skipTo(trailer.nextId, job);
     await verify(parser, digest, job);
     if (trailer?.isStale) warn(`This backup was made with --stale: messages after id ${lastId} may be missing.\n`);
@@ -120,7 +121,7 @@ type Messages = AsyncGenerator<Message<string>, undefined>;
 const messagesIn = ({ log, signal }: RestoreJob): Messages => over(log.read.bind(log), { linearizable: true, signal });
 
 const notNew = (id: number): Ending =>
-  new Ending('failed', `message ${id} there is not of this restore: the cluster is not new`);
+  new Ending('failed', `message ${id} in the cluster does not come from this backup: the cluster is not new`);
 
 /** Checks that an earlier run of this restore has written the piece. */
 async function compare({ firstId, texts }: Piece, existing: Messages): Promise<void> {
@@ -155,7 +156,7 @@ async function skipTo(nextId: number, talk: Pick<Talk, 'target' | 'signal'>): Pr
 async function write({ firstId, texts }: Piece, { log, signal }: RestoreJob): Promise<void> {
   const [found] = await log.appendBatch(texts, { key: `restore:${firstId}`, signal });
   if (found?.id !== firstId)
-    throw new Ending('failed', `message ${firstId} has become ${found?.id}: somebody else writes here`);
+    throw new Ending('failed', `message ${firstId} got id ${found?.id}: another client is writing to this cluster`);
 }
 
 const addTo = (digest: Hash, id: number, text: string): Hash => digest.update(`${id} ${text.length} ${text}`);

@@ -1,4 +1,4 @@
-/** `distributed-log start`: the cluster of `npm start`, with its files in a folder of their own. */
+/** `distributed-log start`: runs the same cluster as `npm start`, with its own data directory. */
 import { join } from 'node:path';
 import { runCluster, understood } from '../cluster/main.ts';
 import { argumentsOf, defaultOptions, helpOf, type Launcher, npmStart, optionNames, planOf } from '../cluster/plan.ts';
@@ -18,11 +18,11 @@ const launcherFor = (words: readonly string[]): Launcher => ({
 
 const help = `${helpOf(launcherFor([]))}
 
-With --json each line is an event, for programs.
+With --json, each line of output is a JSON event.
 Timers, LOG_LEVEL and LOG_DIR come from the environment: ${called} node --help lists them.`;
 
 export const start: Command = {
-  summary: 'three nodes on this machine, until Ctrl-C',
+  summary: 'run three nodes on this machine until Ctrl-C',
   help,
   run: async (args) => {
     const launcher = launcherFor(args.filter((word) => word === '--json'));
@@ -30,6 +30,6 @@ export const start: Command = {
     const parsed = argumentsOf(ofCluster, launcher.defaults, `--json, ${optionNames}`);
     const options = understood(launcher.command, parsed, help);
     await runCluster(planOf(options, process.env.LOG_DIR || join(options.dataDir, 'logs'), launcher), options);
-    return 0; // The process ends with the last node.
+    return 0; // The process exits when the last node does.
   },
 };

@@ -1,4 +1,4 @@
-/** `distributed-log status`: how each node stands, and what to do. */
+/** `distributed-log status`: shows the state of each node, and what to do about problems. */
 import type { RescueView } from '../../http/figures/clusterView.ts';
 import { clientCommand } from './clientCommand.ts';
 import { clusterSeenBy, type Seen } from './clusterCalls.ts';
@@ -9,12 +9,12 @@ import { aligned } from './table.ts';
 
 export const status = clientCommand({
   word: 'status',
-  summary: 'shows which nodes are up, who leads, and what is wrong',
+  summary: 'show which nodes are up, which one leads, and what is wrong',
   usage: '',
-  help: `Asks each address. Exits with 3 when no node answers or none leads, and with 1 when it cannot show the whole cluster,
+  help: `Queries every node. Exits with 3 if no node answers or there is no leader, and with 1 if it cannot show the whole cluster,
 for example without the right token.
 
-  --json                one object: the answers of /health and of /cluster`,
+  --json                print JSON with the responses of /health and /cluster`,
   flags: [],
   values: [],
   plan:
@@ -55,9 +55,9 @@ function tableOf(nodes: readonly NodeAnswer[]): string {
 }
 
 const wordsOfRescue = ({ first_id, next_id, physical_timestamp }: RescueView): string =>
-  `rescued ${new Date(physical_timestamp * 1000).toISOString().slice(0, 16)}Z: acknowledged messages from ${first_id} on may be lost; it went on with ${next_id}`;
+  `rescued ${new Date(physical_timestamp * 1000).toISOString().slice(0, 16)}Z: acknowledged messages from ${first_id} on may be lost; ids continue at ${next_id}`;
 
-/** Also those whose address nobody gave, and disks that are lost. */
+/** The membership table. It includes lost disks and nodes that are not in `--urls`. */
 function membersOf({ view, nodeId, isLeader }: Seen): string {
   const { nodes, format, is_changing, rescue, first_id, keep } = view;
   const rows = nodes.map(({ id, role, is_leader, is_up, release, missing }) => [
@@ -67,12 +67,12 @@ function membersOf({ view, nodeId, isLeader }: Seen): string {
     release ?? '',
     is_up && missing !== null ? `${missing}` : '',
   ]);
-  const change = is_changing ? '; a change of voters is under way' : '';
+  const change = is_changing ? '; a membership change is in progress' : '';
   const facts = [
     `log format ${format.agreed}${change}`,
     `first id ${first_id}, ${bothLimits(keep)}`,
     ...(rescue ? [wordsOfRescue(rescue)] : []),
-    ...(isLeader ? [] : [`as node ${nodeId} sees it, which does not lead`]),
+    ...(isLeader ? [] : [`as seen by node ${nodeId}, which is not the leader`]),
   ];
   return `${aligned([['node', 'role', '', 'release', 'behind'], ...rows])}${facts.join('\n')}\n`;
 }

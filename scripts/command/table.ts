@@ -1,4 +1,4 @@
-/** Rows of words as people read them: columns two spaces apart, numbers to the right. */
+/** Formats a table with two spaces between columns. Numeric columns are right-aligned. */
 export function aligned(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   const isNumber = widths.map((_, column) => rows.slice(1).every((row) => /^[\d.]+$/.test(row[column] ?? '')));

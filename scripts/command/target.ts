@@ -1,4 +1,4 @@
-/** Which cluster a command talks to, and by which token: from its arguments and the environment. */
+/** Reads the cluster's addresses and the token from the arguments and the environment. */
 import { type Environment, Reader, type ReadText } from '../node/config/reader.ts';
 import { tokenAccepted, tokenLengthMax } from '../node/config/variables.ts';
 import type { Arguments } from './arguments.ts';
@@ -6,23 +6,23 @@ import type { Arguments } from './arguments.ts';
 export interface Target {
   readonly urls: readonly string[];
   readonly timeoutMs: number;
-  /** Reads it anew, as a file may have another one by now; absent where there is none. */
+  /** Reads the token on every call, because its file may have changed. Absent if there is no token. */
   readonly auth?: () => string;
 }
 
 const variable = 'DISTRIBUTED_LOG_URLS';
-/** Those of `distributed-log start`. */
+/** The addresses that `distributed-log start` uses. */
 const defaultUrls = 'http://127.0.0.1:8001,http://127.0.0.1:8002,http://127.0.0.1:8003';
 const secondsMax = 86_400;
 
 export const targetWords = {
   values: ['urls', 'timeout'],
-  help: `  --urls URL,URL        nodes of the cluster; else ${variable}, else 8001 to 8003 on this machine
-  --timeout SECONDS     how long a call may take, with all its tries (10)`,
-  environment: 'A token comes from API_TOKEN, or from the file that API_TOKEN_FILE names.',
+  help: `  --urls URL,URL        node addresses (default: ${variable}, or ports 8001 to 8003 on this machine)
+  --timeout SECONDS     timeout per call, including retries (default: 10)`,
+  environment: 'The token is read from API_TOKEN, or from the file named by API_TOKEN_FILE.',
 } as const;
 
-/** Undefined when something is wrong, which `given.faults` then has. */
+/** Returns undefined if `given.faults` has any errors, including those found here. */
 export function targetOf(given: Arguments, env: Environment, readText: ReadText): Target | undefined {
   const name = given.has('urls') ? '--urls' : variable;
   const text = given.text('urls') ?? (env[variable]?.trim() || defaultUrls);
@@ -43,14 +43,14 @@ export function targetOf(given: Arguments, env: Environment, readText: ReadText)
 
 const tokenBy = (reader: Reader): string | null => reader.secret('API_TOKEN', tokenAccepted, 1, tokenLengthMax);
 
-/** As people copy them: without http://, and with a slash at the end. */
+/** Accepts addresses without http://, or with a trailing slash. */
 const addressOf = (text: string): string => (/^[a-z]+:\/\//i.test(text) ? text : `http://${text}`).replace(/\/+$/, '');
 
 function faultOf(text: string): string | undefined {
   const url = URL.canParse(addressOf(text)) ? new URL(addressOf(text)) : undefined;
-  // What stands there may be a password.
+  // Don't echo the URL, because it may contain a password.
   if (url !== undefined && (url.username !== '' || url.password !== ''))
-    return `${url.host} with a name or a password; the token comes from API_TOKEN`;
+    return `${url.host} has a user name or password; set API_TOKEN instead`;
   const isSound = url !== undefined && /^https?:$/.test(url.protocol) && url.search === '' && url.hash === '';
   return isSound ? undefined : `${text}; accepted: addresses such as http://127.0.0.1:8001`;
 }

@@ -1,12 +1,12 @@
-/** From the lines of a file to the messages in it, by the rules of docs/append.mjs; with NDJSON by those of `POST /messages`. */
+/** Turns lines into messages. Plain text follows the rules of docs/append.mjs, and NDJSON those of `POST /messages`. */
 import { halfPair } from '../../http/door/text.ts';
 import { maxMessageBytes } from '../../http/messages/requests.ts';
 import { InputFault, type Line } from './lines.ts';
 
-/** Gives the messages of the next lines. One for each file. */
+/** Returns the messages in the next lines. It may keep state, so each file needs its own. */
 export type TextReader = (lines: readonly Line[]) => string[];
 
-/** A line, a message, with the spaces at its ends. Empty lines count, but for those at the end of the file. */
+/** Each line is a message, including its surrounding spaces. Empty lines count, except at the end of the file. */
 export function plainTexts(file: string): TextReader {
   let emptyLines = 0;
   return (lines) => {
@@ -22,7 +22,7 @@ export function plainTexts(file: string): TextReader {
   };
 }
 
-/** A line, a message: `"text"` or `{"message": "text"}`. Empty lines are none; where files were joined, a mark begins a line. */
+/** Each line is `"text"` or `{"message": "text"}`. Skips blank lines, and the byte order marks of concatenated files. */
 export function jsonTexts(file: string): TextReader {
   return (lines) =>
     lines.flatMap(({ number, text }) => {
@@ -31,7 +31,7 @@ export function jsonTexts(file: string): TextReader {
     });
 }
 
-const form = 'One stands on each line, as "text" or {"message": "text"}';
+const form = 'Each line must be "text" or {"message": "text"}';
 
 function messageIn(file: string, line: number, json: string): string {
   let value: unknown;
@@ -41,13 +41,13 @@ function messageIn(file: string, line: number, json: string): string {
     throw new InputFault(file, line, `this is not JSON: ${(error as Error).message}. ${form}`);
   }
   const message = typeof value === 'object' && value !== null && 'message' in value ? value.message : value;
-  if (typeof message !== 'string') throw new InputFault(file, line, `this is no message. ${form}`);
+  if (typeof message !== 'string') throw new InputFault(file, line, `this is not a message. ${form}`);
   return storable(file, line, message);
 }
 
 /** Returns a string from JSON if a node would accept it as a message, and throws otherwise. */
 export function storable(file: string, line: number, text: string): string {
-  if (halfPair.test(text)) throw new InputFault(file, line, 'the message holds half of a surrogate pair');
+  if (halfPair.test(text)) throw new InputFault(file, line, 'the message contains an unpaired surrogate');
   return bounded(file, line, text);
 }
 

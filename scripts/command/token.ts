@@ -1,7 +1,7 @@
 /**
- * `distributed-log token NAME --may RIGHTS`: makes a token, and the line by which nodes know it.
+ * `distributed-log token NAME --may RIGHTS`: creates a token, and its line for the nodes' tokens file.
  *
- * T1. The token goes to standard output, once, and nowhere else.
+ * The token itself is printed once, to standard output, and is never stored.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { rights } from '../../http/door/rights.ts';
@@ -16,14 +16,14 @@ import { exitCodes } from './ending.ts';
 const name = `${called} token`;
 
 export const token: Command = {
-  summary: 'makes a token for a person or a program, with a name and rights of its own',
+  summary: 'create a named token with its own rights, for a person or a program',
   help: `${name} NAME --may RIGHTS [--file FILE]
 
-Shows the token once. Nodes know it by the line that is made with it, in the file that their TOKENS_FILE names.
+Prints a new token, which is shown only once. For nodes to accept it, add its line to the file named by their TOKENS_FILE.
 
-  --may RIGHTS          some of ${rights.join(', ')}, with commas between them
-  --file FILE           adds the line to this file; else it is shown, too
-  --json                one object: {"name":"anna","may":["read"],"token":"…","line":"…"}`,
+  --may RIGHTS          one or more of ${rights.join(', ')}, separated by commas
+  --file FILE           append the line to this file instead of printing it
+  --json                print JSON: {"name":"anna","may":["read"],"token":"…","line":"…"}`,
   run: async (args) => {
     const given = new Arguments(args, {
       flags: ['json'],
@@ -35,19 +35,21 @@ Shows the token once. Nodes know it by the line that is made with it, in the fil
     if (!namePattern.test(who) || more.length > 0)
       given.faults.push(`NAME: ${[who, ...more].join(' ') || '(nothing given)'}; accepted: ${nameAccepted}`);
     if (may === undefined)
-      given.faults.push(`--may: ${given.text('may') ?? '(nothing given)'}; accepted: some of ${rights.join(', ')}`);
+      given.faults.push(
+        `--may: ${given.text('may') ?? '(nothing given)'}; accepted: one or more of ${rights.join(', ')}`,
+      );
     if (given.faults.length > 0 || may === undefined) {
-      process.stderr.write(`${name}:\n  ${given.faults.join('\n  ')}\n${name} --help says more.\n`);
+      process.stderr.write(`${name}:\n  ${given.faults.join('\n  ')}\nSee ${name} --help.\n`);
       return exitCodes.misused;
     }
     const { token, line } = makeToken(who, may);
     const file = given.text('file');
-    let where = `Put this line into the file that TOKENS_FILE names, at each node:\n${line}`;
+    let where = `On each node, add this line to the file named by TOKENS_FILE:\n${line}`;
     if (file !== undefined) {
       try {
-        where = `Its line is in ${file}, which each node needs as TOKENS_FILE.${add(line, who, file)}`;
+        where = `Its line was added to ${file}, which each node needs as TOKENS_FILE.${add(line, who, file)}`;
       } catch (error) {
-        process.stderr.write(`No token was made. ${file}: ${messageOf(error)}\n`);
+        process.stderr.write(`No token was created. ${file}: ${messageOf(error)}\n`);
         return exitCodes.failed;
       }
     }
@@ -57,7 +59,7 @@ Shows the token once. Nodes know it by the line that is made with it, in the fil
       process.stderr.write(`The token could not be shown, and is lost: ${messageOf(error)}.${toDo}\n`);
       return exitCodes.failed;
     }
-    process.stderr.write(`This token is not shown again. ${where}\n`);
+    process.stderr.write(`This token will not be shown again. ${where}\n`);
     return exitCodes.done;
   },
 };
@@ -65,12 +67,12 @@ Shows the token once. Nodes know it by the line that is made with it, in the fil
 const print = (line: string): Promise<Error | null | undefined> =>
   new Promise((resolve) => process.stdout.once('error', resolve).write(`${line}\n`, resolve));
 
-/** Behind what is there, which must be right. Returns what else is to be said. */
+/** Appends the line, after checking that the file is valid. Returns a note if the name already has a token. */
 function add(line: string, who: string, file: string): string {
   const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
   const text = textOf(bytes);
   const isKnown = tokensIn(text).some(({ name: other }) => other === who);
   if (bytes[0] === 0xff || bytes[0] === 0xfe) throw new Error('it is UTF-16; save it as UTF-8 first');
   appendFileSync(file, `${text === '' || /[\r\n]$/.test(text) ? '' : '\n'}${line}\n`);
-  return isKnown ? ` ${who} has another one there: remove that line once nobody uses it.` : '';
+  return isKnown ? ` ${who} already has a token in that file: remove its line once it is no longer in use.` : '';
 }

@@ -1,4 +1,4 @@
-/** `distributed-log trim ID`: removes the messages before this one. */
+/** `distributed-log trim ID`: deletes the messages before an id. */
 import { formatOfLimits } from '../../http/figures/clusterSteps.ts';
 import { clientCommand, type Talk } from './clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, OutcomeUnknown, unchanged } from './clusterCalls.ts';
@@ -6,13 +6,13 @@ import { confirm } from './question.ts';
 
 export const trim = clientCommand({
   word: 'trim',
-  summary: 'removes the messages before an id, for good',
+  summary: 'permanently delete the messages before an id',
   usage: 'ID [--yes]',
-  help: `Messages before ID go at all nodes, and then from their disks. This makes room on full ones, too.
-Says what will happen, and asks. Make a backup first if anybody may want them.
+  help: `Deletes the messages before ID from all nodes and frees their disk space. This also works when the disks are full.
+Describes the change and asks for confirmation. Make a backup first if you may need the messages again.
 
-  --yes                 does not ask
-  --json                one object: {"first_id":1200000}`,
+  --yes                 do not ask for confirmation
+  --json                print JSON: {"first_id":1200000}`,
   flags: ['yes'],
   values: [],
   files: [0, Number.POSITIVE_INFINITY],
@@ -27,8 +27,8 @@ Says what will happen, and asks. Make a backup first if anybody may want them.
       // The first id only grows, so a stale view cannot show a trim that has not happened.
       if (id > first) {
         checkReleases(view, formatOfLimits);
-        const which = id === first + 1 ? `Message ${first} goes` : `Messages ${first} to ${id - 1} go`;
-        process.stderr.write(`${which}, at all nodes and for good.\n`);
+        const which = id === first + 1 ? `Message ${first}` : `Messages ${first} to ${id - 1}`;
+        process.stderr.write(`${which} will be permanently deleted from all nodes.\n`);
         await confirm(given.has('yes'), talk.signal);
         await trimTo(id, talk);
       }
@@ -41,10 +41,10 @@ Says what will happen, and asks. Make a backup first if anybody may want them.
   },
 });
 
-/** A node may stop while it is asked. If more answers than this are lost, something on the way swallows them. */
+/** A node may stop during a request. If more answers than this are lost, something in between is dropping them. */
 const lostAnswersMax = 3;
 
-/** The cluster reads the messages that go, which may take longer than a node waits with its answer. Then it is asked again. */
+/** The cluster first reads the messages to be trimmed, which can outlast a node's request timeout. In that case we retry. */
 async function trimTo(id: number, talk: Talk): Promise<void> {
   let unknown: OutcomeUnknown | undefined;
   for (let lostAnswers = 0; ; ) {
@@ -55,11 +55,11 @@ async function trimTo(id: number, talk: Talk): Promise<void> {
       if (told.kind === 'done') return;
       throw unchanged(told.words);
     } catch (error) {
-      // After one try with an unknown outcome, nobody can say that nothing was changed.
+      // Once an attempt has had an unknown outcome, we can no longer claim that nothing was changed.
       if (!(error instanceof OutcomeUnknown)) throw unknown && !talk.signal.aborted ? unknown : error;
       if (!error.isUnderWay && ++lostAnswers > lostAnswersMax) throw error;
       unknown = error;
-      talk.progress.tell(() => 'the cluster reads what goes, to remember its idempotency keys');
+      talk.progress.tell(() => 'saving the idempotency keys of the messages to be deleted');
     }
   }
 }

@@ -1,7 +1,7 @@
 /**
- * `distributed-log voters LIST`: who votes from now on.
+ * `distributed-log voters LIST`: changes the membership.
  *
- * V1. Nothing is asked of the cluster before newcomers have the log: until then Ctrl-C leaves all as it was.
+ * The change is not requested until the new voters have nearly caught up. Until then, Ctrl-C leaves the cluster unchanged.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { listed } from '../../http/figures/clusterAdvice.ts';
@@ -14,21 +14,21 @@ import { Ending } from './ending.ts';
 import { confirm } from './question.ts';
 
 const lookMs = 500;
-/** A newcomer that has all but these entries is asked for: whether it is near enough, the leader knows. */
+/** We request the change once every new voter is at most this many entries behind. The leader decides if that is close enough. */
 const nearlyAll = 10_000;
-/** How often it may say that one is not, in a row. */
+/** The number of attempts, while the leader refuses because a new voter may still be catching up. */
 const triesMax = 40;
 
 export const voters = clientCommand({
   word: 'voters',
-  summary: 'changes who votes: replaces, adds and removes nodes',
+  summary: 'change the membership: add, remove or replace voters',
   usage: 'LIST [--new-disk ID] [--yes]',
-  help: `LIST names all who shall vote, such as 8001,8002,8004. Newcomers run already, and copy the log; this waits for them.
-Says what will happen, and asks. Until then, and while it waits, Ctrl-C leaves all as it was.
+  help: `LIST is the full list of voters, such as 8001,8002,8004. New nodes must already be running as learners.
+Describes the change, asks for confirmation, and waits for the new nodes to catch up. Until then, Ctrl-C changes nothing.
 
-  --new-disk ID         node ID runs on an empty disk, which takes the place of the lost one
-  --yes                 does not ask
-  --json                one object: {"revision":12,"voters":[8001,8002,8004]}`,
+  --new-disk ID         node ID runs on an empty disk that replaces its lost one
+  --yes                 do not ask for confirmation
+  --json                print JSON: {"revision":12,"voters":[8001,8002,8004]}`,
   flags: ['yes'],
   values: ['new-disk'],
   files: [0, Number.POSITIVE_INFINITY],
@@ -38,10 +38,10 @@ Says what will happen, and asks. Until then, and while it waits, Ctrl-C leaves a
     const fault = typeof ids === 'string' ? ids : faultOfVoters(ids);
     for (const one of [fault, newDisks]) if (typeof one === 'string') given.faults.push(one);
     return async (talk) => {
-      if (typeof ids === 'string' || typeof newDisks === 'string') return; // Told above.
+      if (typeof ids === 'string' || typeof newDisks === 'string') return; // Already reported above.
       const revision = await change(ids, newDisks, given.has('yes'), talk);
       const { isJson, out } = talk;
-      await out.say(isJson ? `${JSON.stringify({ revision, voters: ids })}\n` : `${listed(ids)} vote now.\n`);
+      await out.say(isJson ? `${JSON.stringify({ revision, voters: ids })}\n` : `The voters are now ${listed(ids)}.\n`);
     };
   },
 });
@@ -62,7 +62,7 @@ async function change(
   }
   checkReleases(view, formatOfChanges);
   if (plan.kind === 'refused') {
-    const doubt = `\nThis is what node ${seen.nodeId} sees, which does not lead. If it is wrong, add the leader to --urls.`;
+    const doubt = `\nThis is the view of node ${seen.nodeId}, which is not the leader. If it is wrong, add the leader to --urls.`;
     throw new Ending('failed', plan.words + (seen.isLeader ? '' : doubt));
   }
   process.stderr.write(`${plan.words}\n`);
@@ -78,7 +78,7 @@ async function change(
   }
 }
 
-/** V1. Resolves with the address of a node that knows. */
+/** Waits until the new voters have nearly caught up. Resolves with the address of the node that reported this. */
 async function copied({ newcomers }: Extract<Plan, { kind: 'change' }>, talk: Talk): Promise<string> {
   const { progress, signal } = talk;
   const beganAt = performance.now();
@@ -90,13 +90,14 @@ async function copied({ newcomers }: Extract<Plan, { kind: 'change' }>, talk: Ta
     first ??= missing;
     const perMs = (first - missing) / (performance.now() - beganAt);
     const left = perMs > 0 ? `, ${Math.ceil(missing / perMs / 1000)} s left` : '';
-    progress.tell(() => `copying: ${missing} entries are missing${left}`);
+    progress.tell(() => `catching up: ${missing} entries behind${left}`);
     await pause(lookMs, undefined, { signal });
   }
 }
 
 function missingAt({ nodes }: ClusterView, id: number, disk: string): number {
   const node = nodes.find((one) => one.id === id && one.disk === disk);
-  if (node === undefined || !node.is_up) throw unchanged(`node ${id} has gone. Start it again, with the same folder.`);
+  if (node === undefined || !node.is_up)
+    throw unchanged(`node ${id} has disconnected. Start it again with the same folder.`);
   return node.missing ?? Number.POSITIVE_INFINITY;
 }

@@ -1,4 +1,4 @@
-/** The data folder of a stopped node, whose lock this process holds until it ends or `close` is called. */
+/** Opens the data directory of a stopped node, and holds its lock until `close` is called or the process exits. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { IdentityFile, identityName } from '../../actors/log/identityFile.ts';
@@ -16,17 +16,17 @@ import { noFailpoints, realDice } from '../node/realPorts.ts';
 export interface StoppedNode {
   readonly identity: Identity;
   readonly log: LogicalLog;
-  /** Of the newest message; 0: none. */
+  /** The id of the newest message, or 0 if there is none. */
   readonly lastId: number;
-  /** Of the newest one that is known to be committed. */
+  /** The id of the newest message that is known to be committed. */
   readonly sureId: number;
-  /** Where ids go on if nobody wants anything else. */
+  /** The default id for the first message after the rescue. */
   readonly nextId: number;
   rescue(nextId: number): Promise<void>;
   close(): void;
 }
 
-/** What was left out before it by an earlier rescue has no message. */
+/** Returns the id of the message before `nextId`, skipping the gap that an earlier rescue left. */
 function idBefore(nextId: number, { configurations: { newest } }: LogicalLog): number {
   return (nextId === newest.gap.nextId ? newest.gap.firstId : nextId) - 1;
 }
@@ -39,13 +39,13 @@ const memberOf = (disk: Disk): Promise<Identity> =>
       if (outcome.kind === 'found' && outcome.identity.clusterId !== null) return resolve(outcome.identity);
       const why =
         outcome.kind === 'failed' ? outcome.error.message : outcome.kind === 'lost' ? outcome.why : 'it is new';
-      reject(new Error(`there is no log of a cluster in it: ${why}`));
+      reject(new Error(`it does not contain the log of a cluster: ${why}`));
     });
   });
 
-/** Rejects, with words for a person, where that is no folder of a stopped node. */
+/** Rejects with a message for the user if this is not the data directory of a stopped node. */
 export async function openFolder(folder: string, segmentBytes: number): Promise<StoppedNode> {
-  if (!existsSync(join(folder, identityName))) throw new Error('this is no data folder: it has no identity');
+  if (!existsSync(join(folder, identityName))) throw new Error('this is not a data folder: it has no identity file');
   const lock = await lockFolder(folder).catch((error: Error) => {
     throw new Error(explainDiskError(error, folder), { cause: error });
   });
@@ -54,7 +54,7 @@ export async function openFolder(folder: string, segmentBytes: number): Promise<
     const { nodeId, membership: voters } = await memberOf(disk);
     return await new Promise((resolve, reject) => {
       const rest = { dice: realDice, failpoints: noFailpoints, log: { write: () => {} }, memory: false };
-      const keyMemory = { volumes: 1, marks: 1, lastMs: 0 }; // Nobody writes here.
+      const keyMemory = { volumes: 1, marks: 1, lastMs: 0 }; // No client writes here, so deduplication can be minimal.
       recoverNode({ ...rest, nodeId, voters, disk, segmentBytes, tailBytes: 0, keyMemory }, (outcome) => {
         if (outcome.kind === 'failed') return reject(new Error(outcome.reason));
         const { desk, recovered } = outcome;

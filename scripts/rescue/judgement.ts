@@ -1,8 +1,8 @@
 /**
- * Whether a log may be rescued (PROTOCOL R42), and what a person must know before. Pure.
+ * Decides whether a log may be rescued (R42), and what the user must know first. Pure.
  *
- * J1. Only what is gone for good is given up: where the voters that live are a majority, or one of them has more, the answer
- *     is no, whatever anybody wants.
+ * A rescue gives up only what is permanently lost. If the surviving voters form a majority, or one of them has a newer log, it
+ * is refused, and no option overrides that.
  */
 import type { Configuration, Voter } from '../../actors/protocol/configuration.ts';
 import { comparePositions, type Position } from '../../actors/protocol/epoch.ts';
@@ -15,13 +15,13 @@ export interface Left {
   readonly configuration: Configuration;
   readonly position: Position;
   readonly lastId: number;
-  /** Up to here messages are known to be committed. */
+  /** Messages up to this id are known to be committed. */
   readonly sureId: number;
   readonly nextId: number;
 }
 export type Judgement = { readonly mayRescue: boolean; readonly words: string };
 
-/** `answers`: of all voters but this one, by their disks. */
+/** `answers` has the answer of every other voter, keyed by its disk. */
 export function judge(left: Left, answers: ReadonlyMap<string, Answer>): Judgement {
   const { identity, configuration, position, lastId, sureId, nextId } = left;
   const { nodeId, incarnation, damaged } = identity;
@@ -34,31 +34,33 @@ export function judge(left: Left, answers: ReadonlyMap<string, Answer>): Judgeme
     });
 
   const [unclear] = saying('unclear');
-  if (unclear) return no(`Node ${unclear.id} may live, and cannot be asked: ${unclear.answer.why}`);
+  if (unclear) return no(`Node ${unclear.id} may still be running, but could not be queried: ${unclear.answer.why}`);
   const there = saying('there');
   const lives = ({ disk }: Voter): boolean =>
     disk === incarnation ? !damaged : there.some((voter) => voter.disk === disk);
   if (configuration.decides(lives)) {
     const who =
-      there.length > 0 ? `${listed(there.map(({ id }) => id))} answer${there.length > 1 ? '' : 's'}` : 'it votes alone';
+      there.length > 0
+        ? `${listed(there.map(({ id }) => id))} answer${there.length > 1 ? '' : 's'}`
+        : 'no other voter is needed';
     return no(`There is nothing to rescue: ${who}, and with node ${nodeId} that is a majority. Start it.`);
   }
   const best = [...there].sort((a, b) => comparePositions(b.answer.position, a.answer.position))[0];
   if (best && comparePositions(best.answer.position, position) > 0)
-    return no(`Node ${best.id} has more of the log: stop it, and rescue that one.`);
+    return no(`Node ${best.id} has a newer log: stop that node and rescue it instead.`);
 
   const given = listed([...new Set(others.map(({ id }) => id))]);
-  const has = lastId === 0 ? 'no message' : `the messages up to ${lastId}`;
+  const has = lastId === 0 ? 'no messages' : `the messages up to ${lastId}`;
   const doubt =
     sureId < lastId
-      ? `- Nobody knows whether those behind ${sureId} were committed. If node ${nodeId} was cut off from the others, clients may have seen other messages under these ids.\n`
+      ? `- It is unknown whether the messages after ${sureId} were committed. If node ${nodeId} was cut off from the others, clients may have seen other messages under these ids.\n`
       : '';
   return {
     mayRescue: true,
-    words: `Node ${nodeId} has ${has}. Without it no majority is left. If you rescue its log:
-- It goes on alone, and ids with ${nextId}.
-- Messages behind ${lastId} are lost, also those that were acknowledged.
-${doubt}- ${given} must never start again on the data folders that they had. In empty ones they can join.
-If they may still run where this machine does not reach them, or one of these folders is left, stop here: bring that back.`,
+    words: `Node ${nodeId} has ${has}. No majority of the voters is left. If you rescue its log:
+- It becomes the only voter, and ids continue at ${nextId}.
+- Messages after ${lastId} are lost, even if they were acknowledged.
+${doubt}- ${given} must never start again with their old data folders. They can rejoin with empty ones.
+If they may still be running where this machine cannot reach them, or if one of their folders still exists, stop here and bring that node back instead.`,
   };
 }

@@ -1,7 +1,7 @@
 /**
- * Asks the voters of a cluster whether they live, and how much they have, in the name of a node that is stopped.
+ * Connects to the voters on behalf of a stopped node, to find out whether they are running and how long their logs are.
  *
- * V1. Who does not answer may be lost. Who answers, and cannot be asked, is not: then nothing may be rescued.
+ * A voter that does not answer counts as lost. One that answers but cannot be queried does not, and it blocks the rescue.
  */
 import type { Connection } from '../../actors/ports.ts';
 import { newestFormat, type Voter } from '../../actors/protocol/configuration.ts';
@@ -14,7 +14,7 @@ import { release } from '../release.ts';
 
 export type Answer =
   | { readonly kind: 'there'; readonly position: Position }
-  /** Nobody answers, or its id has another disk by now. */
+  /** Nothing answers, or the node with this id now has another disk. */
   | { readonly kind: 'lost'; readonly why: string }
   | { readonly kind: 'unclear'; readonly why: string };
 
@@ -27,7 +27,7 @@ export function wordsOfAnswer(id: number, address: string, answer: Answer): stri
 
 const answerMs = 5_000;
 
-/** As its node would greet on a connection of that version (actors/wire.ts). */
+/** The handshake that the stopped node would send on a connection of this version (actors/wire.ts). */
 const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Identity, version: number): Hello => ({
   kind: 'hello',
   version: protocolVersion,
@@ -53,7 +53,7 @@ export function askVoter(links: WebSocketLinks, { id, disk, address }: Voter, id
     };
     const unclear = (why: string): void => settle({ kind: 'unclear', why });
     const deadline = setTimeout(
-      () => unclear(`it answers, but does not say what it has within ${answerMs} ms`),
+      () => unclear(`it answers, but did not report its log position within ${answerMs} ms`),
       answerMs,
     );
     links.dial(
@@ -65,7 +65,7 @@ export function askVoter(links: WebSocketLinks, { id, disk, address }: Voter, id
         },
         frame: (bytes) => {
           const received = decodeFrame(bytes);
-          if (received === 'malformed') return unclear('it sends what this release cannot read');
+          if (received === 'malformed') return unclear('it sent a frame that this release cannot read');
           const { frame } = received;
           if (frame.kind === 'hello' && frame.incarnation !== disk)
             settle({ kind: 'lost', why: 'it runs with another data folder' });

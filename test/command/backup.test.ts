@@ -94,7 +94,7 @@ Backup.run();
 const Restore = suite('restore');
 
 Restore(
-  'fails if somebody else writes after its last write',
+  'fails if another client writes after its last write',
   inBackupWorld(async (world) => {
     await world.append(3);
     await world.backup();

@@ -1,4 +1,4 @@
-/** What a back-up finds in its file, and what it makes of that. */
+/** How a backup handles what is already in its file. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ const log: readonly Message<string>[] = ['café €5', '', 'a\u2028b\x1b', 'last
 }));
 const whole = log.map(lineOf).join('');
 
-/** One run before these messages; resolves with what the file holds then, or why it was refused. */
+/** Backs up `messages` into a file that holds `before`. Resolves with the new contents, or the reason for refusing. */
 async function backup(before: string | Buffer, messages = log): Promise<string> {
   writeFileSync(path, before);
   try {
@@ -40,13 +40,13 @@ async function backup(before: string | Buffer, messages = log): Promise<string> 
   }
 }
 
-const File = suite('the file of a back-up');
+const File = suite('a backup file');
 
-File('is whole after every run, wherever the last one was cut off', async () => {
+File('is complete after a run, wherever the previous run was cut off', async () => {
   const bytes = Buffer.from(whole);
   for (let end = 0; end <= bytes.length; end += 7) assert.is(await backup(bytes.subarray(0, end)), whole);
 });
-File('goes on after an editor has saved it', async () => {
+File('can be extended after an editor has saved it', async () => {
   const [first = '', second = '', ...others] = log.map(lineOf);
   const rest = others.join('');
   assert.is(await backup(`\ufeff${first}${second}`), `\ufeff${whole}`);
@@ -56,8 +56,8 @@ File('goes on after an editor has saved it', async () => {
     `${`${first}${second}`.replaceAll('\n', '\r\n')}${rest}`,
   );
 });
-File('is refused, and left as it is, where it is not of this log', async () => {
-  const foreign = /^\S+log\.ndjson cannot go on: it does not end with messages of this log\. It was left/;
+File('is refused and left unchanged if it is not from this log', async () => {
+  const foreign = /^\S+log\.ndjson cannot be extended: it does not end with messages of this log\. It was left/;
   const [first = '', second = ''] = log.map(lineOf);
   assert.match(await backup('my notes'), foreign);
   assert.match(await backup(`${first}${second.replace('"seen":1', '"seen":0')}`), foreign);
@@ -68,7 +68,7 @@ File('is refused, and left as it is, where it is not of this log', async () => {
   assert.match(await backup(Buffer.from(`\ufeff${first}`, 'utf16le')), /it is UTF-16\. Save it as UTF-8/);
   assert.match(await backup(Buffer.from(first.replace('é', '\xe9'), 'latin1')), /line 1: this is not UTF-8/);
 });
-File('is removed with its folder', () => {
+File('(cleanup: removes the temporary directory)', () => {
   rmSync(folder, { recursive: true });
 });
 File.run();

@@ -1,4 +1,4 @@
-/** Commands before three real nodes, of which some die meanwhile. */
+/** Runs commands against three real nodes, some of which are killed along the way. */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { Running, run } from './running.ts';
 
 const urlsOf = ({ nodes }: RealCluster): string[] => nodes.map(({ port }) => `http://127.0.0.1:${port}`);
 
-/** An input that goes on while the world changes. */
+/** Feeds the input slowly, so that it is still arriving when a node is killed. */
 async function feed(running: Running, lines: readonly string[]): Promise<void> {
   for (const [i, line] of lines.entries()) {
     running.child.stdin.write(`${line}\n`);
@@ -20,7 +20,7 @@ async function feed(running: Running, lines: readonly string[]): Promise<void> {
 
 const Cluster = suite('commands');
 
-Cluster('see their work done whichever node dies', async () => {
+Cluster('finish their work when nodes die', async () => {
   await withRunningCluster({}, async (cluster) => {
     const urls = urlsOf(cluster);
     const plain = Array.from({ length: 3000 }, (_, i) => `plain ${i}`);
@@ -52,11 +52,11 @@ Cluster('see their work done whichever node dies', async () => {
     assert.match(
       two.out,
       new RegExp(
-        `^1 +${urls[0]} .*follows 2\\n2 +${urls[1]} .*leads\\n\\? +${urls[2]} .*down: nothing runs there\\n$`,
+        `^1 +${urls[0]} .*follows 2\\n2 +${urls[1]} .*leads\\n\\? +${urls[2]} .*down: connection refused\\n$`,
         'm',
       ),
     );
-    assert.match(two.err, `Start again what is down: ${urls[2]}`);
+    assert.match(two.err, `Restart the nodes that are down: ${urls[2]}`);
 
     const file = join(mkdtempSync(join(tmpdir(), 'dlog-backup-')), 'log.ndjson');
     assert.match((await run(urls, ['backup', file])).out, /^6000 messages, \d+ KB: 6000 new\n$/);
@@ -72,12 +72,12 @@ Cluster('see their work done whichever node dies', async () => {
     ]);
     assert.equal([alone.code, JSON.parse(alone.out).leader_id], [3, null]);
     assert.is(late.code, 3, late.err);
-    assert.match(late.err, 'No node leads: a majority must run');
-    // Nobody can answer it: some seconds after Ctrl-C it says so. Whether it was under way just then is a matter of chance.
+    assert.match(late.err, 'There is no leader: a majority of the voters must be running');
+    // No node can answer, so it gives up a few seconds after Ctrl-C. Whether a write was in flight then depends on timing.
     waiting.child.kill('SIGINT');
     const { code, err } = await waiting.ended;
     assert.is(code, 130);
-    assert.match(err, /^(?:Message 2 of the input may be in the log, or still get there\.|To go on: .*--from 2)/);
+    assert.match(err, /^(?:Message 2 of the input may be in the log, or may still arrive\.|To resume: .*--from 2)/);
 
     await withRunningCluster({ nodes: 1 }, async (another) => {
       assert.equal(await run(urlsOf(another), ['restore', file]), {
@@ -90,7 +90,7 @@ Cluster('see their work done whichever node dies', async () => {
 
       const bench = await run(urlsOf(another), ['bench', '--json', '--clients', '3', '--write', '20']);
       assert.is(bench.code, 0, bench.err);
-      assert.match(bench.err, 'writing 20 messages of 100 bytes: they stay in the log for ever');
+      assert.match(bench.err, 'writing 20 messages of 100 bytes: they will stay in the log');
       const { rows } = JSON.parse(bench.out) as {
         readonly rows: readonly { readonly what: string; readonly count: number }[];
       };

@@ -1,4 +1,4 @@
-/** How commands end: by exit code, and by what they say of it. */
+/** The exit codes of commands, and the messages that go with them. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -17,7 +17,7 @@ const numbers = (count: number): string[] => Array.from({ length: count }, (_, i
 const Read = suite('distributed-log read');
 
 Read(
-  'shows what is asked for; in a pipe as it is',
+  'prints the requested range, unescaped when piped',
   inWorld(async ({ node, url }) => {
     node.fill(['one', 'two\x1b[2J', 'three']);
     const out = async (...words: readonly string[]): Promise<string> => (await run([url], ['read', ...words])).out;
@@ -28,7 +28,7 @@ Read(
   }),
 );
 Read(
-  'ends with 141 and no word when nobody reads it any more',
+  'exits silently with 141 when its output pipe is closed',
   inWorld(async ({ node, url }) => {
     for (let i = 0; i < 20; i++) node.fill(numbers(10_000));
     const reading = new Running([url], ['read']);
@@ -39,7 +39,7 @@ Read(
   }),
 );
 Read(
-  'follows until Ctrl-C, which is 130',
+  'follows the log until Ctrl-C, then exits with 130',
   inWorld(async ({ node, url }) => {
     node.fill(['old', 'last']);
     const reading = new Running([url], ['read', '--follow', '--last', '1']);
@@ -55,7 +55,7 @@ Read.run();
 const Write = suite('distributed-log append');
 
 Write(
-  'waits after Ctrl-C for what is on its way, and says where to go on',
+  'waits for writes in flight after Ctrl-C, and says how to resume',
   inWorld(async ({ node, url }) => {
     for (const session of [[], ['--session', 's']]) {
       const before = node.appends.length;
@@ -65,26 +65,26 @@ Write(
       await untilTrue('the write', () => node.appends.length > before);
       writing.child.kill('SIGINT');
       writing.child.kill('SIGINT'); // As npx does.
-      await new Promise((resolve) => setTimeout(resolve, 100)); // So that it hears that first.
+      await new Promise((resolve) => setTimeout(resolve, 100)); // Let the signal arrive first.
       node.release();
       const { code, out, err } = await writing.ended;
       assert.is(code, 130);
       assert.match(out, session.length === 0 ? '1 message: 1\n' : '1 message\n');
       const words = ['npx distributed-log append', ...session, '--from 2 (with the same input)\n'].join(' ');
-      assert.is(err, `To go on: ${words}`);
+      assert.is(err, `To resume: ${words}`);
     }
   }),
 );
 Write(
-  'ends with 4 when some of it may be in the log, and with the command that goes on',
+  'exits with 4 and prints the command to resume if some messages may be in the log',
   inWorld(async ({ node, url }) => {
     const again = `npx distributed-log append --ndjson --urls ${url.replace('http:', "'http:")}' --from`;
     const cases = [
-      ['DISK_FULL', 'not_done', [`To go on: ${again} 2`]],
+      ['DISK_FULL', 'not_done', [`To resume: ${again} 2`]],
       [
         'OUTCOME_UNKNOWN',
         'unknown',
-        ['Messages 2 to 3 of the input may be', `If so, go on with: ${again} 4`, `If not, with: ${again} 2`],
+        ['Messages 2 to 3 of the input may be', `If so, resume with: ${again} 4`, `If not, resume with: ${again} 2`],
       ],
     ] as const;
     for (const [code, outcome, words] of cases) {
@@ -104,47 +104,47 @@ Write(
 );
 Write.run();
 
-const Trouble = suite('a cluster in trouble');
+const Trouble = suite('a command that cannot proceed');
 
-Trouble('is 3, each address with its reason, and how to start one', async () => {
+Trouble('exits with 3 if no node answers, with a reason for each address and how to start a cluster', async () => {
   const url = `http://127.0.0.1:${await freePort()}`;
   const file = join(tmpdir(), 'none');
   const each = [['status'], ['append'], ['backup', file]];
   const all = await Promise.all(each.map((words) => run([url], [...words, '--timeout', '0.5'], { input: 'x\n' })));
   for (const { code, out, err } of all) {
     assert.is(code, 3, err);
-    assert.match(out + err, new RegExp(`${url} .*nothing runs there\\n[^]*npx distributed-log start\\n$`), out + err);
+    assert.match(out + err, new RegExp(`${url} .*connection refused\\n[^]*npx distributed-log start\\n$`), out + err);
   }
-  assert.not.ok(existsSync(file), 'no file that looks like a back-up');
+  assert.not.ok(existsSync(file), 'no file that looks like a backup');
 });
-Trouble('is told from an address where something else runs', async () => {
+Trouble('recognizes an address where something other than a node answers', async () => {
   const other = createServer((_, response) => response.end('hello')).listen(0, '127.0.0.1');
   await untilTrue('a server', () => other.listening);
   const { code, out } = await run([`http://127.0.0.1:${(other.address() as AddressInfo).port}`], ['status']);
   other.close();
   assert.is(code, 3);
-  assert.match(out, 'answers 200, but is no node of a log');
+  assert.match(out, 'answers 200, but is not a distributed-log node');
 });
 Trouble(
-  'is 3 when nobody leads',
+  'exits with 3 if there is no leader',
   inWorld(async ({ node, url }) => {
     node.statusPatch = { leaderId: null, role: 'follower' };
     node.leaderLastId = null;
     const { code, err } = await run([url], ['append', '--timeout', '0.5'], { input: 'x\n' });
     assert.equal(
       [code, err.split('\n').slice(0, 2)],
-      [3, [`${url}  knows no leader`, 'No node leads: a majority must run and reach each other.']],
+      [3, [`${url}  knows no leader`, 'There is no leader: a majority of the voters must be running and connected.']],
     );
   }),
 );
 Trouble(
-  'is not: arguments are, which is 2',
+  'exits with 2 if its arguments are invalid',
   inWorld(async ({ url }) => {
     const { code, err } = await run([url], ['read', '--last', 'x', '--after', '1']);
     assert.is(code, 2);
     assert.match(
       err,
-      /^npx distributed-log read:\n {2}--last: x; accepted: .*\n {2}--after and --last exclude each other\n/,
+      /^npx distributed-log read:\n {2}--last: x; accepted: .*\n {2}--after and --last cannot be used together\n/,
     );
   }),
 );

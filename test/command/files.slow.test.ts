@@ -1,4 +1,4 @@
-/** Commands that write and read files, before a node in memory; docs/*.mjs do the same work in the same writes. */
+/** The commands that read and write files, against an in-memory node. docs/*.mjs must make the same writes. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -19,11 +19,11 @@ const fileOf = (name: string, text: string | Buffer): string => {
 };
 const contentsIn = ({ node }: HttpWorld): string[] =>
   node.batches.flatMap((batch) => [...batch.writes()].flatMap(({ write }) => write.contents.map(String)));
-/** What it was asked to write: by which keys, and how much by each. */
+/** The idempotency key and the message count of each write that the node received. */
 const writesTo = ({ node }: HttpWorld): unknown[] =>
   node.appends.map(({ key, contents }) => [key?.key, contents.length]);
 
-/** A program of docs/ in a world of its own. */
+/** Runs an example program from docs/ against the world's node. */
 async function example(
   name: string,
   input: string,
@@ -42,7 +42,7 @@ const writer = makeToken('writer', ['write']);
 const Append = suite('distributed-log append');
 
 Append(
-  'writes the lines of files and of its input, and says where they are',
+  'appends the lines of files and standard input, and prints their ids',
   inWorld(async (world) => {
     const files = [
       fileOf('a.txt', '\ufeffone\r\n\r\ntwo  \r\n\r\n'),
@@ -62,7 +62,7 @@ Append(
   }),
 );
 Append(
-  'writes nothing when a file further on is wrong',
+  'writes nothing if a later file is invalid',
   inWorld(async (world) => {
     const good = fileOf('good.txt', 'good\n');
     const bad = fileOf('bad.txt', Buffer.from('one\ncaf\xe9\n', 'latin1'));
@@ -99,7 +99,7 @@ Append(
     });
   }),
 );
-Append('goes on where docs/append.mjs has stopped, and the other way round', async () => {
+Append('resumes where docs/append.mjs stopped, and vice versa', async () => {
   const lines = ['one', '', 'two', 'three', 'four'].map((line) => `${line}\n`);
   const theirs = (world: HttpWorld, count: number): Promise<void> =>
     example('append.mjs', lines.slice(0, count).join(''), ({ port }) => ['s', `ws://127.0.0.1:${port}`], world);
@@ -124,7 +124,7 @@ Append.run();
 const Backup = suite('distributed-log backup and restore');
 
 Backup(
-  'bring a log into a file, what is new too, and out of it',
+  'save a log to a file, extend the file, and load it again',
   inWorld(async (world) => {
     const odd = ['', ' ', '\r\n\r', 'a\u2028b', '"\\/', '\ufeff', '\0', '😀', '\u0001'.repeat(1024 * 1024)];
     world.node.fill(odd);
@@ -136,13 +136,13 @@ Backup(
     const { length } = readFileSync(file);
     assert.equal(second, { code: 0, out: `{"count":10,"new":1,"bytes":${length}}\n`, err: '' });
     const list = await fetch(`${world.url}/messages`, { headers: { accept: 'application/x-ndjson' } });
-    assert.ok(readFileSync(file).equals(Buffer.from(await list.arrayBuffer())), 'to the letter as the node lists them');
+    assert.ok(readFileSync(file).equals(Buffer.from(await list.arrayBuffer())), 'byte for byte as the node lists them');
 
     const other = await anHttpWorld();
     assert.equal(await run([other.url], ['restore', file]), { code: 0, out: '10 messages restored\n', err: '' });
     assert.equal(contentsIn(other), [...odd, 'later']);
     const again = await run([other.url], ['restore', file, '--json']);
-    assert.equal(again, { code: 0, out: '{"count":10}\n', err: '10 messages are there already\n' });
+    assert.equal(again, { code: 0, out: '{"count":10}\n', err: 'The cluster already has messages up to id 10\n' });
     await other.stop();
   }),
 );
@@ -176,15 +176,16 @@ Backup(
   },
 );
 Backup(
-  'refuse a back-up with a gap, and a cluster that is not new',
+  'refuse a backup with a gap, and a cluster that is not new',
   inWorld(async (world) => {
     const ran = (text: string): Promise<unknown> => run([world.url], ['restore', fileOf('c.ndjson', text)]);
     const file = `${folder}/c.ndjson`;
-    const gap = `${file}, line 3: this is not message 2; a back-up has all, in their order\n`;
+    const gap = `${file}, line 3: expected message 2; a backup must list every message in order\n`;
     assert.equal(await ran('{"id":1,"content":"a"}\n\n{"id":3,"content":"c"}\n'), { code: 1, out: '', err: gap });
     assert.equal(contentsIn(world), []);
     world.node.fill(['x']);
-    const there = '1 messages are there already\nmessage 1 there is not of this restore: the cluster is not new\n';
+    const there =
+      'The cluster already has messages up to id 1\nmessage 1 in the cluster does not come from this backup: the cluster is not new\n';
     assert.equal(await ran('{"id":1,"content":"a"}\n'), { code: 1, out: '', err: there });
   }),
 );

@@ -1,4 +1,4 @@
-/** docs/command.md names every command and every way to end. */
+/** Checks that docs/command.md lists every command and every exit code. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
@@ -11,7 +11,7 @@ const firstCells = (pattern: RegExp): string[] => [...page.matchAll(pattern)].ma
 
 const Page = suite('docs/command.md');
 
-Page('lists the commands, and shows them with options that they have', async () => {
+Page('lists the commands, and shows only options that exist', async () => {
   const words = firstCells(/^\| `([a-z]+)/gm);
   assert.equal(words, [
     'start',

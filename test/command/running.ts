@@ -1,4 +1,4 @@
-/** Commands as processes of their own. They know no other cluster than the one that a test gives them. */
+/** Runs commands as child processes. They can reach only the cluster that the test gives them. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -25,7 +25,7 @@ export class Running {
       env: { ...rest, DISTRIBUTED_LOG_URLS: urls.join(), ...env },
       stdio: 'pipe',
     });
-    this.child.stdin.on('error', () => {}); // It may end before it has read all.
+    this.child.stdin.on('error', () => {}); // It may exit before it has read all its input.
     this.child.stdout.setEncoding('utf8').on('data', (text: string) => (this.out += text));
     this.child.stderr.setEncoding('utf8').on('data', (text: string) => (this.err += text));
     this.ended = once(this.child, 'close').then(([code]) => ({ code, out: this.out, err: this.err }));
@@ -36,7 +36,7 @@ export class Running {
   }
 }
 
-/** Its whole life; `input` is all that it can read. */
+/** Runs a command to completion, with `input` as its standard input. */
 export function run(
   urls: readonly string[],
   words: readonly string[],

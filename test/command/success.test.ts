@@ -70,10 +70,15 @@ Success(
     const cases: readonly (readonly [Parameters<typeof behindProxy>[1], readonly string[], number, string])[] = [
       [(req, res) => isChange(req) && res.writeHead(303, { Location: '/cluster' }).end(), keepWeek, 1, 'redirects to'],
       [(req, res) => isChange(req) && res.writeHead(301, { Location: '/health' }).end(), keepWeek, 1, 'redirects to'],
-      [(req, res) => isChange(req) && res.end('{}'), keepWeek, 4, 'is no node of a log'],
+      [(req, res) => isChange(req) && res.end('{}'), keepWeek, 4, 'is not a distributed-log node'],
       [(req, res) => isChange(req) && res.writeHead(405).end('<html>'), ['trim', '9', '--yes'], 1, 'answers 405'],
       [(req, res) => isChange(req) && res.writeHead(502).end('<html>'), ['trim', '9', '--yes'], 4, 'answers 502'],
-      [(req, res) => req.url !== '/health' && res.end('<html>'), ['incidents', '--json'], 1, 'is no node of a log'],
+      [
+        (req, res) => req.url !== '/health' && res.end('<html>'),
+        ['incidents', '--json'],
+        1,
+        'is not a distributed-log node',
+      ],
       [(req, res) => req.url !== '/health' && res.writeHead(404).end('<html>'), ['status'], 1, 'answers 404'],
     ];
     for (const [answers, words, code, said] of cases)
@@ -100,19 +105,19 @@ Success(
 );
 
 Success(
-  'what only a follower shows, or what is not committed, is not taken as done',
+  'a state that only a follower shows, or that is not committed, does not count as done',
   inWorld(async ({ url, node }) => {
     const voters = ['voters', '8001,8002,8003', '--yes'];
     node.orderOutcome = { kind: 'refused', code: 'CLUSTER_CHANGED', reason: 'somebody has changed the cluster' };
     node.clusterPatch = { keep: week };
     node.statusPatch = { leaderId: 8003 };
     for (const words of [keepWeek, voters]) assertEnds(await run([url], words), 1, 'somebody has changed');
-    assertEnds(await run([url], ['status']), 0, 'as node 8001 sees it');
+    assertEnds(await run([url], ['status']), 0, 'as seen by node 8001');
     node.statusPatch = {};
-    assertEnds(await run([url], keepWeek), 0, 'It is so');
+    assertEnds(await run([url], keepWeek), 0, 'Retention is set');
     node.clusterPatch = { keep: week, isChanging: true };
     node.orderOutcome = { kind: 'unknown' };
-    assertEnds(await run([url], keepWeek), 4, 'may be made');
+    assertEnds(await run([url], keepWeek), 4, 'may or may not take effect');
   }),
 );
 
@@ -143,26 +148,34 @@ Success(
 );
 
 Success(
-  'Ctrl-D at the question is a no',
+  'Ctrl-D at the prompt means no',
   inWorld(async ({ url, node }) => {
     const env = { NODE_OPTIONS: '--import=data:text/javascript,process.stdin.isTTY=true' };
-    assertEnds(await run([url], ['trim', '9'], { env }), 1, 'Do that? (y/n) Nothing was changed.');
+    assertEnds(await run([url], ['trim', '9'], { env }), 1, 'Continue? (y/n) Nothing was changed.');
     assert.equal(node.orders, []);
     assertEnds(await run([url], ['trim', '9'], { env, input: 'y\n' }), 0, 'begins with message 9');
   }),
 );
 
 Success(
-  'keep says which limit ends, and status shows the limits and the first id',
+  'keep says which limit it removes, and status shows the limits and the first id',
   inWorld(async ({ url, node }) => {
     node.clusterPatch = { firstId: 42, keep: { bytes: 1e9, seconds: 30 * 86_400 } };
     assertEnds(await run([url], ['status']), 0, '\nfirst id 42, age limit 30 days, size limit 1 GB\n');
     const byAge = await run([url], keepWeek);
-    assertEnds(byAge, 0, /The size limit of 1 GB ends\. To keep it: .* keep --days 7 --gb 1\n/);
-    assert.is(byAge.out, 'It is so from now on: age limit 7 days, no size limit.\n');
-    assertEnds(await run([url], ['keep', '--gb', '2', '--yes']), 0, /age limit of 30 days ends.* --days 30 --gb 2\n/);
-    assertEnds(await run([url], ['keep', '--all', '--yes']), 0, /30 days ends\.\nThe size limit of 1 GB ends\.\n/);
-    assert.not.match((await run([url], ['keep', '--days', '7', '--gb', '1', '--yes'])).err, 'ends');
+    assertEnds(byAge, 0, /The size limit of 1 GB will be removed\. To keep it: .* keep --days 7 --gb 1\n/);
+    assert.is(byAge.out, 'Retention is set: age limit 7 days, no size limit.\n');
+    assertEnds(
+      await run([url], ['keep', '--gb', '2', '--yes']),
+      0,
+      /age limit of 30 days will be removed.* --days 30 --gb 2\n/,
+    );
+    assertEnds(
+      await run([url], ['keep', '--all', '--yes']),
+      0,
+      /30 days will be removed\.\nThe size limit of 1 GB will be removed\.\n/,
+    );
+    assert.not.match((await run([url], ['keep', '--days', '7', '--gb', '1', '--yes'])).err, 'will be removed');
   }),
 );
 
@@ -183,7 +196,7 @@ Success(
     const [one] = node.cluster().nodes as [ClusterNode];
     node.statusPatch = { leaderId: null, clusterId: null };
     node.clusterPatch = { nodes: [{ ...one, role: 'copies' }] };
-    assertEnds(await run([url, gone], ['status']), 3, /Start again what is down.*\nNOT_FORMED/);
+    assertEnds(await run([url, gone], ['status']), 3, /Restart the nodes that are down.*\nNOT_FORMED/);
 
     node.statusPatch = {};
     node.clusterPatch = { nodes: [one], rescue: { firstId: 5, nextId: 1e9, physicalSeconds: 1 } };
@@ -194,7 +207,7 @@ Success(
   }),
 );
 
-Success('token says so when nobody got the token', async () => {
+Success('token fails if it cannot print the token', async () => {
   const running = new Running([`http://127.0.0.1:${await freePort()}`], ['token', 'anna', '--may', 'read']);
   running.child.stdout.destroy();
   assertEnds(await running.ended, 1, /^The token could not be shown/);

@@ -1,4 +1,4 @@
-/** Files as people save them. What docs/append.mjs makes of the same ones: test/docs/savedFiles.test.ts. */
+/** Input files in various encodings. test/docs/savedFiles.test.ts runs docs/append.mjs on the same ones. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LineCutter } from '../../scripts/command/lines.ts';
@@ -18,12 +18,12 @@ function textsIn(file: Buffer, readerOf: (name: string) => TextReader, pieceByte
 const marked = (text: string): Buffer => Buffer.from(`\ufeff${text}`);
 const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le');
 const cp1252 = (text: string): Buffer => Buffer.from(text.replaceAll('€', '\x80'), 'latin1');
-/** Its line end as UTF-16 begins in the middle of another character, too: \u0a00 is one. */
+/** In UTF-16, \u0a00 contains the byte of a line end, which must not split the line. */
 const lines = ['café €5', '', ' two  ', '三\u0a00\u000b\u2028', '\ufeffmarked'];
 
 const Texts = suite('messages in files');
 
-Texts('are the same however a file was saved, and wherever it is cut into pieces', () => {
+Texts('are the same for every encoding, line end and chunk size', () => {
   const clean = `${lines.join('\n')}\n`;
   const windows = `${clean}\n\n`.replaceAll('\n', '\r\n');
   const files = [
@@ -41,12 +41,12 @@ Texts('are the same however a file was saved, and wherever it is cut into pieces
   }
   for (const empty of ['', '\n', '\r\n\r\n', '\r']) assert.equal(textsIn(Buffer.from(empty), plainTexts), []);
 });
-Texts('of NDJSON are texts or objects, a line each', () => {
+Texts('can be NDJSON, with one string or object per line', () => {
   const file = '\ufeff"one"\r\n\n{"message": "two"}\n\ufeff"\\u0000"\n \t\n';
   assert.equal(textsIn(Buffer.from(file), jsonTexts), ['one', 'two', '\0']);
   assert.equal(textsIn(Buffer.from('"a\\rb"\r"c"\r'), jsonTexts), ['a\rb', 'c']);
 });
-Texts('that are none end with the line that is wrong', () => {
+Texts('are rejected with a line number if they are invalid', () => {
   const faults: readonly (readonly [Buffer, (name: string) => TextReader, string])[] = [
     [cp1252('one\ncafé €5\n'), plainTexts, 'x.txt, line 2: this is not UTF-8. Save the file as UTF-8'],
     [
@@ -60,9 +60,9 @@ Texts('that are none end with the line that is wrong', () => {
     [
       Buffer.from('"one"\n\n["two"]'),
       jsonTexts,
-      'x.txt, line 3: this is no message. One stands on each line, as "text" or {"message": "text"}',
+      'x.txt, line 3: this is not a message. Each line must be "text" or {"message": "text"}',
     ],
-    [Buffer.from('"\\ud800"'), jsonTexts, 'x.txt, line 1: the message holds half of a surrogate pair'],
+    [Buffer.from('"\\ud800"'), jsonTexts, 'x.txt, line 1: the message contains an unpaired surrogate'],
   ];
   for (const [file, reader, words] of faults) {
     assert.throws(
@@ -73,7 +73,7 @@ Texts('that are none end with the line that is wrong', () => {
   }
   assert.throws(() => textsIn(Buffer.from('"one"\ntwo'), jsonTexts), /^x\.txt, line 2: this is not JSON: /);
 });
-Texts('go in pieces that a request holds', () => {
+Texts('are grouped into batches that fit in a request', () => {
   const many = piecesOf(Array.from({ length: 12_000 }, (_, i) => `${i}`));
   assert.equal([many.map(({ length }) => length), many.flat().at(-1)], [[5000, 5000, 2000], '11999']);
   const large = ['a', 'x'.repeat(1024 * 1024), 'b', 'c'];

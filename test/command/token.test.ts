@@ -1,4 +1,4 @@
-/** `distributed-log token`: the token is shown once, and its line is one that nodes take. */
+/** `distributed-log token` shows the token once, and writes a line that nodes accept. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { type Ran, run } from './running.ts';
 const Token = suite('distributed-log token');
 const make = (...words: readonly string[]): Promise<Ran> => run(['http://nowhere'], ['token', ...words]);
 
-Token('makes a token whose digest alone is written, behind what is there', async () => {
+Token('creates a token and appends only its digest to the file', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-token-'));
   const file = join(folder, 'tokens');
   try {
@@ -26,13 +26,13 @@ Token('makes a token whose digest alone is written, behind what is there', async
     writeFileSync(file, `\ufeff${readFileSync(file, 'utf8').trim()}`); // As an editor may leave it.
     const second = await make('anna', '--may=metrics', '--file', file, '--json');
     assert.equal(JSON.parse(second.out).may, ['metrics']);
-    assert.match(second.err, 'anna has another one there');
+    assert.match(second.err, 'anna already has a token in that file');
     assert.is(tokensIn(readFileSync(file, 'utf8').slice(1)).length, 2);
 
     writeFileSync(file, 'nonsense\n');
     const third = await make('ben', '--may', 'read', '--file', file);
     assert.equal([third.code, third.out], [1, '']);
-    assert.match(third.err, /^No token was made\. .*line 1/);
+    assert.match(third.err, /^No token was created\. .*line 1/);
     assert.is(readFileSync(file, 'utf8'), 'nonsense\n');
   } finally {
     rmSync(folder, { recursive: true });
@@ -43,6 +43,6 @@ Token('says what is wrong with a name or a right', async () => {
   const { code, err } = await make('anna/ben', '--may', 'all');
   assert.is(code, 2);
   assert.match(err, /NAME: anna\/ben; accepted/);
-  assert.match(err, /--may: all; accepted: some of metrics, read, write, admin/);
+  assert.match(err, /--may: all; accepted: one or more of metrics, read, write, admin/);
 });
 Token.run();

@@ -1,4 +1,4 @@
-/** One command as a process: `node verb.js append FILE …`. */
+/** Runs one command as a process: `node verb.js append FILE …`. */
 import type { Command } from '../../scripts/command/command.ts';
 
 const [word = '', ...args] = process.argv.slice(2);

@@ -1,4 +1,4 @@
-/** `voters`, `upgrade` and `status` as processes, before a node whose cluster is as the test says. */
+/** Runs the admin commands as processes, against a fake node whose cluster view the test controls. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterNode } from '../../actors/status.ts';
@@ -28,7 +28,7 @@ function become(node: MemoryFacade, nodes: readonly ClusterNode[], agreed = 2): 
 const Verbs = suite('commands that change the cluster');
 
 Verbs(
-  'status shows who belongs to it, and names the next command',
+  'status shows the members and suggests the next command',
   inWorld(async ({ node, url }) => {
     become(node, [member(8001), member(8002), lost, copying]);
     const [{ code, out, err }, inJson] = await Promise.all([run([url], ['status']), run([url], ['status', '--json'])]);
@@ -45,29 +45,29 @@ Verbs(
 );
 
 Verbs(
-  'voters waits until the newcomer has the log; then it asks for just what was shown',
+  'voters waits for the new node to catch up, then requests exactly the change that it showed',
   inWorld(async ({ node, url }) => {
     become(node, [member(8001), member(8002), lost, copying]);
     const running = new Running([url], ['voters', '8001,8002,8004', '--yes']);
-    await running.says(/8004 votes from now on, once it has copied the other 50000 entries/);
+    await running.says(/8004 will become a voter after it has caught up \(50000 entries behind\)/);
     assert.equal(node.orders, []);
     become(node, [member(8001), member(8002), lost, { ...copying, missing: 3 }]);
     node.orderOutcome = { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'node 8004 still copies the log' };
     while (node.orders.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
     node.orderOutcome = { kind: 'done', revision: 9 };
     const { code, out, err } = await running.ended;
-    assert.equal([code, out], [0, '8001, 8002 and 8004 vote now.\n'], err);
+    assert.equal([code, out], [0, 'The voters are now 8001, 8002 and 8004.\n'], err);
     const voters = [{ id: 8001 }, { id: 8002 }, { id: 8004, disk: 'disk8004' }];
     assert.equal(node.orders.at(-1), { revision: 5, change: { voters } });
   }),
 );
 
 Verbs(
-  'nothing is changed by Ctrl-C while it copies, where nobody can be asked, or by a refusal',
+  'voters changes nothing after Ctrl-C during catch-up, without confirmation, or when refused',
   inWorld(async ({ node, url }) => {
     become(node, [member(8001), member(8002), lost, copying]);
     const running = new Running([url], ['voters', '8001,8002,8004', '--yes']);
-    await running.says(/Then 3 vote/);
+    await running.says(/Voters after the change/);
     running.child.kill('SIGINT');
     const [interrupted, asked, even] = await Promise.all([
       running.ended,
@@ -82,20 +82,20 @@ Verbs(
     assert.equal([late.code, /Nothing was changed: somebody was quicker/.test(late.err)], [1, true]);
     node.orderOutcome = { kind: 'unknown' };
     const unsure = await run([url], ['voters', '8001', '--yes']);
-    assert.equal([unsure.code, /may be made/.test(unsure.err)], [4, true]);
+    assert.equal([unsure.code, /may or may not take effect/.test(unsure.err)], [4, true]);
   }),
 );
 
 Verbs(
-  'upgrade says what it means, and does it once',
+  'upgrade explains the consequences, and upgrades only once',
   inWorld(async ({ node, url }) => {
     become(node, [member(8001), member(8002), lost], 1);
     const first = await run([url], ['voters', '8001', '--yes']);
-    assert.equal([first.code, /First: .*distributed-log upgrade/.test(first.err)], [1, true]);
+    assert.equal([first.code, /first: .*distributed-log upgrade/.test(first.err)], [1, true]);
     assert.equal(node.orders, []);
     const { code, out, err } = await run([url], ['upgrade', '--yes']);
     assert.equal([code, out], [0, 'The log has format 2 now.\n'], err);
-    assert.match(err, /older releases cannot join or come back.*\n8003 must come back with this release/);
+    assert.match(err, /older releases cannot join or rejoin.*\n8003 must come back with this release/);
     assert.equal(node.orders, [{ revision: 5, change: { format: 2 } }]);
     become(node, [member(8001), member(8002), lost]);
     assert.is((await run([url], ['upgrade', '--json'])).out, '{"format":2}\n');
@@ -104,7 +104,7 @@ Verbs(
 );
 
 Verbs(
-  'trim and keep say what goes, ask, and do it',
+  'trim and keep say what will be deleted, ask for confirmation, and make the change',
   inWorld(async ({ node, url }) => {
     become(node, [member(8001), member(8002), member(8003)]);
     const [unasked, wrong, none] = await Promise.all([
@@ -113,17 +113,17 @@ Verbs(
       run([url], ['keep']),
     ]);
     assert.equal([unasked.code, wrong.code, none.code], [2, 2, 2]);
-    assert.match(unasked.err, /^Messages 1 to 99 go, at all nodes and for good\./);
+    assert.match(unasked.err, /^Messages 1 to 99 will be permanently deleted from all nodes\./);
     assert.equal(node.orders, []);
     assert.is((await run([url], ['trim', '100', '--yes'])).out, 'The log begins with message 100.\n');
-    assert.is((await run([url], ['trim', '1', '--json'])).out, '{"first_id":1}\n', 'it is so already');
+    assert.is((await run([url], ['trim', '1', '--json'])).out, '{"first_id":1}\n', 'there is nothing to trim');
     const kept = await run([url], ['keep', '--days', '7', '--gb', '50', '--yes']);
-    assert.match(kept.err, 'are older than 7 days or have 50 GB of the log behind them');
+    assert.match(kept.err, 'are older than 7 days or fall outside the newest 50 GB of the log');
     assert.not.match(kept.err, 'disk');
     const tooMuch = await run([url], ['keep', '--gb', '50', '--yes']);
     assert.match(
       tooMuch.err,
-      /fill the disk of 8001, 8002, 8003 before old messages go.*distributed-log keep --gb 40\n/,
+      /fill the disk of 8001, 8002, 8003 before old messages are removed.*distributed-log keep --gb 40\n/,
     );
     assert.equal(
       node.orders.map(({ change }) => change),

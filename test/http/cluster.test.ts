@@ -1,4 +1,4 @@
-/** `GET /cluster` and `PATCH /cluster`: what is shown, who may change it, and what is said of it. */
+/** `GET /cluster` and `PATCH /cluster`: the view, who may change it, and the error responses. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { OrderOutcome } from '../../actors/facade.ts';
@@ -11,7 +11,7 @@ const patch = (port: number, body: unknown, headers: HttpCall['headers'] = {}): 
   call(port, '/cluster', { method: 'PATCH', headers, body: typeof body === 'string' ? body : JSON.stringify(body) });
 
 Cluster(
-  'is shown with the names of this API',
+  'is shown with the field names of the API',
   inWorld(async ({ port, node }) => {
     const [one] = node.cluster().nodes;
     assert.ok(one);
@@ -49,7 +49,7 @@ Cluster(
 );
 
 Cluster(
-  'is changed by orders, which say what was seen where the caller does',
+  'is changed by admin requests, which carry the revision if the caller gives one',
   inWorld(async ({ port, node, lines }) => {
     const voters = [8001, 8002, { id: 8003, disk: '9f' }];
     const { status, json } = await patch(port, { voters }, { 'If-Match': '"5"' });
@@ -77,7 +77,7 @@ Cluster(
 );
 
 Cluster(
-  'takes no order that it does not wholly understand',
+  'rejects a request that is not entirely valid',
   inWorld(async ({ port, node }) => {
     const bodies = ['', '[]', '{', '{}', { voters: [] }, { voters: ['8001'] }, { format: 2, voters: [8001] }];
     for (const body of [...bodies, { voters: [8001], force: true }, `{"voters": [${'8001,'.repeat(2000)}8001]}`]) {
@@ -94,7 +94,7 @@ Cluster(
 );
 
 Cluster(
-  'says why a change was not made, or that nobody knows',
+  'says why a change was refused, or that its outcome is unknown',
   inWorld(async ({ port, node }) => {
     const told = async (outcome: OrderOutcome): Promise<unknown[]> => {
       node.orderOutcome = outcome;
@@ -112,7 +112,7 @@ Cluster(
 );
 
 Cluster(
-  'is changed without a token from this machine alone',
+  'can be changed only from the same machine if there is no token',
   inWorld(async ({ port, node }) => {
     const { status, json } = await patch(port, { format: 2 }, { 'X-Forwarded-For': '192.0.2.7' });
     assert.equal([status, json.code], [401, 'TOKEN_REQUIRED']);
@@ -121,7 +121,7 @@ Cluster(
   }),
 );
 Cluster(
-  'is changed with the token from anywhere',
+  'can be changed from anywhere with the token',
   inWorld(
     async ({ port, node }) => {
       assert.is((await patch(port, { format: 2 })).status, 401);

@@ -1,4 +1,4 @@
-/** Whether a log may be rescued: R42. */
+/** When a log may be rescued (R42). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { formedWith } from '../../actors/protocol/configuration.ts';
@@ -6,11 +6,11 @@ import { judge } from '../../scripts/rescue/judgement.ts';
 import type { Answer } from '../../scripts/rescue/voters.ts';
 import { at, e } from '../support/actorWorld.ts';
 
-const Judgement = suite('the judgement before a rescue');
+const Judgement = suite('the check before a rescue');
 
 const lost: Answer = { kind: 'lost', why: 'no answer' };
 const there = (index: number): Answer => ({ kind: 'there', position: at(e(1, 1), index) });
-/** Of node 1, which ends at 10. */
+/** Judges a rescue of node 1, whose log ends at index 10. */
 function judgementOf(answers: Readonly<Record<number, Answer>>, damaged = false, sureId = 9): string {
   const ids = [1, ...Object.keys(answers).map(Number)];
   const left = {
@@ -26,31 +26,38 @@ function judgementOf(answers: Readonly<Record<number, Answer>>, damaged = false,
   return `${mayRescue}: ${words}`;
 }
 
-Judgement('is no while a majority can come back', () => {
+Judgement('refuses while a majority is available', () => {
   assert.match(judgementOf({ 2: there(5), 3: lost }), /^false: There is nothing to rescue: 2 answers, and with node 1/);
   assert.match(judgementOf({ 2: there(5), 3: there(5) }), /^false: There is nothing to rescue: 2 and 3 answer/);
-  assert.match(judgementOf({}), /^false: There is nothing to rescue: it votes alone/);
+  assert.match(judgementOf({}), /^false: There is nothing to rescue: no other voter is needed/);
 });
-Judgement('is no where another one has more', () => {
-  assert.match(judgementOf({ 2: there(11), 3: lost, 4: lost, 5: lost }), /^false: Node 2 has more of the log/);
-  assert.match(judgementOf({ 2: there(11), 3: lost }, true), /^false: Node 2 has more/, 'who is damaged has no vote');
+Judgement('refuses if another node has a newer log', () => {
+  assert.match(judgementOf({ 2: there(11), 3: lost, 4: lost, 5: lost }), /^false: Node 2 has a newer log/);
+  assert.match(
+    judgementOf({ 2: there(11), 3: lost }, true),
+    /^false: Node 2 has a newer log/,
+    'a damaged node cannot vote',
+  );
 });
-Judgement('is no while somebody lives who cannot be asked', () => {
+Judgement('refuses while a running node cannot be queried', () => {
   const unclear: Answer = { kind: 'unclear', why: 'refused: wrong cluster secret' };
-  assert.match(judgementOf({ 2: unclear, 3: lost }), /^false: Node 2 may live, .*: refused: wrong cluster secret$/);
+  assert.match(
+    judgementOf({ 2: unclear, 3: lost }),
+    /^false: Node 2 may still be running, .*: refused: wrong cluster secret$/,
+  );
 });
-Judgement('else says what is lost, and who must not come back', () => {
+Judgement('otherwise says what will be lost, and which nodes must not come back', () => {
   const words = judgementOf({ 2: there(10), 3: lost, 4: lost, 5: lost });
   assert.match(words, /^true: Node 1 has the messages up to 9\./);
-  assert.match(words, /ids with 1000\.\n- Messages behind 9 are lost.*\n- 2, 3, 4 and 5 must never start again/);
+  assert.match(words, /ids continue at 1000\.\n- Messages after 9 are lost.*\n- 2, 3, 4 and 5 must never start again/);
 });
-Judgement('says which messages nobody can be sure of', () => {
+Judgement('says which messages may not have been committed', () => {
   const words = judgementOf({ 2: lost, 3: lost }, false, 7);
   assert.match(
     words,
-    /\n- Nobody knows whether those behind 7 were committed\. If node 1 was cut off .* these ids\.\n- 2/,
+    /\n- It is unknown whether the messages after 7 were committed\. If node 1 was cut off .* these ids\.\n- 2/,
   );
-  assert.not.match(judgementOf({ 2: lost, 3: lost }), /Nobody knows/);
+  assert.not.match(judgementOf({ 2: lost, 3: lost }), /It is unknown/);
 });
 
 Judgement.run();

@@ -1,4 +1,4 @@
-/** What a node says of itself: health, leader, state, time, metrics. */
+/** The status routes of a node: health, leader, state, time and metrics. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterNode, NodeStatus } from '../../../actors/status.ts';
@@ -10,7 +10,7 @@ import { inWorld } from '../../support/httpWorld.ts';
 const Status = suite('http status');
 
 Status(
-  'is healthy where the node serves and knows a leader',
+  'is healthy when the node serves and knows a leader',
   inWorld(async ({ url, node }) => {
     node.fill(['a']);
     node.statusPatch = { leaderId: 8003, role: 'follower' };
@@ -21,7 +21,7 @@ Status(
   }),
 );
 Status(
-  'is unhealthy without a leader, while it starts, and where the cluster knows another node by this id',
+  'is unhealthy without a leader, during startup, and when its identity is in doubt',
   inWorld(async ({ url, node }) => {
     const health = async (): Promise<unknown[]> => {
       const answer = await fetch(`${url}/health`);
@@ -39,7 +39,7 @@ Status(
   }),
 );
 Status(
-  'names the command by which a node that copies gets a vote',
+  'names the command that makes a learner a voter',
   inWorld(async ({ url, node }) => {
     const hint = async (): Promise<string> =>
       String(((await (await fetch(`${url}/health`)).json()) as { hint: string }).hint);
@@ -53,21 +53,24 @@ Status(
     assert.match(await hint(), /gone for good: distributed-log voters 8001,8002,8003 --new-disk 8001\.$/);
     node.statusPatch = { identityTrouble: 'NOT_A_VOTER' };
     node.clusterPatch = { format, nodes: [two, three, { ...one, id: 8004 }, copying] };
-    assert.match(await hint(), 'To let it vote: distributed-log voters LIST, where LIST names all who shall vote');
+    assert.match(
+      await hint(),
+      'To make it a voter: distributed-log voters LIST, where LIST is the full list of voters',
+    );
   }),
 );
 Status(
-  'tells a node of no cluster yet whom it waits for',
+  'lists the nodes that it is waiting for before the cluster has formed',
   inWorld(async ({ url, node }) => {
     node.statusPatch = { leaderId: null, clusterId: null, voters: [8001, 8002, 8003] };
     const answer = await fetch(`${url}/health`);
     const { reason, hint } = (await answer.json()) as Record<string, unknown>;
     assert.equal([answer.status, reason], [503, 'no_leader']);
-    assert.match(String(hint), 'one is formed once all of 8001, 8002, 8003 have met');
+    assert.match(String(hint), 'The cluster forms once all of 8001, 8002, 8003 are connected');
   }),
 );
 Status(
-  'tells with whom the secret does not fit, unless they are connected: what to do where that leaves it without a leader',
+  'lists disconnected peers with a different secret, and gives a hint if it has no leader',
   inWorld(
     async ({ url, node }) => {
       const health = async (): Promise<unknown[]> => {
@@ -79,11 +82,11 @@ Status(
       node.statusPatch = { leaderId: null };
       assert.equal(await health(), [503, [8003], true]);
     },
-    { wrongSecretWith: () => [8002, 8003] }, // Of these 8002 is connected.
+    { wrongSecretWith: () => [8002, 8003] }, // 8002 is connected.
   ),
 );
 Status(
-  'lists what is wrong with it and with others, and what to do, whether it is healthy or not',
+  'lists its own problems and those of its peers, with hints, whether or not it is healthy',
   inWorld(async ({ url, node }) => {
     const health = async (): Promise<Record<string, unknown>> => (await fetch(`${url}/health`)).json() as never;
     assert.is((await health()).troubles, undefined);
@@ -114,7 +117,7 @@ Status(
       leaderId: null,
       peers: peers.filter(({ id }) => id === 8003).map((one) => ({ ...one, diskFull: false })),
     };
-    assert.match(String((await health()).hint), 'No other node calls this one');
+    assert.match(String((await health()).hint), 'No other node is connecting to this one');
   }),
 );
 Status(
@@ -152,7 +155,7 @@ Status(
   ),
 );
 Status(
-  'is live while it can serve committed reads, leader or not',
+  'is live while it can serve committed reads, with or without a leader',
   inWorld(async ({ url, node }) => {
     node.statusPatch = { leaderId: null };
     assert.is((await fetch(`${url}/health/live`)).status, 200);
@@ -161,7 +164,7 @@ Status(
   }),
 );
 Status(
-  'tells the leader as a number or null, and the state as text',
+  'returns the leader as a number or null, and the state as text',
   inWorld(async ({ url, node }) => {
     node.fill(['a', 'b']);
     assert.is(await (await fetch(`${url}/leader`)).json(), 8001);
@@ -179,7 +182,7 @@ Status.run();
 const Metrics = suite('http metrics');
 
 Metrics(
-  'count a question for the methods of a path as answered',
+  'count an OPTIONS request as a success',
   inWorld(async ({ url, lines }) => {
     const answer = await fetch(`${url}/messages`, { method: 'OPTIONS' });
     assert.equal([answer.status, answer.headers.get('allow'), await answer.text()], [200, 'POST, HEAD, GET', '']);
@@ -189,7 +192,7 @@ Metrics(
   }),
 );
 Metrics(
-  "are JSON with the plan's names",
+  'are JSON by default, with the field names of the specification',
   inWorld(async ({ url }) => {
     assert.equal(await (await fetch(`${url}/metrics`)).json(), {
       uptime_seconds: 12.5,
@@ -212,7 +215,7 @@ for (const openMetrics of [false, true]) {
     ? 'application/openmetrics-text; version=1.0.0; charset=utf-8'
     : 'text/plain; version=0.0.4; charset=utf-8';
   Metrics(
-    `are valid ${openMetrics ? 'OpenMetrics' : 'Prometheus'} text for whoever asks for it`,
+    `are valid ${openMetrics ? 'OpenMetrics' : 'Prometheus'} text when the client asks for it`,
     inWorld(async ({ url, node }) => {
       node.fill(['a', 'b']);
       const [first, second, third] = node.cluster().nodes as [ClusterNode, ClusterNode, ClusterNode];
@@ -262,25 +265,25 @@ for (const openMetrics of [false, true]) {
         ['dlog_election_duration_seconds_count', 2],
       ];
       for (const [name, value, labels] of expected) assert.is(readingOf(name, labels), value, name);
-      assert.is(readingOf('dlog_peer_rtt_seconds', { peer: '8003' }), undefined, 'what is unknown is left out');
+      assert.is(readingOf('dlog_peer_rtt_seconds', { peer: '8003' }), undefined, 'unknown values are left out');
       assert.ok(Number(readingOf('process_resident_memory_bytes')) > 1e6);
       assert.ok(Number(readingOf('dlog_http_open_connections')) >= 1);
     }),
   );
 }
 Metrics(
-  'cannot be had in other types',
+  'return 406 for other media types',
   inWorld(async ({ url }) => {
     assert.is((await fetch(`${url}/metrics`, { headers: { accept: 'image/png' } })).status, 406);
   }),
 );
-Metrics('escape what would break a line', () => {
+Metrics('escape special characters', () => {
   const samples = [{ labels: { a: 'x"\\\ny' }, value: 1 }];
   const text = exposition([{ type: 'gauge', name: 'odd-name', help: 'a\nb', samples }], false);
   assert.is(text, '# HELP dlog_odd_name a\\nb\n# TYPE dlog_odd_name gauge\ndlog_odd_name{a="x\\"\\\\\\ny"} 1\n');
   parseExposition(text, false);
 });
-Metrics('that are wrong do not pass the parser of these tests', () => {
+Metrics('are checked by a parser that rejects invalid text', () => {
   const gauge = '# HELP a b\n# TYPE a gauge\na 1\n';
   parseExposition(gauge, false);
   for (const text of [

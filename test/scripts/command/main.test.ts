@@ -4,21 +4,21 @@ import { calledAs } from '../../../scripts/command/called.ts';
 import { type Asked, askedBy } from '../../../scripts/command/main.ts';
 import { waitsForUs } from '../../../scripts/command/shellBetween.ts';
 
-const Words = suite('command words');
+const Words = suite('command dispatch');
 const asked = (line: string): Asked => askedBy(line === '' ? [] : line.split(' '), ['start', 'append']);
 
-Words('are start when there are none, or options alone', () => {
+Words('defaults to start if there are no arguments, or only options', () => {
   assert.equal(asked(''), { what: 'run', word: 'start', args: [] });
   assert.equal(asked('--nodes 5'), { what: 'run', word: 'start', args: ['--nodes', '5'] });
   assert.equal(asked('append --ndjson x'), { what: 'run', word: 'append', args: ['--ndjson', 'x'] });
 });
 
-Words('that are unknown are told from options', () => {
+Words('reports an unknown command', () => {
   assert.equal(asked('strat --nodes 5'), { what: 'unknown', word: 'strat' });
   assert.equal(asked('constructor'), { what: 'unknown', word: 'constructor' });
 });
 
-Words('--help and --version are heard everywhere but behind --', () => {
+Words('recognizes --help and --version anywhere before --', () => {
   assert.equal(asked('--help'), { what: 'list' });
   assert.is(asked('append -h').what, 'help');
   assert.is(asked('--nodes 5 --help').what, 'help');
@@ -26,13 +26,13 @@ Words('--help and --version are heard everywhere but behind --', () => {
   assert.equal(asked('append -- --help'), { what: 'run', word: 'append', args: ['--', '--help'] });
 });
 
-Words('of hints are those by which the command was found', () => {
+Words('shows the command in hints the way it was invoked', () => {
   assert.is(calledAs('/home/ana/log/node_modules/.bin/distributed-log'), 'npx distributed-log');
   assert.is(calledAs('/home/ana/checkout/scripts/command.mjs'), 'npx distributed-log');
   assert.is(calledAs('/usr/local/bin/distributed-log'), 'distributed-log');
 });
 
-Words('of a script tell whether its shell waits for this command', () => {
+Words('detects whether the shell of an npm script waits for this command', () => {
   for (const script of ["'distributed-log'", 'distributed-log start --port 8101', "'distributed-log' read --follow"]) {
     assert.ok(waitsForUs(script), script);
   }
