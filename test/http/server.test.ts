@@ -405,7 +405,7 @@ Server(
       const third = new RawClient(port).say(ask);
       assert.match(await third.ends(), /^HTTP\/1.1 503 [\s\S]*TOO_MANY_CONNECTIONS/);
       first.say(`GET /health HTTP/1.1\r\n${host}\r\n`);
-      await first.hears(/"code":"FEW_CONNECTIONS_LEFT","hint":"Clients have \d of 2 connections/);
+      await first.hears(/"code":"FEW_CONNECTIONS_LEFT","hint":"Clients are using \d of 2 connections/);
       first.hangUp();
       await first.ends();
       second.say(ask);

@@ -74,13 +74,13 @@ Command('runs a single node, configured by the environment', async () => {
   assert.match(node.text(), 'NODE_ID: first; accepted: integer 1..65535');
   const argued = run(command, ['node', '8001'], {});
   assert.is(await argued.ends(), 2);
-  assert.match(argued.text(), '8001: not taken');
+  assert.match(argued.text(), '8001: unexpected');
 });
 
 Command('exits with 2 and lists the commands when given an unknown one', async () => {
   const told = run(command, ['strat'], {});
   assert.is(await told.ends(), 2);
-  assert.match(told.text(), /^strat: there is no such command\n[\s\S]*\n {2}start {2,}three nodes/);
+  assert.match(told.text(), /^strat: unknown command\n[\s\S]*\n {2}start {2,}run three nodes/);
 });
 
 Command('lists all options of start when given an unknown one', async () => {

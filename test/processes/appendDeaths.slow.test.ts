@@ -70,7 +70,7 @@ Append("resume when their own node crashes, as in the README's example", async (
     cluster.start(3);
     await cluster.ready();
     same(await logOf(cluster), messages);
-    assert.match(said, /ended with 1006 behind message \d+/, 'it was cut off, and went on');
+    assert.match(said, /closed with code 1006 after message \d+/, 'it was cut off, and went on');
   });
 });
 

@@ -70,7 +70,7 @@ Cluster('explains what a node started alone is waiting for, and which commands h
     return json.hint === undefined ? undefined : json;
   });
   assert.is(health.reason, 'no_leader');
-  assert.match(String(health.hint), `once all of ${port}, ${port + 1}, ${port + 2} have met`);
+  assert.match(String(health.hint), `once all of ${port}, ${port + 1}, ${port + 2} are connected`);
   const [, commands = ''] = await alone.says(/start them, in another terminal: {2}(.*)\n/);
   await alone.says(/or stop this one, and start all: {2}npm start -- --port \d+ --data \S+\n/);
 

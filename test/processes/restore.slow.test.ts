@@ -113,7 +113,7 @@ Restore(
         await cluster.kill(1);
         const { code, said } = await run(restore, folder);
         assert.is(code, 0, said);
-        assert.match(said, /^\d+ messages are there already\n4010 messages restored\n$/);
+        assert.match(said, /^The cluster already has messages up to id \d+\n4010 messages restored\n$/);
         cluster.start(1);
         await cluster.ready();
         const there = await cluster.node(1).messages();
@@ -123,14 +123,14 @@ Restore(
           contents.map((_, i) => i + 1),
         );
         // A third attempt finds everything there and does nothing.
-        assert.match((await run(restore, folder)).said, /^4010 messages are there already\n4010 messages restored\n$/);
+        assert.match((await run(restore, folder)).said, /^The cluster already has messages up to id 4010\n4010 messages restored\n$/);
         assert.ok((await cluster.node(2).messages()).equals(there));
         // A cluster that holds other messages is refused.
         assert.is((await cluster.node(1).post('of somebody else')).status, 200);
-        assert.match((await run(restore, folder)).said, /the cluster has message 4011, the back-up ends with 4010\n$/);
+        assert.match((await run(restore, folder)).said, /the cluster has message 4011, but the backup ends at 4010\n$/);
         const gap = await run(`sed 2d messages.ndjson | node ${wrapper.join(' ')}`, folder);
-        const why = 'standard input, line 2: this is not message 2; a back-up has all, in their order';
-        assert.equal(gap, { code: 1, said: `4011 messages are there already\n${why}\n` });
+        const why = 'standard input, line 2: expected message 2; a backup must list every message in order';
+        assert.equal(gap, { code: 1, said: `The cluster already has messages up to id 4011\n${why}\n` });
       });
     } finally {
       rmSync(folder, { recursive: true, force: true });

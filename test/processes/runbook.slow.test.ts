@@ -37,13 +37,13 @@ Runbook('leads from one lost disk to voters, and from two to a rescue and back t
     await Promise.all([two, three].map(restartEmpty));
     const lost = await statusSays(
       nodes,
-      /folder of nodes 2 and 3 is not the one that votes.*stop node 1 .* rescue FOLDER/,
+      /folder of nodes 2 and 3 is not the one it joined the cluster with.*stop node 1 .* rescue FOLDER/,
     );
     assert.is(lost.code, 3);
     const hints = await Promise.all(
       nodes.map((node) => healthSays(node, 'NO_MAJORITY', /stop node 1 .* rescue FOLDER/)),
     );
-    for (const text of [lost.err, ...hints]) assert.not.match(text, /distributed-log voters|copies the log/);
+    for (const text of [lost.err, ...hints]) assert.not.match(text, /distributed-log voters|replicates the log/);
 
     await one.kill('SIGTERM');
     const { PEERS = '', CLUSTER_SECRET = '' } = one.env;
@@ -94,7 +94,7 @@ Runbook('tells a split network, a wrong secret and a foreign folder from lost no
     const split = await statusSays(nodes, /no connection to node 1, although it is not down/);
     assert.equal([split.code, /rescue|empty/.test(split.err)], [0, false], split.err);
     cluster.cut(2);
-    const apart = await statusSays(nodes, /No node leads.*\n.*although .* not down/);
+    const apart = await statusSays(nodes, /There is no leader.*\n.*although .* not down/);
     assert.equal([apart.code, /rescue|empty/.test(apart.err)], [3, false], apart.err);
     cluster.heal();
     await statusSays(nodes, /^$/);
@@ -122,7 +122,7 @@ Runbook('goes on working with the old addresses after a move to new machines', a
     await old.post('b');
     const next = await cluster.join(2);
     next.start();
-    await healthSays(next, 'NOT_A_VOTER', /It copies the log/);
+    await healthSays(next, 'NOT_A_VOTER', /It replicates the log/);
     for (const _ of ['changes it', 'finds it done']) await succeeds([old], ['voters', '2', '--yes']);
     await cluster.leads(2);
     for (const words of [['keep', '--days', '7', '--yes'], ['trim', '2', '--yes'], ['upgrade'], ['incidents']])
@@ -168,14 +168,14 @@ Runbook('refuses a change at once while release 0.1.0 is in the way, and names t
     await one.post('a');
     await one.post('b');
     await succeeds(nodes, ['status']);
-    await refuses(['upgrade'], /These nodes run a release before/);
+    await refuses(['upgrade'], /These nodes run release 0\.1\.0/);
 
     await restartWith(one);
     await untilTrue('1 to follow 3', async () => (await one.health())?.json.leader_id === 3);
     const { status, json } = await one.call('/cluster', { method: 'PATCH', body: '{"format": 4}' });
     assert.equal([status, json.code, json.outcome], [409, 'CLUSTER_REFUSED', 'not_done']);
     for (const words of [['upgrade'], ['trim', '2'], ['keep', '--days', '7'], ['voters', '1']])
-      await refuses(words, /the leader, node 3, runs a release before .* Restart nodes 2 and 3/);
+      await refuses(words, /the leader, node 3, runs release 0\.1\.0, .* Restart nodes 2 and 3/);
     await succeeds(nodes, ['voters', '1,2,3']);
 
     await restartWith(three);
