@@ -87,7 +87,7 @@ export const store = setup({
       tell({ self, system }, 'election', { type: 'disk.filled' });
     },
     announceRoom: ({ context, self, system }) => {
-      context.log.write('info', 'disk_has_room', 'the disk has room again: writes are taken');
+      context.log.write('info', 'disk_has_room', 'the disk has room again: writes are accepted');
       tell({ self, system }, 'election', { type: 'disk.freed' });
     },
     askSpace: ({ context, self }) => {
@@ -112,7 +112,7 @@ export const store = setup({
       context.log.write(
         'warn',
         'disk_nearly_full',
-        `the disk is ${percent} % full; writes are refused once there is no room for the log's next segment`,
+        `the disk is ${percent} % full; writes will be refused once there is no room for the log's next segment`,
         {
           used_percent: percent,
         },

@@ -333,7 +333,7 @@ export class Writer {
       case 'damage':
         return; // The node has no connection on which it could vote. The flag is for its next startup.
       case 'heal':
-        log.write('info', 'log_healed', 'the log agrees with the leader again: this node may vote');
+        log.write('info', 'log_healed', 'the log matches the leader again: this node may vote');
         for (const name of ['pipeline', 'election', 'formation'] as const)
           tell(this.#scope, name, { type: 'damage.cleared' });
     }
@@ -350,7 +350,7 @@ export class Writer {
       this.#fail(`the log cannot be read: ${why}`);
     };
     if (outcome.kind === 'failed') return fail(outcome.error.message);
-    const why = `${outcome.why}; start the node again, it repairs itself`;
+    const why = `${outcome.why}; restart the node and it will repair itself`;
     this.#input.desk.segments.distrust(outcome.at.segment, () => fail(why));
   }
 

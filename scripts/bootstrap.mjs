@@ -166,9 +166,9 @@ async function install() {
   const found = process.platform === 'win32' ? ['cmd.exe', '/d', '/c', 'npm'] : ['npm'];
   const args = ['ci', '--include=dev', '--include=optional', '--ignore-scripts', '--loglevel=error', '--no-progress'];
   await step(
-    'installing packages (npm ci, once, some 10 s)',
+    'installing packages (npm ci, once, about 10 s)',
     [[...(ownNpm ? [process.execPath, npm] : found), ...args]],
-    'Is the network there? Then run the same command again.',
+    'Check your network connection, then run the same command again.',
   );
   writeFileSync(packageStamp, lockDigest());
 }
@@ -176,7 +176,7 @@ async function install() {
 async function build() {
   const stamp = sourceDigest(); // Taken first, so that an edit during the build triggers another build.
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  const next = 'Correct what the compiler names, then run the same command again.';
+  const next = 'Fix the compiler errors, then run the same command again.';
   removeOrphans(join(root, 'dist'));
   const compile = (folder, name) => [process.execPath, compiler, '--project', folder, ...compilerMemory(name)];
   await step(
@@ -224,7 +224,7 @@ async function locked(work) {
     } catch {
       continue; // Just released.
     }
-    if (!told) say('another start is installing or building: waiting for it …');
+    if (!told) say('another process is installing or building: waiting for it …');
     told = true;
     await sleep(200);
   }

@@ -24,15 +24,15 @@ const tooMany = 'too many files are open: raise the limit of this process (ulimi
  */
 const advice: Readonly<Record<string, string>> = {
   EIO:
-    'the device fails; the log of the kernel (dmesg) says more. If a plain copy of the folder to another disk succeeds, ' +
-    'set DATA_DIR to the copy; if not, this node cannot come back, and the others go on without it',
+    'the device is failing; see the kernel log (dmesg) for details. If a plain copy of the folder to another disk succeeds, ' +
+    'set DATA_DIR to the copy. Otherwise this node cannot be recovered, and the others continue without it',
   EROFS:
-    'the file system is read-only, often because its device failed; the log of the kernel (dmesg) says more. ' +
-    'Else choose another folder',
+    'the file system is read-only, often because its device failed; see the kernel log (dmesg) for details. ' +
+    'Otherwise choose another folder',
   EMFILE: tooMany,
   ENFILE: tooMany,
-  ENOTDIR: 'a part of this path is a file: choose another folder',
-  EEXIST: 'there is a file of this name: choose another folder',
+  ENOTDIR: 'part of this path is a file: choose another folder',
+  EEXIST: 'a file with this name already exists: choose another folder',
 };
 
 /** The error's message plus advice, if we have any. `whole` is the folder or file that a suggested chown or chmod applies to. */
@@ -42,7 +42,7 @@ export function explainDiskError(error: NodeJS.ErrnoException, whole?: string): 
   return next === undefined ? error.message : `${error.message}: ${next}`;
 }
 
-const inGeneral = 'the user of this process may not do that: give it the folder and everything in it';
+const inGeneral = 'permission denied: give the user of this process access to the folder and everything in it';
 
 /** Explains a permission error: who owns the path, and which command fixes it. */
 function denialOf(path: string | undefined, whole: string | undefined): string {
@@ -51,13 +51,13 @@ function denialOf(path: string | undefined, whole: string | undefined): string {
   const found = nearest(resolve(path));
   const folder = resolve(whole);
   const user = nameOf(me);
-  if (found.stats.uid === me) return `${found.path} is closed to its own user: chmod -R u+rwX ${word(folder)}`;
+  if (found.stats.uid === me) return `${found.path} is not accessible to its owner: chmod -R u+rwX ${word(folder)}`;
   const whose = `${found.path} belongs to ${nameOf(found.stats.uid)}, and this process runs as ${user}`;
   const given = `sudo chown -R ${user} ${word(folder)}`;
   // If the folder does not exist, never suggest changing the owner of its parent.
   return nearest(folder).path === folder
     ? `${whose}. To give it to ${user}: ${given}`
-    : `${whose}. Choose another folder, or make this one: sudo mkdir -p ${word(folder)} && ${given}`;
+    : `${whose}. Choose another folder, or create this one: sudo mkdir -p ${word(folder)} && ${given}`;
 }
 
 /** The path itself, or its nearest ancestor that exists and can be inspected. */

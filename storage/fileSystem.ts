@@ -20,7 +20,7 @@ export interface FileSystem {
 const inMemory = { hasSyncFlag: true, forgets: 'its files are in memory' };
 const elsewhere = {
   hasSyncFlag: false,
-  forgets: 'another program keeps its files, as for a Windows folder under WSL, and may not sync them',
+  forgets: 'another program stores its files (as with a Windows folder under WSL) and may not sync them',
 };
 /** File systems that may lose synced data, by the `type` of statfs(2) on Linux. */
 const forgetful: ReadonlyMap<number, Pick<FileSystem, 'hasSyncFlag' | 'forgets'>> = new Map([
@@ -28,7 +28,7 @@ const forgetful: ReadonlyMap<number, Pick<FileSystem, 'hasSyncFlag' | 'forgets'>
   [0x858458f6, inMemory], // ramfs
   [0x01021997, elsewhere], // 9p
   [0x65735546, elsewhere], // FUSE, virtiofs
-  [0x786f4256, { hasSyncFlag: false, forgets: 'shared folders of VirtualBox do not sync' }],
+  [0x786f4256, { hasSyncFlag: false, forgets: 'VirtualBox shared folders do not sync' }],
 ]);
 
 /** The behaviour of the file system with this statfs `type` on this platform. */

@@ -94,7 +94,7 @@ export async function lockBySocket(folder: string): Promise<FolderLock> {
         if (holder.kind === 'closed') {
           const error = Object.assign(holder.error, { path: join(full, prefix + highest) });
           throw new FolderLocked(
-            `another user's process has locked ${full}, and may still run. ${explainDiskError(error, full)}`,
+            `another user's process has locked ${full} and may still be running. ${explainDiskError(error, full)}`,
           );
         }
       }
@@ -107,7 +107,7 @@ export async function lockBySocket(folder: string): Promise<FolderLock> {
       removeOthers(full, mine);
       return { release };
     }
-    throw new FolderLocked(`${full} is being opened by other processes again and again`);
+    throw new FolderLocked(`${full} could not be locked because other processes keep opening it`);
   } catch (error) {
     rmSync(join(full, own), { force: true });
     release();
@@ -120,7 +120,7 @@ function shortPath(folder: string, directory: number, name: string): string {
   const path = join(folder, name);
   if (Buffer.byteLength(path) <= socketPathBytes) return path;
   if (process.platform === 'linux') return `/proc/self/fd/${directory}/${name}`;
-  throw new Error(`${folder} has too long a path for a socket in it: at most ${socketPathBytes} bytes`);
+  throw new Error(`the path of ${folder} is too long for a socket: the limit is ${socketPathBytes} bytes`);
 }
 
 const generations = (folder: string): number[] =>
@@ -199,6 +199,6 @@ function introductionOf(said: string): string {
     const { pid, host, since } = JSON.parse(said) as Record<string, unknown>;
     return `pid ${pid} on ${host}, since ${since}`;
   } catch {
-    return 'it does not say which';
+    return 'it could not be identified';
   }
 }

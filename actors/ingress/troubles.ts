@@ -26,20 +26,20 @@ export function refused(reason: Exclude<Refusal, 'notLeader'>, certain: boolean)
   const outcome = certain ? 'not_done' : 'unknown';
   switch (reason) {
     case 'overloaded':
-      return trouble('OVERLOADED', outcome, 'too many writes wait at the leader', shortRetryAfterMs);
+      return trouble('OVERLOADED', outcome, 'too many writes are waiting at the leader', shortRetryAfterMs);
     case 'diskFull':
-      return trouble('DISK_FULL', outcome, 'too few disks have room: /health says which are full');
+      return trouble('DISK_FULL', outcome, 'too few nodes have disk space: /health shows which disks are full');
     case 'keyReused':
-      return trouble('KEY_REUSED', outcome, 'this Idempotency-Key came before with another body');
+      return trouble('KEY_REUSED', outcome, 'this Idempotency-Key was already used with a different body');
     case 'keysFull':
       return trouble(
         'TOO_MANY_KEYS',
         outcome,
-        'more new keys come than are remembered for ten minutes',
+        'new keys are arriving too fast to remember each one for ten minutes',
         shortRetryAfterMs,
       );
     case 'keyExpired':
-      return trouble('KEY_EXPIRED', outcome, 'the first try of this key is too long ago to know what became of it');
+      return trouble('KEY_EXPIRED', outcome, 'the first attempt with this key is too old for its outcome to be known');
   }
 }
 
@@ -48,6 +48,10 @@ export function tooLate({ send, waitsFor }: Pending, leader: NodeId | null, comm
   if (send)
     return trouble('OUTCOME_UNKNOWN', 'unknown', `node ${send.to} was asked to append it and did not answer in time`);
   if (waitsFor > commitLamport) return notCaughtUp(waitsFor, commitLamport);
-  if (leader === null) return notDone('NO_LEADER', 'no majority has a leader', shortRetryAfterMs);
-  return notDone('LEADER_UNREACHABLE', `node ${leader} leads and does not take it`, shortRetryAfterMs);
+  if (leader === null) return notDone('NO_LEADER', 'no leader has been elected by a majority', shortRetryAfterMs);
+  return notDone(
+    'LEADER_UNREACHABLE',
+    `node ${leader} is the leader but is not accepting the request`,
+    shortRetryAfterMs,
+  );
 }

@@ -93,7 +93,7 @@ export class Desk {
   }
   firstSave(): SaveOrder {
     const order = this.#orders[0];
-    invariant(order !== undefined && order.kind !== 'batch', 'A1', 'nothing to save');
+    invariant(order !== undefined && order.kind !== 'batch', 'write queue', 'nothing to save');
     return order;
   }
 

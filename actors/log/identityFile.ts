@@ -50,7 +50,7 @@ export class IdentityFile {
 
   /** Must be called once, before anything else. */
   read(done: (outcome: IdentityOutcome) => void): void {
-    invariant(this.#state === 'new', 'A2', `an identity read while ${this.#state}`);
+    invariant(this.#state === 'new', 'identity file state', `cannot read the identity while ${this.#state}`);
     const or =
       <T>(then: (value: T) => void): DiskCallback<T> =>
       (outcome) =>
@@ -98,7 +98,7 @@ export class IdentityFile {
     }
     const slots = [first, second].filter((slot): slot is Slot => typeof slot === 'object');
     if (slots.length === 0) {
-      if (hasSegments) return { kind: 'lost', why: 'there are segments of a log, and no readable identity' };
+      if (hasSegments) return { kind: 'lost', why: 'there are log segments but no readable identity' };
       // If the second slot was never written, no save ever completed, so the node has never talked to anyone.
       if (second !== 'blank') return { kind: 'lost', why: 'both slots of the identity are unreadable' };
       this.#state = 'readable';
@@ -112,7 +112,7 @@ export class IdentityFile {
   }
 
   save(identity: Identity, done: (outcome: SaveOutcome) => void): void {
-    invariant(this.#state === 'readable', 'A2', `an identity saved while ${this.#state}`);
+    invariant(this.#state === 'readable', 'identity file state', `cannot save the identity while ${this.#state}`);
     this.#wanted = identity;
     this.#waiting.push(done);
     if (!this.#saving) this.#next();

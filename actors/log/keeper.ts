@@ -66,7 +66,7 @@ export class Keeper implements Pace {
         this.#log.write(
           'error',
           'log_damaged',
-          `the log is damaged: ${why}. Start this node again: it repairs itself`,
+          `the log is damaged: ${why}. Restart this node and it will repair itself`,
           {
             segment: next.segment,
           },

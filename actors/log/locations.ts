@@ -179,9 +179,13 @@ export class Locations {
   }
 
   #cut(previous: Position, to: Place): void {
-    invariant(previous.index >= this.#commit, 'R7', `a cut behind ${previous.index}, committed up to ${this.#commit}`);
+    invariant(
+      previous.index >= this.#commit,
+      'R7',
+      `cannot truncate after ${previous.index}: committed up to ${this.#commit}`,
+    );
     const at = this.#recentPlace(previous);
-    invariant(at >= 0, 'A1', `no batch ends at ${previous.index} in epoch ${previous.epoch}`);
+    invariant(at >= 0, 'batch boundary', `no batch ends at ${previous.index} in epoch ${previous.epoch}`);
     const { place: from } = this.#recent[at] as Recent;
     this.#recent.length = at;
     while (this.#chapters.at(-1)?.cutFrom(previous.index)) this.#chapters.pop();

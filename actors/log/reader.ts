@@ -115,7 +115,7 @@ export class SegmentReader {
       if (!read.ok) return this.#failed(walk, read.error);
       const outcome = this.#take(walk, read.value, place);
       if (typeof outcome === 'string') return this.#damaged(walk, outcome);
-      if (outcome > left) return this.#damaged(walk, 'a frame beyond the end of its segment');
+      if (outcome > left) return this.#damaged(walk, 'a frame extends beyond the end of its segment');
       if (outcome > 0 && samePlace(walk.place, place)) return this.#block(walk, outcome, left); // The frame needs a bigger block.
       if (walk.batches.length > 0 && walk.bytes >= walk.maxBytes) return this.#finish(walk);
       this.#go(walk);
@@ -156,7 +156,7 @@ export class SegmentReader {
       if (typeof batch === 'string') return `the batch is ${batch}`;
       if (batch && batch.endIndex > walk.upTo) {
         const follows = walk.batches.length > 0 ? batch.baseIndex === walk.upTo + 1 : batch.baseIndex <= walk.upTo + 1;
-        if (!follows) return `found entry ${batch.baseIndex} behind ${walk.upTo}`;
+        if (!follows) return `found entry ${batch.baseIndex} after ${walk.upTo}`;
         walk.batches.push(batch);
         walk.bytes += batch.bytes.length;
         walk.upTo = batch.endIndex;

@@ -167,7 +167,7 @@ export class Recovery {
     if (fits) {
       this.#segments.close((each) => each >= segment - 1);
       this.#writeStart = { segment, offset: 0 };
-    } else if (isLowest) this.#damaged({ segment, offset: 0 }, 'the log does not begin with it');
+    } else if (isLowest) this.#damaged({ segment, offset: 0 }, 'the log does not begin with this segment');
     else this.#damaged(this.#endBefore(segment), `segment ${segment} does not continue it`);
     return fits;
   }
@@ -233,7 +233,7 @@ export class Recovery {
     this.#segments.dataBehind(bad, (data) => {
       for (const frame of findFrames(data, bad)) {
         this.#highestWrite = Math.max(this.#highestWrite, frame.write);
-        if (frame.writeStart > bad.offset) return this.#damaged(bad, `write ${frame.write} came behind it`);
+        if (frame.writeStart > bad.offset) return this.#damaged(bad, `write ${frame.write} follows it`);
       }
       this.#evidence(bad.segment + 1, false, (isProof, hasData) => {
         if (isProof && data.length > 0) return this.#damaged(bad, 'a later segment was written');
@@ -256,7 +256,7 @@ export class Recovery {
     this.#segments.dataBehind(next, (data) => {
       const first = decodeFrameHeader(data, segmentHeaderBytes, { ...next, offset: segmentHeaderBytes });
       const followsOther = typeof first === 'object' && first.previousCrc !== this.#chain;
-      if (followsOther) this.#damaged(bad, 'the next segment continues what is not there');
+      if (followsOther) this.#damaged(bad, 'the next segment continues from entries that are missing');
       else this.#judge(next);
     });
   }

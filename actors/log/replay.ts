@@ -98,7 +98,8 @@ export class Replay {
   /** Applies a batch that replaces the whole log (R34). Returns null, or the reason why it cannot. */
   beginAnew(previous: Position, batch: Batch, place: Place): string | null {
     const { commit } = this.locations;
-    if (previous.index <= commit) return `begins the log anew behind ${previous.index}, committed up to ${commit}`;
+    if (previous.index <= commit)
+      return `restarts the log after ${previous.index}, but it is committed up to ${commit}`;
     this.reader.onBeginning?.();
     this.beginWith(markBefore(batch, previous));
     return this.add(previous, batch, place);
@@ -128,11 +129,11 @@ export class Replay {
   add(previous: Position, batch: Batch, place: Place): string | null {
     const { locations } = this;
     if (previous.index < locations.commit)
-      return `replaces entries behind ${previous.index}, committed up to ${locations.commit}`;
+      return `replaces entries after ${previous.index}, but the log is committed up to ${locations.commit}`;
     if (!locations.holds(previous))
-      return `stands behind ${previous.index} of epoch ${previous.epoch}, which the log has not`;
-    if (batch.baseIndex !== previous.index + 1) return `begins at ${batch.baseIndex}, behind ${previous.index}`;
-    if (batch.epoch < previous.epoch) return `epoch ${batch.epoch} stands behind epoch ${previous.epoch}`;
+      return `follows entry ${previous.index} of epoch ${previous.epoch}, which is not in the log`;
+    if (batch.baseIndex !== previous.index + 1) return `begins at ${batch.baseIndex}, after ${previous.index}`;
+    if (batch.epoch < previous.epoch) return `epoch ${batch.epoch} follows epoch ${previous.epoch}`;
     if (previous.index < this.#end.position.index) this.#cut(previous.index);
     const firstId = firstIdBehind(this.#end.nextId, batch);
     if (batch.firstId !== firstId) return `first id ${batch.firstId}, expected ${firstId}`;

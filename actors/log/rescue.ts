@@ -46,7 +46,11 @@ export function endRescue(
   const { verdict } = recovered;
   if (verdict.kind !== 'damaged') return write();
   // No other node is left from which the damage could be repaired.
-  log.write('error', 'log_damaged', `the log is damaged: ${verdict.why}. What stands behind is lost, and put aside`);
+  log.write(
+    'error',
+    'log_damaged',
+    `the log is damaged: ${verdict.why}. Everything after the damage is lost and has been set aside`,
+  );
   segments.quarantine((outcome) => (outcome.kind === 'written' ? write() : fail(outcome)));
 }
 

@@ -157,7 +157,7 @@ export class SegmentedLog {
 
   /** Reads the whole log. Call it once, before anything else. A full disk makes it fail only if there is no segment yet. */
   recover(reader: RecoveryReader, done: (outcome: RecoverOutcome) => void): void {
-    invariant(this.#state === 'new', 'A1', `recover while ${this.#state}`);
+    invariant(this.#state === 'new', 'log state', `cannot recover while ${this.#state}`);
     this.#state = 'recovering';
     const replay = new Replay(reader, this.#options.cacheBytes);
     const recovery = new Recovery(this.#disk, this.#options.segmentBytes, replay, this.#summaries);
@@ -180,7 +180,7 @@ export class SegmentedLog {
 
   /** Moves the damaged part aside without deleting it. Call it after a 'damaged' verdict, once the `damaged` flag is durable. */
   quarantine(done: (outcome: WriteOutcome) => void): void {
-    invariant(this.#damage !== null && this.#recovery !== null, 'A1', 'quarantine without damage');
+    invariant(this.#damage !== null && this.#recovery !== null, 'log state', 'quarantine without damage');
     this.#recovery.quarantine(this.#damage, (outcome) => {
       if (outcome.kind === 'open') {
         this.#damage = null;
@@ -217,7 +217,7 @@ export class SegmentedLog {
 
   /** Appends a group, all of which is durable on 'written'. `commit` is this node's commit index, saved for the next startup. */
   write(items: readonly LogItem[], commit: Index, done: (outcome: WriteOutcome) => void): void {
-    invariant(items.length > 0, 'A1', 'an empty group');
+    invariant(items.length > 0, 'group size', 'an empty group');
     this.#begin(items, commit, done);
   }
 
@@ -255,8 +255,8 @@ export class SegmentedLog {
   #begin(items: readonly FrameItem[], commit: Index, done: (outcome: WriteOutcome) => void): void {
     invariant(
       this.#state === 'open' && !this.#writing,
-      'A1',
-      `a write while ${this.#writing ? 'writing' : this.#state}`,
+      'log state',
+      `cannot write while ${this.#writing ? 'writing' : this.#state}`,
     );
     let bytes = 0;
     let spare = 0;
@@ -268,16 +268,20 @@ export class SegmentedLog {
       if (!this.hasRoom) spare = roomForMarkers;
       // A batch may also replace one from the same group. `append` asserts that `previous` is really in the log.
       const lowest = this.#locations.commit + (begins ? 1 : 0);
-      invariant(previous.index >= lowest, 'R7', `an order to replace entries behind ${previous.index}`);
+      invariant(previous.index >= lowest, 'R7', `cannot replace entries after ${previous.index}`);
       const follows = begins || samePosition(previous, end) || previous.index < end.index;
       invariant(
         follows && batch.baseIndex === previous.index + 1,
-        'A4',
-        `a batch ${batch.baseIndex} behind ${end.index}`,
+        'log continuity',
+        `batch ${batch.baseIndex} does not follow ${end.index}`,
       );
       end = batch.end;
     }
-    invariant(bytes <= this.maxGroupBytes, 'A1', `a group of ${bytes} bytes, at most ${this.maxGroupBytes} fit`);
+    invariant(
+      bytes <= this.maxGroupBytes,
+      'group size',
+      `a group of ${bytes} bytes, at most ${this.maxGroupBytes} fit`,
+    );
     this.#writing = true;
     const finish = (outcome: WriteOutcome): void => {
       this.#writing = false;
@@ -292,7 +296,7 @@ export class SegmentedLog {
   }
 
   #currentFile(): DiskFile {
-    invariant(this.#file !== null, 'A1', 'no segment is open');
+    invariant(this.#file !== null, 'log state', 'no segment is open');
     return this.#file;
   }
 
@@ -381,8 +385,8 @@ export class SegmentedLog {
     const next = this.#next.file;
     invariant(
       next !== null && this.#fileEnd > 0,
-      'A3',
-      'a roll without a prepared segment, or a frame that fits in none',
+      'segment rollover',
+      'the next segment is not prepared, or the frame is too large for any segment',
     );
     this.#currentFile().close();
     this.#bytesBefore += this.#fileEnd;

@@ -54,8 +54,8 @@ export function recoverNode(input: RecoveryInput, done: (outcome: StartOutcome) 
     if (outcome.kind === 'failed') return fail(`the identity cannot be read: ${outcome.error.message}`);
     if (outcome.kind === 'lost')
       return fail(
-        `IDENTITY_LOST: ${outcome.why}. This node must not vote as itself again: bring back its folder from the same ` +
-          'disk; or stop all nodes, and start a new cluster in empty folders',
+        `IDENTITY_LOST: ${outcome.why}. This node must not vote as itself again: restore its folder from the same ` +
+          'disk, or stop all nodes and start a new cluster in empty folders',
       );
     if (outcome.kind === 'found') {
       const wrong = foreign(outcome.identity, input);
@@ -98,7 +98,7 @@ function unreachable({ nodeId, voters }: RecoveryInput, identity: Identity, log:
   const missing = newest.voters.filter(({ id, address }) => address === '' && id !== nodeId && !voters.includes(id));
   if (missing.length === 0) return null;
   return (
-    `CONFIG_MISMATCH: this folder belongs to a cluster of the voters ${newest.ids.join(', ')}, PEERS lacks ` +
+    `CONFIG_MISMATCH: this folder belongs to a cluster with the voters ${newest.ids.join(', ')}, but PEERS lacks ` +
     `${missing.map(({ id }) => id).join(', ')}: add them, or use an empty DATA_DIR for a new cluster`
   );
 }
@@ -145,7 +145,7 @@ function recoverLog(
       onCommit: commitKeys,
       onSegment: (segment, last) => {
         if (++segmentsRead % toldEvery === 0)
-          log.write('info', 'log_reading', `the log is read: file ${segment} of ${last}`, { segment, last });
+          log.write('info', 'log_reading', `reading the log: file ${segment} of ${last}`, { segment, last });
       },
       onKeys: (packed) => keys.addPacked(packed),
       onFloor: (floor, marks) => {
@@ -212,16 +212,21 @@ const stampOf = (seed: HashSeed, { volumes, marks }: KeyMemory): number =>
 function tellVerdict(log: LogLines, { verdict, last, commit }: RecoveredSegments, memoryLost: boolean): void {
   const facts = { last_index: last.index, commit_index: commit };
   if (memoryLost)
-    log.write('warn', 'log_lost', 'the log was kept in memory and is gone: this node learns it anew', facts);
-  else if (verdict.kind === 'clean') log.write('info', 'log_recovered', 'the log is whole', facts);
+    log.write(
+      'warn',
+      'log_lost',
+      'the log was kept in memory and is gone: this node will copy it from the leader',
+      facts,
+    );
+  else if (verdict.kind === 'clean') log.write('info', 'log_recovered', 'the log is intact', facts);
   else if (verdict.kind === 'torn')
-    log.write('info', 'log_recovered', 'the last write was cut short before it was confirmed: dropped', {
+    log.write('info', 'log_recovered', 'dropped the last write, which was interrupted before it was acknowledged', {
       ...facts,
       segment: verdict.at.segment,
       offset: verdict.at.offset,
     });
   else
-    log.write('error', 'log_damaged', `the log is damaged: ${verdict.why}. What stands behind is put aside`, {
+    log.write('error', 'log_damaged', `the log is damaged: ${verdict.why}. Everything after the damage is set aside`, {
       ...facts,
       segment: verdict.at.segment,
       offset: verdict.at.offset,

@@ -124,7 +124,7 @@ function surveyFrames(
     done: (found) => {
       if (found.kind === 'failed' || found.kind === 'refused') return done({ kind: 'failed' });
       if (found.kind !== 'end' || found.at.offset !== end || found.chain !== next.previousCrc)
-        return done({ kind: 'damaged', why: `a record at ${found.at.offset} is not what was written` });
+        return done({ kind: 'damaged', why: `the record at ${found.at.offset} is corrupt` });
       if (isPlain) replay.commitTo(next.begin.position.index);
       const chapter = replay.locations.onlyChapter;
       if (!isPlain || !chapter || !samePosition(replay.end.position, next.begin.position))

@@ -74,7 +74,7 @@ export function judgeOrder(
       : judgeChange(change, configuration, connected, lastId);
   const isOutdated = revision !== null && revision !== configuration.revision;
   if (verdict.kind === 'done' || !isOutdated) return verdict;
-  const reason = `somebody has changed the cluster meanwhile: ${listed(configuration.ids)} vote now. Look again, then decide`;
+  const reason = `the cluster has changed in the meantime: the voters are now ${listed(configuration.ids)}. Check its status and try again`;
   return { kind: 'refused', code: 'CLUSTER_CHANGED', reason };
 }
 
@@ -93,14 +93,16 @@ function judgeChange(
 /** The first log format in which a log can start at any index. */
 export const formatOfTrims = 3;
 const tooOld = refuse(
-  `the log can lose messages only in format ${formatOfTrims}, which the cluster has not agreed on yet: upgrade it first`,
+  `removing messages requires format ${formatOfTrims}, which the cluster has not agreed on yet: upgrade it first`,
 );
 
 function judgeStart(firstId: number, { format, start }: Configuration, lastId: number): Verdict {
   if (firstId <= start.firstId) return { kind: 'done' };
   if (format < formatOfTrims) return tooOld;
   if (firstId > lastId)
-    return refuse(lastId === 0 ? 'there is no message yet' : `the newest message is ${lastId}: that one stays`);
+    return refuse(
+      lastId === 0 ? 'there are no messages yet' : `the newest message is ${lastId}, and it cannot be removed`,
+    );
   return { kind: 'trim', firstId };
 }
 
@@ -110,9 +112,10 @@ function judgeKeep({ bytes, seconds }: Keep, configuration: Configuration): Verd
   const { format, keep } = configuration;
   if (bytes === keep.bytes && seconds === keep.seconds) return { kind: 'done' };
   if (format < formatOfTrims) return tooOld;
-  if (bytes > 0 && bytes < leastKept.bytes) return refuse(`at least ${leastKept.bytes} bytes are kept: ask for more`);
+  if (bytes > 0 && bytes < leastKept.bytes)
+    return refuse(`the retention limit must be at least ${leastKept.bytes} bytes`);
   if (seconds > 0 && seconds < leastKept.seconds)
-    return refuse(`at least ${leastKept.seconds} seconds are kept: ask for more`);
+    return refuse(`the retention limit must be at least ${leastKept.seconds} seconds`);
   return {
     kind: 'append',
     configuration: (index) => new Configuration({ ...configuration, keep: { bytes, seconds }, revision: index }),
@@ -121,15 +124,17 @@ function judgeKeep({ bytes, seconds }: Keep, configuration: Configuration): Verd
 
 function judgeFormat(format: number, configuration: Configuration, connected: readonly Candidate[]): Verdict {
   if (format <= configuration.format) return { kind: 'done' };
-  if (format > newestFormat) return refuse(`this release knows formats up to ${newestFormat}`);
+  if (format > newestFormat) return refuse(`this release supports formats up to ${newestFormat}`);
   const { voters } = configuration;
   const there = connected.filter(({ id, disk }) => voters.some((voter) => voter.id === id && voter.disk === disk));
   const old = there.filter((one) => one.format < format);
   if (old.length > 0)
-    return refuse(`${listed(old.map(({ id }) => id))} run an older release, which could not go on: upgrade them first`);
+    return refuse(
+      `${listed(old.map(({ id }) => id))} still run an older release that does not support this format: upgrade them first`,
+    );
   // Do not wait for voters that are down: they may be lost for good, and only this format lets us replace them. If one comes
   // back with an old release, it is refused (R39).
-  if (there.length * 2 <= voters.length) return refuse('no majority of the voters is connected: start them first');
+  if (there.length * 2 <= voters.length) return refuse('a majority of the voters must be connected: start them first');
   // Format 2 starts with an empty entry, because older releases can store that. Going from 1 to a later format takes two entries.
   if (configuration.format < 2) return { kind: 'append', configuration: () => null };
   return {
@@ -141,12 +146,13 @@ function judgeFormat(format: number, configuration: Configuration, connected: re
 function judgeNextId(wanted: number, configuration: Configuration, nextId: number): Verdict {
   if (wanted === nextId) return { kind: 'done' };
   if (configuration.format < formatOfTrims)
-    return refuse(`the cluster has not agreed on format ${formatOfTrims} yet, which gaps need: upgrade it first`);
+    return refuse(`id gaps require format ${formatOfTrims}, which the cluster has not agreed on yet: upgrade it first`);
   // A configuration holds only one gap, and the record of a rescue must not be overwritten.
   if (configuration.gap.wallTime > 0)
-    return refuse('this log was rescued, and has a gap already: restore into a new cluster');
+    return refuse('this log was rescued and already has an id gap: restore into a new cluster');
   const least = nextId === 1 ? 2 : nextId + leastGap;
-  if (wanted < least) return refuse(`the next id is ${nextId}; ids can go on there, or from ${least} on`);
+  if (wanted < least)
+    return refuse(`the next id is ${nextId}; ids can continue from there, or from ${least} or higher`);
   const gap = { firstId: nextId, nextId: wanted, wallTime: 0 };
   return { kind: 'append', configuration: (revision) => new Configuration({ ...configuration, revision, gap }) };
 }
@@ -177,7 +183,7 @@ function judgeVoters(
   const voters = configuration.voters.map((voter) => located(voter, connected));
   const ids = wanted.map(({ id }) => id);
   if (ids.length % 2 === 0 || ids.length > maxVoters || new Set(ids).size < ids.length)
-    return refuse(`1, 3, 5 or 7 nodes can vote, each once; these are ${listed(ids)}`);
+    return refuse(`a cluster needs 1, 3, 5 or 7 distinct voters, but got ${listed(ids)}`);
   const chosen: Voter[] = [];
   for (const { id, disk } of wanted) {
     const present = voters.find((voter) => voter.id === id);
@@ -185,24 +191,24 @@ function judgeVoters(
     if (present && (disk === undefined || disk === present.disk)) chosen.push({ ...present, isBefore: false });
     else if (!joining || (disk !== undefined && joining.disk !== disk))
       return refuse(
-        `node ${id} is not connected${disk === undefined ? '' : ' on that disk'}: start it, and let it copy the log`,
+        `node ${id} is not connected${disk === undefined ? '' : ' on that disk'}: start it and let it copy the log`,
       );
-    else if (!joining.isNear) return refuse(`node ${id} still copies the log: wait until it has caught up`);
+    else if (!joining.isNear) return refuse(`node ${id} is still copying the log: wait until it has caught up`);
     else chosen.push({ id, disk: joining.disk, address: joining.address, isNow: true, isBefore: false });
   }
   const has = (those: readonly Voter[], { id, disk }: Voter): boolean =>
     those.some((one) => one.id === id && one.disk === disk);
   if (chosen.length === voters.length && chosen.every((voter) => has(voters, voter))) return { kind: 'done' };
   if (format < 2)
-    return refuse('the cluster has not agreed on format 2 yet, which configurations need: upgrade it first');
+    return refuse('changing the voters requires format 2, which the cluster has not agreed on yet: upgrade it first');
   const there = (those: readonly Voter[]): number =>
     those.filter(({ id, disk }) => connected.some((one) => one.id === id && one.disk === disk && one.isNear)).length;
   for (const [set, name] of [
-    [voters, 'present'],
+    [voters, 'current'],
     [chosen, 'new'],
   ] as const)
     if (there(set) * 2 <= set.length)
-      return refuse(`no majority of the ${name} voters is connected and up to date: a change could not be ended`);
+      return refuse(`no majority of the ${name} voters is connected and up to date, so the change could not complete`);
   const both = [
     ...voters.map((voter) => ({ ...voter, isNow: has(chosen, voter), isBefore: true })),
     ...chosen.filter((voter) => !has(voters, voter)),

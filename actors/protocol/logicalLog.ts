@@ -103,7 +103,11 @@ export class LogicalLog {
       if (batch.endIndex <= recovered.commit) this.#commit = this.#end;
     }
     this.durable = this.last.index;
-    invariant(this.#commit.position.index === recovered.commit, 'A1', 'the recovered tail does not reach the commit');
+    invariant(
+      this.#commit.position.index === recovered.commit,
+      'log tail',
+      'the recovered tail does not reach the commit',
+    );
   }
 
   /** The entry just before the first stored one. */
@@ -192,9 +196,13 @@ export class LogicalLog {
   }
 
   append(batch: Batch): void {
-    invariant(batch.baseIndex === this.last.index + 1, 'A3', `batch ${batch.baseIndex} behind ${this.last.index}`);
+    invariant(
+      batch.baseIndex === this.last.index + 1,
+      'log continuity',
+      `batch ${batch.baseIndex} does not follow ${this.last.index}`,
+    );
     const firstId = firstIdBehind(this.nextId, batch);
-    invariant(batch.firstId === firstId, 'A3', `first id ${batch.firstId}, expected ${firstId}`);
+    invariant(batch.firstId === firstId, 'log continuity', `first id ${batch.firstId}, expected ${firstId}`);
     invariant(batch.epoch >= this.last.epoch, 'L2', `epoch ${batch.epoch} behind ${this.last.epoch}`);
     if (batch.epoch !== this.last.epoch) this.#runs.push({ epoch: batch.epoch, firstIndex: batch.baseIndex });
     this.#tail.push(batch);
@@ -250,13 +258,13 @@ export class LogicalLog {
     while (this.#tail.length > this.#tailFrom) {
       const batch = this.#tail[this.#tail.length - 1] as Batch;
       if (batch.endIndex <= index) break;
-      invariant(batch.baseIndex > index, 'A3', `a cut at ${index} would split a batch`);
+      invariant(batch.baseIndex > index, 'batch boundary', `a cut at ${index} would split a batch`);
       this.#tail.pop();
       this.#tailBytes -= batch.bytes.length;
     }
     const newest = this.#tail[this.#tail.length - 1];
     this.#end = newest && this.#tail.length > this.#tailFrom ? markAfter(newest) : this.#floor;
-    invariant(this.last.index === index, 'A1', `a cut at ${index}, the tail begins at ${this.last.index}`);
+    invariant(this.last.index === index, 'log tail', `a cut at ${index}, the tail begins at ${this.last.index}`);
     while (this.#runs.length > 0 && (this.#runs[this.#runs.length - 1] as EpochRun).firstIndex > index)
       this.#runs.pop();
     this.configurations.cutAfter(index);

@@ -4,8 +4,8 @@ import { shellLine } from './step.ts';
 const advices: readonly (readonly [said: RegExp, advice: string])[] = [
   [
     /ZONE_RESOURCE_POOL_EXHAUSTED|does not have enough resources|resource_availability/i,
-    'This zone has no such machine free now: try again later. While no node has data yet, another zone of the region does as well ' +
-      '(--zones); the empty data disk that was made for this node must go first (gcloud compute disks delete).',
+    'This zone has no machine of this type available: try again later. If no node has data yet, you can use another zone in the region ' +
+      '(--zones), after deleting the empty data disk that was created for this node (gcloud compute disks delete).',
   ],
   [
     /billing.*(?:disabled|not enabled|must be enabled)|BILLING_DISABLED|UREQ_PROJECT_BILLING/i,
@@ -13,24 +13,21 @@ const advices: readonly (readonly [said: RegExp, advice: string])[] = [
   ],
   [
     /QUOTA_EXCEEDED|Quota '.*' exceeded/i,
-    'Ask for more of that quota: https://console.cloud.google.com/iam-admin/quotas',
+    'Request a quota increase: https://console.cloud.google.com/iam-admin/quotas',
   ],
   [/reauth|invalid_grant|not currently have an active account|gcloud auth login/i, 'Log in again: gcloud auth login'],
   [
     /PERMISSION_DENIED|does not have .*permission|Required '.*' permission|403/i,
-    'Your account lacks a right in this project. An owner has all that is needed; gcp/README.md lists the roles for others.',
+    'Your account lacks a permission in this project. Owners have all that are needed; gcp/README.md lists the roles for other users.',
   ],
-  [
-    /constraints\//,
-    'A policy of your organization forbids it; its administrator can make an exception for this project.',
-  ],
+  [/constraints\//, 'An organization policy forbids this; your administrator can make an exception for this project.'],
   [
     /resourceInUseByAnotherResource|is already being used by/i,
-    'Something outside this script uses it: remove that first, it is named above.',
+    'A resource that this script does not manage is using it. Remove that resource (named above) first.',
   ],
   [
     /Could not resolve host|Unable to find the server|Network is unreachable|Connection (?:refused|reset)|timed out/i,
-    'Google was not reached: look at the network of this machine.',
+    "Could not reach Google: check this machine's network connection.",
   ],
   [
     /command not found|No such file or directory: 'gcloud'/i,

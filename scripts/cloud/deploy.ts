@@ -46,7 +46,8 @@ export async function deploy(world: World, asked: Options): Promise<number> {
   const address = await publicAddress(world, project);
   if (options.wait && alive && address !== null) await waitForAddress(world, address);
   for (const line of outputLines({ ...options, ...access, address, machines })) world.say(line);
-  if (access.cidrs.length === 0 && !access.token) world.say('\nOPEN: whoever finds this address may read and write.');
+  if (access.cidrs.length === 0 && !access.token)
+    world.say('\nOPEN: anyone who finds this address can read and write.');
   for (const note of notes) world.say(`\nchanged settings: ${note}`);
   if (alive) return 0;
   world.say('\nNot all nodes are alive yet. See: npm run cloud -- status; npm run cloud -- logs');
@@ -59,9 +60,9 @@ export async function deploy(world: World, asked: Options): Promise<number> {
     const lines = [...dryRunLines(planned.ground, 'make'), ...build, ...dryRunLines(planned.steps, 'make')];
     for (const line of lines) at.say(line);
     at.say(
-      `# nothing was run. Each of these ${planned.ground.length + planned.steps.length} is looked for first, and made only where it is missing;`,
+      `# nothing was run. Each of these ${planned.ground.length + planned.steps.length} resources is checked first, and created only if it is missing;`,
     );
-    at.say('# the image is then named by its digest. The files that are named were written.');
+    at.say('# the image is then referenced by its digest. The files named above were written.');
     return 0;
   }
 }
@@ -73,7 +74,7 @@ async function zonesFor(world: World, { project, zones }: Options): Promise<read
   throw new Stop(
     [
       `the data of this cluster is in ${deployed.join(', ')}, not in ${zones.join(', ')}: its nodes must run there, and their number is fixed.`,
-      'Leave --zones and --regions out. To begin anew elsewhere: npm run cloud -- destroy --delete-data',
+      'Omit --zones and --regions. To start over elsewhere: npm run cloud -- destroy --delete-data',
     ].join('\n'),
   );
 }
@@ -83,13 +84,13 @@ async function sayIfKept(world: World, { project, access }: Options): Promise<vo
   if ((await world.run(ask('secrets', 'describe', names.apiToken))).code !== 0) return;
   const add = shellLine(run('secrets', 'versions', 'add', names.apiToken, `--data-file=${access.tokenFile}`));
   world.say(
-    `  note     the project has a token already, and keeps it. Another one: ${add}; then npm run cloud -- update`,
+    `  note     the project already has a token and keeps it. To replace it: ${add}; then npm run cloud -- update`,
   );
 }
 
 async function waitForHealth(world: World, project: string, wanted: number): Promise<boolean> {
   const begun = world.now();
-  world.say('waiting until the load balancer finds all nodes alive (some minutes) …');
+  world.say('waiting until the load balancer finds all nodes alive (a few minutes) …');
   for (let last = ''; ; ) {
     const states = await balancerHealth(world, project);
     const alive = [...states.values()].filter((state) => state === 'HEALTHY').length;
@@ -110,8 +111,8 @@ async function waitForAddress(world: World, address: string): Promise<void> {
     const status = await world.visit(`http://${address}/health/live`);
     if (status === 200 || status === 308 || status === 403) return;
     if (world.now() - begun > addressWaitMs) {
-      const said = status === 0 ? 'nobody answers' : `the last answer was ${status}`;
-      world.say(`  not yet, as seen from this machine: ${said}. A new load balancer may need some minutes more.`);
+      const said = status === 0 ? 'no response' : `the last status was ${status}`;
+      world.say(`  not reachable from this machine yet: ${said}. A new load balancer may need a few more minutes.`);
       return;
     }
     await world.sleep(healthPollMs);

@@ -9,14 +9,14 @@ import { dryRunLines, Runner } from './run.ts';
 import { Stop, type World } from './world.ts';
 
 const noSecrets = (): never => {
-  throw new Error('a removal asks for no secret');
+  throw new Error('a removal must not ask for a secret');
 };
 
 export async function destroy(world: World, asked: Options): Promise<number> {
   const { project, deleteData } = asked;
   if (asked.dryRun) {
     for (const line of dryRunLines(removals(asked), 'remove')) world.say(line);
-    world.say('# nothing was run. Each is looked for first, and removed only where it is there.');
+    world.say('# nothing was run. Each resource is checked first, and removed only if it exists.');
     return 0;
   }
   await preflight(world, asked);
@@ -26,7 +26,7 @@ export async function destroy(world: World, asked: Options): Promise<number> {
   const found = await runner.look(steps);
   const there = steps.filter((step) => found.get(step)?.kind !== 'absent');
   if (there.length === 0) {
-    world.say(`nothing of it is in ${project}.`);
+    world.say(`nothing to remove in ${project}.`);
     return 0;
   }
   world.say(`This removes from ${project}:`);
@@ -34,18 +34,18 @@ export async function destroy(world: World, asked: Options): Promise<number> {
   world.say(
     deleteData
       ? 'ALL MESSAGES ARE LOST with the data disks.'
-      : 'Data disks and secrets stay; a later deploy goes on with them.',
+      : 'Data disks and secrets are kept; a later deploy reuses them.',
   );
   if (!options.yes) {
-    const answer = await world.ask(`Type ${project} to go on:`);
-    if (answer === undefined) throw new Stop('nobody can be asked here: give --yes');
+    const answer = await world.ask(`Type ${project} to continue:`);
+    if (answer === undefined) throw new Stop('cannot ask for confirmation here: pass --yes');
     if (answer !== project) throw new Stop('nothing was removed.');
   }
   const count = await runner.remove(there);
   world.say(`removed ${count}.`);
   if (!deleteData)
     world.say(
-      'What stays costs: disks about 2 USD a month each. To remove it too: npm run cloud -- destroy --delete-data',
+      'The remaining disks cost about 2 USD a month each. To remove them too: npm run cloud -- destroy --delete-data',
     );
   return 0;
 }

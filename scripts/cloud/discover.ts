@@ -128,7 +128,7 @@ export function machineNamed(machines: readonly Machine[], who: string): Machine
   const [one] = fitting;
   if (one !== undefined && fitting.length === 1) return one;
   const known = machines.map(({ place: { name, id, zone } }) => `${name} (${id}, ${zone})`).join(', ');
-  throw new Stop(`${who}: ${fitting.length === 0 ? 'no such node' : 'several nodes'}; there are ${known}`);
+  throw new Stop(`${who}: ${fitting.length === 0 ? 'no such node' : 'several nodes'}; the nodes are ${known}`);
 }
 
 /** The load balancer's address, or null if it has none yet. */

@@ -30,7 +30,7 @@ export async function needsBuilder(world: World, { image }: Options): Promise<vo
     if ((await world.run([tool, '--version'])).code === 0) return;
   }
   throw new Stop(
-    'the image is to be built, but there is neither podman nor docker: install one (https://podman.io), or give --image with one that is pushed already',
+    'building the image requires podman or docker: install one (https://podman.io), or pass --image with an image that is already pushed',
   );
 }
 
@@ -38,13 +38,13 @@ export async function imageByDigest(world: World, { registry, image }: Options):
   if (image !== null) return lookUp(world, imageNamed(registry, image));
   const [buildLine = '', pushLine = ''] = imageLines(registry);
   world.say(`  $ ${buildLine}`);
-  if ((await world.attach(build)) !== 0) throw new Stop(`failed: ${buildLine}\nIts words are above.`);
+  if ((await world.attach(build)) !== 0) throw new Stop(`failed: ${buildLine}\nSee its output above.`);
   world.say(`  $ ${pushLine}`);
   const { code, stdout } = await world.follow(pushTo(registry));
   // The last line of output is the image name with its digest.
   const pushed = stdout.trim().split('\n').at(-1) ?? '';
   if (code === 0 && /@sha256:[0-9a-f]{64}$/.test(pushed)) return pushed;
-  throw new Stop(`failed: ${pushLine}\nIts words are above.`);
+  throw new Stop(`failed: ${pushLine}\nSee its output above.`);
 }
 
 /**

@@ -48,10 +48,8 @@ export async function logs(world: World, options: Options): Promise<number> {
   const found = asArray(jsonOf(stdout));
   for (const entry of found.toReversed()) world.say(lineOf(entry));
   if (found.length === 0)
-    world.say(
-      `nothing in the last ${since}. Of a node that does not start npm run cloud -- status has the last words.`,
-    );
+    world.say(`nothing in the last ${since}. If a node does not start, npm run cloud -- status shows its last output.`);
   else if (found.length === linesMax)
-    world.say(`These are the newest ${linesMax} lines; less is --since, --severity or --node.`);
+    world.say(`These are the newest ${linesMax} lines; narrow them down with --since, --severity or --node.`);
   return 0;
 }

@@ -19,20 +19,21 @@ export const rows: readonly OptionRow[] = [
   {
     name: '--api-token',
     of: ['deploy'],
-    meaning: 'every call but health needs a token: typed in, or made; it is kept in Secret Manager',
+    meaning:
+      'requires a token for every request except health checks; you enter or generate it, and it is stored in Secret Manager',
   },
-  { name: '--api-token-file', value: 'FILE', of: ['deploy'], meaning: 'the same, with the token of this file' },
+  { name: '--api-token-file', value: 'FILE', of: ['deploy'], meaning: 'the same, but reads the token from this file' },
   {
     name: '--tokens',
     value: 'FILE',
     of: ['deploy'],
-    meaning: 'more tokens beside it, with rights of their own: a file that `distributed-log token` has made',
+    meaning: 'additional tokens with their own permissions, in a file created by `distributed-log token`',
   },
   {
     name: '--allow-cidr',
     value: 'RANGE',
     of: ['deploy'],
-    meaning: 'only these addresses come through the load balancer; repeatable',
+    meaning: 'allows only these addresses through the load balancer; repeatable',
   },
   { name: '--open', of: ['deploy'], meaning: 'the whole internet may read and write' },
   {
@@ -42,75 +43,76 @@ export const rows: readonly OptionRow[] = [
     meaning: 'HTTPS for this name, with a certificate that Google renews',
   },
   { name: '--regions', value: 'R,R,R', of: made, meaning: 'one node in each (us-central1,europe-west1,asia-east1)' },
-  { name: '--zones', value: 'Z,Z,Z', of: made, meaning: `the same, zone by zone (${zonesByDefault.join(',')})` },
+  { name: '--zones', value: 'Z,Z,Z', of: made, meaning: `one node in each zone (${zonesByDefault.join(',')})` },
   {
     name: '--leader',
     value: 'WHO',
     of: ['deploy'],
     meaning:
-      'which node leads while it can: a name, an id, or how its zone begins (us); "highest" for the highest id (the first node)',
+      'the preferred leader: a name, an id, or a zone prefix (us); "highest" for the highest id (the first node)',
   },
-  { name: '--machine-type', value: 'TYPE', of: ['deploy'], meaning: 'of the VMs (e2-micro)' },
+  { name: '--machine-type', value: 'TYPE', of: ['deploy'], meaning: 'machine type of the VMs (e2-micro)' },
   { name: '--disk-gb', value: 'N', of: ['deploy'], meaning: 'size of each data disk (20)' },
-  { name: '--disk-type', value: 'TYPE', of: ['deploy'], meaning: 'of the data disks (pd-balanced)' },
+  { name: '--disk-type', value: 'TYPE', of: ['deploy'], meaning: 'type of the data disks (pd-balanced)' },
   {
     name: '--registry',
     value: 'PATH',
     of: ['deploy', 'update', 'destroy'],
-    meaning: 'where images are (gcr.io/PROJECT)',
+    meaning: 'image registry (gcr.io/PROJECT)',
   },
   {
     name: '--image',
     value: 'IMAGE',
     of: ['deploy', 'update'],
-    meaning: 'a tag or digest that is there already (one is built and pushed)',
+    meaning: 'an existing tag or digest (by default, an image is built and pushed)',
   },
   {
     name: '--set',
     value: 'NAME=VALUE',
     of: ['deploy'],
-    meaning: 'another variable of the nodes, such as LOG_LEVEL=debug; repeatable',
+    meaning: 'sets an environment variable on the nodes, such as LOG_LEVEL=debug; repeatable',
   },
   {
     name: '--metrics',
     of: ['deploy'],
-    meaning: 'all metrics by a collector on each VM; takes some 100 MB (a few are sent without it)',
+    meaning: 'exports all metrics through a collector on each VM, which uses about 100 MB (a few are sent without it)',
   },
   { name: '--no-wait', of: ['deploy'], meaning: 'does not wait until the load balancer finds all nodes alive' },
   { name: '--dry-run', of: ['deploy', 'update', 'destroy'], meaning: 'prints every command and runs none' },
-  { name: '--yes', of: ['update', 'destroy'], meaning: 'asks nothing' },
-  { name: '--force', of: ['update'], meaning: 'goes on although a node is not healthy or not caught up' },
+  { name: '--yes', of: ['update', 'destroy'], meaning: 'skips the confirmation' },
+  { name: '--force', of: ['update'], meaning: 'continues even if a node is unhealthy or not caught up' },
   {
     name: '--keep-system',
     of: ['update'],
-    meaning: 'restarts the VMs, and does not make them anew where there is a newer system',
+    meaning: 'only restarts the VMs, instead of recreating them when there is a newer OS image',
   },
   { name: '--delete-data', of: ['destroy'], meaning: 'removes data disks and secrets too' },
   {
     name: '--node',
     value: 'WHO',
     of: ['logs', 'ssh', 'tunnel'],
-    meaning: 'this node only; may stand without its name',
+    meaning: 'only this node; can also be given as a plain argument',
   },
-  { name: '--follow', of: ['logs'], meaning: 'goes on with what one node says, by ssh' },
+  { name: '--follow', of: ['logs'], meaning: 'streams the log of one node over ssh' },
   { name: '--since', value: 'TIME', of: ['logs'], meaning: 'how far back: 30m, 6h, 2d (1h)' },
-  { name: '--severity', value: 'LEVEL', of: ['logs'], meaning: 'this and worse: DEBUG, INFO, WARNING, ERROR (INFO)' },
+  { name: '--severity', value: 'LEVEL', of: ['logs'], meaning: 'minimum severity: DEBUG, INFO, WARNING, ERROR (INFO)' },
   { name: '--port', value: 'N', of: ['tunnel'], meaning: 'first local port (8001)' },
   {
     name: '--ssh',
     of: ['tunnel'],
-    meaning: 'ends on the VM itself, where a node deployed with --set CHAOS=1 takes faults: for experiments',
+    meaning:
+      'ends the tunnel on the VM itself, so that a node deployed with --set CHAOS=1 accepts faults; for experiments',
   },
 ];
 
 const meanings: Readonly<Record<CommandName, string>> = {
-  deploy: 'makes what is missing: image, network, disks, VMs, load balancer; safe to run again',
-  status: 'nodes, health, leader, lag, and what each choice of leader would cost',
-  logs: 'what the nodes logged',
-  ssh: 'a shell on a VM, or a command behind --',
-  update: 'another image and the newest system, one node at a time, the leader last',
-  tunnel: 'each node under an address of this machine, through IAP',
-  destroy: 'removes all that deploy made; disks and secrets stay unless --delete-data',
+  deploy: 'creates what is missing: image, network, disks, VMs, load balancer; safe to run again',
+  status: 'nodes, health, leader, lag, and the commit latency for each choice of leader',
+  logs: 'shows the logs of the nodes',
+  ssh: 'opens a shell on a VM, or runs the command after --',
+  update: 'rolls out a new image and the newest OS, one node at a time, the leader last',
+  tunnel: 'forwards a local port to each node, through IAP',
+  destroy: 'removes everything that deploy created; keeps disks and secrets unless you pass --delete-data',
 };
 
 export function helpText(): string {
@@ -127,6 +129,6 @@ export function helpText(): string {
       (row) => `  ${left(row).padEnd(width)}  ${row.of === all ? '' : `${row.of.join(', ')}: `}${row.meaning}`,
     ),
     '',
-    'What it makes and what that opens and costs is in gcp/README.md.',
+    'See gcp/README.md for what it creates, what it exposes and what it costs.',
   ].join('\n');
 }

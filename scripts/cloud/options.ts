@@ -134,11 +134,11 @@ function zonesFrom(words: Words): readonly string[] | null {
   };
   const zones = list('--zones', zonePattern, zonesByDefault.join(','));
   const regions = list('--regions', regionPattern, 'us-central1,europe-west1,asia-east1');
-  if (zones !== null && regions !== null) words.faults.push('--zones: not together with --regions');
+  if (zones !== null && regions !== null) words.faults.push('--zones: cannot be combined with --regions');
   const chosen = zones ?? regions?.map(zoneIn) ?? null;
   if (chosen === null) return null;
   if (chosen.length % 2 === 0 || chosen.length > 7)
-    words.faults.push(`--${zones ? 'zones' : 'regions'}: these are ${chosen.length}; accepted: 1, 3, 5 or 7 nodes`);
+    words.faults.push(`--${zones ? 'zones' : 'regions'}: ${chosen.length} given; accepted: 1, 3, 5 or 7 nodes`);
   for (const zone of chosen.filter((one) => noZones.includes(one)))
     words.faults.push(`--zones: ${zone} does not exist; ${zone.slice(0, -1)}b does`);
   return chosen;
@@ -152,19 +152,19 @@ function accessFrom(words: Words, command: CommandName): Access {
   const token = words.has('--api-token') || tokenFile !== null;
   const tokensFile = words.text('--tokens', () => true, 'a file');
   if (tokensFile !== null && !token)
-    words.faults.push('--tokens: only together with --api-token, by which the machines ask their nodes');
+    words.faults.push('--tokens: requires --api-token, which the VMs use to query their nodes');
   if (command === 'deploy' && !token && cidrs.length === 0 && !words.has('--open')) {
     words.faults.push(
       [
-        'who may use it? The load balancer has a public address, so one of these must be said:',
-        '    --api-token              whoever knows a token (it is made, and kept in Secret Manager)',
-        '    --allow-cidr RANGE       whoever comes from these addresses, e.g. --allow-cidr 203.0.113.7',
+        'who may use it? The load balancer has a public address, so choose one of these:',
+        '    --api-token              anyone with the token (it is generated and stored in Secret Manager)',
+        '    --allow-cidr RANGE       anyone connecting from these addresses, e.g. --allow-cidr 203.0.113.7',
         '    --open                   everybody: the whole internet may read and write',
       ].join('\n'),
     );
   }
   if (words.has('--open') && (token || cidrs.length > 0))
-    words.faults.push('--open: not together with --api-token or --allow-cidr, which close it');
+    words.faults.push('--open: cannot be combined with --api-token or --allow-cidr, which restrict access');
   const domain = words.text('--domain', (text) => domainPattern.test(text), 'a name like log.example.org');
   return { token, tokenFile, tokensFile, cidrs, domain };
 }
@@ -174,15 +174,15 @@ function setFrom(words: Words, zones: readonly string[]): Readonly<Record<string
   for (const pair of words.all('--set')) {
     const [, name, value] = /^([A-Z][A-Z_]*)=([\x20-\x7e]*)$/.exec(pair) ?? [];
     if (name === undefined || value === undefined) words.faults.push(`--set: ${pair}; accepted: NAME=VALUE`);
-    else if (/SECRET|TOKEN/.test(name)) words.faults.push(`--set: ${name} would be readable by whoever may see the VM`);
+    else if (/SECRET|TOKEN/.test(name))
+      words.faults.push(`--set: ${name} would be readable by anyone who can view the VM`);
     else set[name] = value;
   }
   const places = placesOf(zones);
   const [first] = places;
   if (first === undefined || Object.keys(set).length === 0) return set;
   const planned = nodeEnvironment({ places, place: first, leader: null, token: false, heapMb: null, set: {} });
-  for (const name of Object.keys(set))
-    if (name in planned) words.faults.push(`--set: ${name} is for this script to say`);
+  for (const name of Object.keys(set)) if (name in planned) words.faults.push(`--set: ${name} is set by this script`);
   // Validate the variables as the node itself will.
   const outcome = readConfig({ ...planned, ...set }, () => 'x'.repeat(32));
   if ('faults' in outcome) for (const line of faultLines(outcome.faults)) words.faults.push(`--set: ${line}`);
@@ -195,29 +195,29 @@ export function parseOptions(given: readonly string[], env: Environment): Parsed
     return { help: true };
   }
   const known = commands.find((one) => one === command);
-  if (known === undefined) return { faults: [`${command}: unknown; there are ${commands.join(', ')}`] };
+  if (known === undefined) return { faults: [`${command}: unknown command; the commands are ${commands.join(', ')}`] };
   const words = new Words(known, others);
   const project = words.all('--project').at(-1) ?? env.GCP_PROJECT_ID?.trim() ?? '';
   if (project === '') {
-    words.faults.push('GCP_PROJECT_ID is not set: export GCP_PROJECT_ID=my-project, or give --project my-project');
+    words.faults.push('GCP_PROJECT_ID is not set: export GCP_PROJECT_ID=my-project, or pass --project my-project');
   } else if (!projectPattern.test(project)) {
     words.faults.push(`--project (GCP_PROJECT_ID): ${project}; accepted: the id of a project, not its name or number`);
   }
   const zones = zonesFrom(words);
   const takesNode = known === 'logs' || known === 'ssh' || known === 'tunnel';
-  for (const word of words.bare.slice(takesNode ? 1 : 0)) words.faults.push(`${word}: nothing is known by that word`);
+  for (const word of words.bare.slice(takesNode ? 1 : 0)) words.faults.push(`${word}: unexpected argument`);
   if (words.rest.length > 0 && known !== 'ssh') words.faults.push('--: only ssh takes a command');
   const image = words.text(
     '--image',
     (text) => /^(?:[\w.-]+|sha256:[0-9a-f]{64})$|^[\w./-]+\/[\w.-]+(?::[\w.-]+|@sha256:[0-9a-f]{64})$/.test(text),
-    'a tag, a digest, or a whole image with one of them',
+    'a tag, a digest, or a full image name with either',
   );
   const registry =
     words.text('--registry', isRegistry, 'gcr.io/PROJECT or REGION-docker.pkg.dev/PROJECT/REPOSITORY') ??
     (image?.includes('/') ? image.slice(0, image.lastIndexOf('/')) : `gcr.io/${project}`);
   if (image?.includes('/') && !(isRegistry(registry) && image.startsWith(`${registry}/`)))
     words.faults.push(
-      `--image: ${image}; accepted: an image in a registry of Google's, the one of --registry if that is given`,
+      `--image: ${image}; accepted: an image in a Google registry, which must match --registry if that is given`,
     );
   const options: Options = {
     command: known,
@@ -254,7 +254,7 @@ export function parseOptions(given: readonly string[], env: Environment): Parsed
     rest: words.rest,
   };
   if (known === 'ssh' && options.node === null) words.faults.push('ssh: which node? npm run cloud -- ssh log-node-1');
-  if (options.follow && options.node === null) words.faults.push('--follow: of which node? Give --node 8001');
+  if (options.follow && options.node === null) words.faults.push('--follow: which node? Pass --node 8001');
   if (options.leader !== null && zones !== null && leaderOf(options.leader, zones) === undefined)
     words.faults.push(
       `--leader: ${options.leader}; accepted: ${placesOf(zones)

@@ -33,13 +33,13 @@ export function outputLines({ project, address, domain, token, machines }: Deplo
     ...(domain === null
       ? []
       : [
-          `DNS             ${domain} must be an A record for ${address}; the certificate comes some 15 to 60 minutes after`,
+          `DNS             ${domain} must be an A record for ${address}; the certificate is issued about 15 to 60 minutes later`,
         ]),
     ...(token
       ? [`API token       gcloud secrets versions access latest --secret=${names.apiToken} --project=${project}`]
       : []),
     ...(token && domain === null
-      ? ['                It travels unencrypted to the load balancer: give --domain for HTTPS, or use the tunnel.']
+      ? ['                It travels unencrypted to the load balancer: pass --domain for HTTPS, or use the tunnel.']
       : []),
     '',
     ...table([
@@ -58,12 +58,12 @@ export function outputLines({ project, address, domain, token, machines }: Deplo
       }),
     ]),
     '',
-    `  ${cloud} tunnel            each node under the address above, through IAP`,
+    `  ${cloud} tunnel            forwards the addresses above to the nodes, through IAP`,
     `  ${cloud} status            health, leader, lag, and which leader would be nearest`,
-    `  ${cloud} logs              what the nodes logged`,
+    `  ${cloud} logs              the logs of the nodes`,
     `  ${cloud} ssh log-node-1    a shell on a VM`,
-    `  ${cloud} update            another image, one node at a time`,
-    `  ${cloud} destroy           removes all but data and secrets`,
+    `  ${cloud} update            rolls out a new image, one node at a time`,
+    `  ${cloud} destroy           removes everything except data and secrets`,
     '',
     `  curl --json '{"message": "hello"}'${token ? ' --header "authorization: Bearer $API_TOKEN"' : ''} ${base}/`,
   ];
@@ -102,7 +102,7 @@ export function stepLines(seen: readonly Seen[]): readonly string[] {
   if (steps.length === 0) return [];
   return [
     ...steps.map((step) => `${reasonFor(step)}: distributed-log ${step.command}`),
-    'It reaches the nodes while this runs: npm run cloud -- tunnel --ssh. It takes an API token from API_TOKEN.',
+    'The command can reach the nodes while this is running: npm run cloud -- tunnel --ssh. It reads the API token from API_TOKEN.',
   ];
 }
 
@@ -125,12 +125,12 @@ export function statusLines(seen: readonly Seen[], address: string | null): read
     typeof words === 'string' ? [`  ${machine.place.name}: ${words.replaceAll('\n', '\n    ')}`] : [],
   );
   return [
-    `load balancer ${address ?? '(none)'}; ${leader === null ? 'nobody leads, as far as is known' : `${leader} leads`}`,
+    `load balancer ${address ?? '(none)'}; ${leader === null ? 'no known leader' : `${leader} leads`}`,
     ...table([
       ['node', 'id', 'zone', 'internal', 'external', 'VM', 'balancer', 'health', 'role', 'messages', 'lag'],
       ...rows,
     ]),
-    ...(silent.length > 0 ? ['', 'not heard:', ...silent] : []),
+    ...(silent.length > 0 ? ['', 'no response from:', ...silent] : []),
     '',
     ...latencyLines(seen, leader),
     ...stepLines(seen),
@@ -147,15 +147,15 @@ function latencyLines(seen: readonly Seen[], leader: number | null): readonly st
   if (known.length === 0) return ['round trips between the nodes are not known yet'];
   const best = Math.min(...known);
   return [
-    'if this node led, a commit would take at least (round trip to the nearest majority, as measured now):',
+    'minimum commit latency with each node as leader (current round trip to the nearest majority):',
     ...table(
       latencies.map(({ leader: id, ms }) => [
         `${id}`,
         seen.find(({ machine }) => machine.place.id === id)?.machine.place.zone ?? '',
         ms === null ? 'not measured' : `${ms.toFixed(0)} ms`,
-        [id === leader ? 'leads now' : '', ms === best ? 'least' : ''].filter((word) => word !== '').join(', '),
+        [id === leader ? 'leads now' : '', ms === best ? 'lowest' : ''].filter((word) => word !== '').join(', '),
       ]),
     ),
-    'Another one leads with: npm run cloud -- deploy … --leader NODE, then update.',
+    'To change the leader: npm run cloud -- deploy … --leader NODE, then update.',
   ];
 }

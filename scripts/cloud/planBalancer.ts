@@ -123,7 +123,7 @@ function backendSteps(balancer: Balancer): readonly Step[] {
       remove: [run('compute', 'backend-services', 'delete', names.backend, '--global')],
     },
     {
-      title: policy === null ? 'any address may come' : 'only known addresses may come',
+      title: policy === null ? 'allow any address' : 'allow only listed addresses',
       look: { argv: look, isThere: (found) => (lastOf('securityPolicy')(found) ?? null) === policy },
       make: [
         run('compute', 'backend-services', 'update', names.backend, '--global', `--security-policy=${policy ?? ''}`),
@@ -192,13 +192,13 @@ export function balancerSteps(balancer: Balancer): readonly Step[] {
         argv: ask('compute', 'health-checks', 'describe', names.healthCheck, '--global'),
         expects: [
           {
-            what: 'how it asks',
+            what: 'check timing',
             wanted: { checkIntervalSec: 10, timeoutSec: 5, healthyThreshold: 2, unhealthyThreshold: 3 },
             of: (found) => found,
             fix: run('compute', 'health-checks', 'update', 'http', names.healthCheck, '--global', ...check),
           },
           {
-            what: 'what it asks',
+            what: 'check path',
             wanted: '/health/live',
             of: (found) => asObject(asObject(found).httpHealthCheck).requestPath,
             fix: run('compute', 'health-checks', 'update', 'http', names.healthCheck, '--global', ...check),

@@ -6,7 +6,7 @@ import { asArray, asObject, type Expectation, lastOf, type Step } from './step.t
 
 const of = (name: string) => (found: unknown) => asObject(found)[name];
 
-const whenRestarted = 'takes effect when the node starts again: npm run cloud -- update';
+const whenRestarted = 'takes effect when the node restarts: npm run cloud -- update';
 
 export interface Machines {
   readonly project: string;
@@ -71,7 +71,7 @@ export function networkSteps({ project, places }: Machines): readonly Step[] {
         argv: ask('compute', 'firewall-rules', 'describe', name),
         expects: [
           {
-            what: 'what it lets in',
+            what: 'allowed traffic',
             wanted: { ports: ruleText(allowed).split(','), from },
             of: (found) => {
               const { allowed: rules, sourceRanges, sourceTags } = asObject(found);
@@ -161,7 +161,7 @@ export function networkSteps({ project, places }: Machines): readonly Step[] {
       }),
     ),
     firewall(names.allowChecks, 'load balancer and its health checks', `tcp:${ports.node}`, balancerRanges),
-    firewall(names.allowPeers, 'the nodes among themselves', `tcp:${ports.peers}`, [tag], true),
+    firewall(names.allowPeers, 'traffic between the nodes', `tcp:${ports.peers}`, [tag], true),
     firewall(names.allowIap, 'ssh and tunnels through IAP', `tcp:22,${ports.node}`, [iapRange]),
   ];
 }

@@ -27,7 +27,7 @@ export const gcloudOf = (project: string): Gcloud => ({
 /** The registry has already been validated with the options (options.ts). */
 export function repositoryOf(registry: string): GoogleRepository {
   const repository = googleRepository(registry);
-  if (repository === undefined) throw new Error(`${registry} is none of Google's registries`);
+  if (repository === undefined) throw new Error(`${registry} is not a Google registry`);
   return repository;
 }
 

@@ -14,13 +14,13 @@ export async function preflight(world: World, { project }: Options): Promise<voi
   if (seen.code === 0) return;
   const said = seen.stderr.trim();
   if (/active account|gcloud auth login|reauth/i.test(said)) {
-    throw new Stop('gcloud is not logged in, or not any more. Log in: gcloud auth login');
+    throw new Stop('gcloud is not logged in, or the login has expired. Log in: gcloud auth login');
   }
   throw new Stop(
     [
-      `the project ${project} cannot be seen with this account:`,
+      `the project ${project} is not visible to this account:`,
       said.replace(/^/gm, '  '),
-      'Is GCP_PROJECT_ID (--project) the id of the project, and has your account a role in it? gcloud projects list shows all.',
+      "Check that GCP_PROJECT_ID (--project) is the project's id and that your account has a role in it. gcloud projects list shows your projects.",
       ...[adviceFor(said)].filter((advice) => advice !== undefined),
     ].join('\n'),
   );

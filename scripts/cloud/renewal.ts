@@ -36,7 +36,7 @@ export async function outdatedAmong(
     ),
   ]);
   if (newest.code !== 0) {
-    world.say(`whether there is a newer system is not known:\n${failureText(newestArgv, newest.stderr)}`);
+    world.say(`could not check for a newer OS image:\n${failureText(newestArgv, newest.stderr)}`);
     return new Set();
   }
   const { name } = asObject(jsonOf(newest.stdout));
@@ -63,7 +63,7 @@ function settingsIn(world: World, path: string, name: string): string {
     return world.read(path);
   } catch {
     throw new Stop(
-      `${name} has no VM, and its settings are not on this machine (${path}).\nMake it: npm run cloud -- deploy, with all options of this cluster; then run this again.`,
+      `${name} has no VM, and its settings are not on this machine (${path}).\nCreate it: npm run cloud -- deploy, with all options of this cluster; then run this again.`,
     );
   }
 }
@@ -78,7 +78,7 @@ const restartsWith = (project: string, { place }: Machine, image: string): reado
 ];
 
 const noSecrets = (): never => {
-  throw new Error('a VM is made without a secret');
+  throw new Error('creating a VM must not ask for a secret');
 };
 
 /** Starts the restart or replacement. The caller waits for the node to come back. */

@@ -27,18 +27,18 @@ const hasNoVote = ({ nodeId, cluster }: NodeWords): boolean =>
 /** Why the node is not done, or undefined if it is. If `bootBefore` is null, the node does not need to have restarted. */
 export function unfinished(seen: readonly Seen[], id: number, bootBefore: string | null): string | undefined {
   const words = seen.find(({ machine }) => machine.place.id === id)?.words;
-  if (words === undefined || typeof words === 'string') return words ?? 'it is not there';
+  if (words === undefined || typeof words === 'string') return words ?? 'it was not found';
   if (bootBefore !== null && words.boot === bootBefore) return 'it has not restarted yet';
   if (words.health !== 'healthy' && !hasNoVote(words)) return `its health is ${words.health}`;
   const lag = lagOf(seen, words);
-  if (lag === null) return 'how far it is behind is not known';
+  if (lag === null) return 'its lag is unknown';
   return lag > 0 ? `it is ${lag} entries behind` : undefined;
 }
 
 /** Why the load balancer is not using the node yet. It takes half a minute to notice that a node is back. */
 export function unserved(seen: readonly Seen[], id: number): string | undefined {
   const balancer = seen.find(({ machine }) => machine.place.id === id)?.balancer;
-  return balancer === 'HEALTHY' ? undefined : `the load balancer finds it ${balancer?.toLowerCase()}`;
+  return balancer === 'HEALTHY' ? undefined : `the load balancer reports it as ${balancer?.toLowerCase()}`;
 }
 /** A load balancer that does not exist, or finds no node healthy, is ignored. */
 export const isBalanced = (seen: readonly Seen[]): boolean => seen.some(({ balancer }) => balancer === 'HEALTHY');
@@ -50,7 +50,7 @@ export const obstacles = (seen: readonly Seen[], except?: number): readonly stri
     .flatMap(({ machine: { place }, words }) => {
       const why =
         unfinished(seen, place.id, null) ??
-        (typeof words === 'object' && hasNoVote(words) ? 'it has copied the log, and does not vote' : undefined) ??
+        (typeof words === 'object' && hasNoVote(words) ? 'it has copied the log but does not vote' : undefined) ??
         (isBalanced(seen) ? unserved(seen, place.id) : undefined);
       return why === undefined ? [] : [`${place.name}: ${why}`];
     });

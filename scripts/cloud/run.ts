@@ -32,7 +32,7 @@ function failed(title: string, line: string, { stdout, stderr }: Outcome, next: 
       '',
       `  ${line}`,
       '',
-      indented(said || '(it said nothing)'),
+      indented(said || '(no output)'),
       '',
       ...(advice ? [advice] : []),
       next,
@@ -40,7 +40,7 @@ function failed(title: string, line: string, { stdout, stderr }: Outcome, next: 
   );
 }
 const indented = (text: string): string => text.replace(/^/gm, '  ');
-const again = 'Then run the same command again: what is there already is kept.';
+const again = 'Then run the same command again: existing resources are kept.';
 
 export class Runner {
   readonly #world: World;
@@ -64,7 +64,7 @@ export class Runner {
     if (outcome.code !== 0) {
       // A disabled API has no resources. Once enabled it needs a few minutes, for which #run retries.
       if (isMissing(outcome.stderr) || isDisabled(outcome.stderr)) return { kind: 'absent' };
-      throw failed(`to look at ${step.title}`, line, outcome, again);
+      throw failed(`to check ${step.title}`, line, outcome, again);
     }
     const found = jsonOf(outcome.stdout);
     if (step.look.isThere?.(found) === false) return { kind: 'absent' };
@@ -93,7 +93,7 @@ export class Runner {
       if (outcome.code === 0 || isFine(outcome.stderr)) return;
       const passes = retryOn?.test(outcome.stderr) || isDisabled(outcome.stderr);
       if (!passes || attempt >= retriesMax) throw failed(title, shellLine(command), outcome, again);
-      if (attempt === 0) this.#world.say(`  …        ${title}: not ready yet, tried again for some minutes`);
+      if (attempt === 0) this.#world.say(`  …        ${title}: not ready yet, retrying for a few minutes`);
       await this.#world.sleep(retryMs);
     }
   }
@@ -101,7 +101,7 @@ export class Runner {
   /** Creates and corrects resources. Returns notes on what the user still has to do. */
   async make(steps: readonly Step[]): Promise<readonly string[]> {
     const { say, now } = this.#world;
-    say(`looking at ${steps.length} things …`);
+    say(`checking ${steps.length} resources …`);
     const found = await this.look(steps);
     const notes = new Set<string>();
     for (const step of steps) {
@@ -135,7 +135,7 @@ export class Runner {
   /** Removes resources in the given order, and skips those that do not exist. */
   async remove(steps: readonly Step[]): Promise<number> {
     const { say, now } = this.#world;
-    say(`looking at ${steps.length} things …`);
+    say(`checking ${steps.length} resources …`);
     const found = await this.look(steps);
     let count = 0;
     for (const step of steps) {
@@ -152,17 +152,17 @@ export class Runner {
 function stuckText(step: Step, differences: readonly Difference[]): string {
   const removal = step.keep === undefined ? step.remove?.map(shellLine) : undefined;
   return [
-    `${step.title} is there already, but not as wanted:`,
+    `${step.title} already exists with different settings:`,
     ...differences.map(
       ({ expectation: { what, wanted }, found }) =>
         `  ${what}: ${JSON.stringify(found)}; wanted: ${JSON.stringify(wanted)}`,
     ),
     ...(removal
       ? [
-          'Give the options that it was made with, or remove it and run the same command again:',
+          'Pass the options that it was created with, or remove it and run the same command again:',
           ...removal.map((line) => `  ${line}`),
         ]
-      : ['Give the options that it was made with.']),
+      : ['Pass the options that it was created with.']),
   ].join('\n');
 }
 

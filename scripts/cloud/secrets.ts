@@ -18,7 +18,7 @@ export const secretsOf = (world: World, { access }: Options): Secrets => {
   return async (which) => {
     if (which === 'cluster') return made();
     if (access.tokenFile !== null) return checked(tokenIn(world, access.tokenFile), `the token in ${access.tokenFile}`);
-    const typed = await world.ask('API token for all clients (nothing = one is made):', true);
+    const typed = await world.ask('API token for all clients (leave empty to generate one):', true);
     return typed ? checked(typed, 'this token') : made();
   };
 };

@@ -57,7 +57,7 @@ export async function update(world: World, options: Options): Promise<number> {
     const index = machines.findIndex(({ place }) => place.id === next);
     const machine = machines[index] as Machine;
     world.say(
-      `${machine.place.name} …${outdated.has(machine.place.name) ? ' its VM is made anew, with a newer system' : ''}`,
+      `${machine.place.name} …${outdated.has(machine.place.name) ? ' recreating its VM with a newer OS image' : ''}`,
     );
     const after = machines.with(index, { ...machine, status: 'RUNNING' });
     await takeTurn(world, options, seen, after, machine, () =>
@@ -77,9 +77,9 @@ function refuseTroubles(seen: readonly Seen[], except?: number): void {
   const troubles = obstacles(seen, except);
   if (troubles.length === 0) return;
   throw new Stop(
-    ['not all nodes are well, and a restart takes one more away:', ...troubles.map((line) => `  ${line}`)]
+    ['some nodes are unhealthy, and a restart would take down another:', ...troubles.map((line) => `  ${line}`)]
       .concat(stepLines(seen))
-      .concat('Mend that first (npm run cloud -- status) and run this again, or give --force.')
+      .concat('Fix that first (npm run cloud -- status) and run this again, or pass --force.')
       .join('\n'),
   );
 }
@@ -123,9 +123,9 @@ async function takeTurn(
   const said = `${name} is not done after ${waitMs / 60_000} minutes: ${why}`;
   if (!force)
     throw new Stop(
-      `${said}\nThe others are as they were. Look at it: npm run cloud -- logs ${name}; then run the same command again.`,
+      `${said}\nThe other nodes are unchanged. Check its logs: npm run cloud -- logs ${name}; then run the same command again.`,
     );
-  world.say(`  ${said}; --force goes on`);
+  world.say(`  ${said}; continuing because of --force`);
 }
 
 /** Drains a node (0) or restores its traffic (1). If that fails the update continues, at the cost of a few failed requests. */
@@ -133,7 +133,7 @@ async function share(world: World, project: string, { place }: Machine, part: 0 
   const command = requestsTo(project, place, part);
   const { code, stderr } = await world.run(command.argv);
   if (code === 0) return;
-  world.say(`  the load balancer was not told: ${stderr.trim().split('\n').at(-1)}\n    ${shellLine(command)}`);
+  world.say(`  could not update the load balancer: ${stderr.trim().split('\n').at(-1)}\n    ${shellLine(command)}`);
 }
 
 /** Polls until nothing is missing. On timeout, returns what is still missing. */
@@ -157,7 +157,7 @@ function dryRunLines(
   outdated: ReadonlySet<string>,
 ): readonly string[] {
   const { project, registry, image } = options;
-  const about = 'in truth followers first, the leader last, each when the one before has caught up';
+  const about = 'a real run updates the followers first and the leader last, each after the previous one has caught up';
   return [
     ...(image === null ? imageLines(registry) : []),
     ...machines.flatMap((machine) => {

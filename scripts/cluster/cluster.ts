@@ -71,7 +71,7 @@ export class Cluster {
     this.#say(
       started.length === nodes.length
         ? `distributed-log: ${nodes.length === 1 ? 'one node' : `${nodes.length} nodes`} on this machine`
-        : `distributed-log: node ${started[0]?.id}, beside the others of its cluster`,
+        : `distributed-log: node ${started[0]?.id}, joining the other nodes of its cluster`,
     );
     this.#startedAt = performance.now();
     const kept = this.#options.memory ? 'log in memory, identity in' : 'data in';
@@ -88,7 +88,7 @@ export class Cluster {
     for (const line of this.#plan.about) this.#say(line);
     if (this.#options.chaos)
       this.#say(
-        'chaos is on: whoever is on this machine can kill, pause and cut these nodes (dashboard, POST /chaos/…)',
+        'chaos is on: anyone on this machine can kill, pause and disconnect these nodes (dashboard, POST /chaos/…)',
       );
     setInterval(() => this.#watch(), awayPollMs);
     void this.#untilReady();
@@ -98,7 +98,7 @@ export class Cluster {
   stop(): void {
     if (this.#stoppingSince !== null) {
       if (performance.now() - this.#stoppingSince < sameSignalMs || this.#killed) return;
-      this.#say('ending the nodes at once', 'killing');
+      this.#say('killing the nodes', 'killing');
       this.#killAll();
       return;
     }
@@ -108,7 +108,7 @@ export class Cluster {
     for (const node of this.#running()) node.stop();
     setTimeout(() => {
       const late = this.#running().map(({ node }) => node.id);
-      this.#say(`${late.join(', ')} did not stop within ${stopDeadlineMs / 1000} s: ended at once`, 'killing');
+      this.#say(`${late.join(', ')} did not stop within ${stopDeadlineMs / 1000} s: killed`, 'killing');
       this.#killAll();
     }, stopDeadlineMs);
     this.#exitWhenDone();
@@ -160,7 +160,7 @@ export class Cluster {
     const signal = (id: number, name: NodeJS.Signals): string | undefined => {
       const found = running(id);
       found?.kill(name);
-      return found ? undefined : `${id} does not run here`;
+      return found ? undefined : `${id} is not running here`;
     };
     return new Faults({
       revives: true,
@@ -179,7 +179,7 @@ export class Cluster {
       revive: (id) => this.#revive(id),
       cut: (id, peer, oneWay) => {
         const ends = oneWay ? [id] : [id, peer];
-        if (!ends.some((end) => running(end))) return `${ends.join(' and ')} do not run here`;
+        if (!ends.some((end) => running(end))) return `${ends.join(' and ')} are not running here`;
         for (const end of ends) this.#cutAt(end, { node: id, peer, oneWay });
         return undefined;
       },
@@ -209,7 +209,7 @@ export class Cluster {
   #revive(id: number): string | undefined {
     const node = this.#plan.started.find((one) => one.id === id);
     if (!node) return `${id} was not started here`;
-    if (this.#processes.get(id)?.running() || this.#away.get(id)) return `${id} runs`;
+    if (this.#processes.get(id)?.running() || this.#away.get(id)) return `${id} is already running`;
     this.#away.delete(id);
     this.#spawn(node);
     return undefined;
@@ -301,7 +301,7 @@ export class Cluster {
     this.#say(waitingFor(own, absent, ids), 'waiting', { node: own.nodeId, absent });
     const commands = absent.map((id) => this.#restart(id));
     this.#say(`  start ${own.formed ? 'one' : 'them'}, in another terminal:  ${commands.join('    ')}`);
-    this.#say(`  or stop this one, and start all:  ${startCommand({ ...this.#options, only: null }, launcher)}`);
+    this.#say(`  or stop this one and start all:  ${startCommand({ ...this.#options, only: null }, launcher)}`);
   }
 
   #ended(node: PlannedNode, end: NodeEnd): void {
@@ -334,7 +334,7 @@ export class Cluster {
       return;
     }
     if (this.#plan.started.length > 1)
-      this.#say(`no node is left here; start all again: ${startCommand(this.#options, this.#plan.launcher)}`);
+      this.#say(`no nodes are left here; restart the cluster: ${startCommand(this.#options, this.#plan.launcher)}`);
     else if (this.#news) this.#say(`  bring it back:  ${this.#restart(node.id)}    (its log: ${logFile})`);
     process.exit(this.#exitCode);
   }

@@ -99,7 +99,7 @@ export class Faults {
     this.#drop(`pause:${node}`);
     const { revives } = this.#hands;
     this.#add({ id: `killed:${node}`, what: 'killed', node, healsAtWallMs: revives ? Date.now() + ms : null });
-    this.#hands.say(`chaos: ${node} is killed${revives ? `; it comes back in ${inWords(ms)}` : ''}`);
+    this.#hands.say(`chaos: ${node} was killed${revives ? `; it comes back in ${inWords(ms)}` : ''}`);
     this.#tell();
     return undefined;
   }
@@ -108,7 +108,7 @@ export class Faults {
     const why = this.#hands.revive(node);
     if (why !== undefined) return why;
     this.#drop(`killed:${node}`);
-    this.#hands.say(`chaos: ${node} is started again`);
+    this.#hands.say(`chaos: ${node} was restarted`);
     this.#tell();
     return undefined;
   }
@@ -154,7 +154,9 @@ export class Faults {
     this.#drop(id);
     if (what === 'pause') this.#hands.resume(node);
     else if (peer !== undefined) this.#hands.mend(node, peer);
-    this.#hands.say(what === 'pause' ? `chaos: ${node} goes on` : `chaos: the link of ${node} and ${peer} is mended`);
+    this.#hands.say(
+      what === 'pause' ? `chaos: ${node} was resumed` : `chaos: the link between ${node} and ${peer} is restored`,
+    );
     return undefined;
   }
 
@@ -163,7 +165,7 @@ export class Faults {
     const { id, healsAtWallMs } = fault;
     const heal = (): void => {
       const why = this.#heal(id);
-      if (why !== undefined) this.#hands.say(`chaos: ${id} does not heal: ${why}`);
+      if (why !== undefined) this.#hands.say(`chaos: ${id} could not be healed: ${why}`);
       this.#tell();
     };
     const timer = healsAtWallMs === null ? undefined : setTimeout(heal, healsAtWallMs - Date.now());

@@ -47,12 +47,12 @@ export function warningsOf(plan: Plan, options: ClusterOptions): readonly string
   const said = plan.started.flatMap(({ port }) => blockedPortWarning(port) ?? []);
   const { forgets } = fileSystemAt(options.dataDir);
   if (forgets !== null && !options.memory)
-    said.push(`careful: a power cut may take what is in ${options.dataDir}: ${forgets}`);
+    said.push(`warning: a power cut may lose the data in ${options.dataDir}: ${forgets}`);
   try {
     mkdirSync(plan.logDir, { recursive: true });
     for (const { id } of plan.started) closeSync(openSync(join(plan.logDir, `node_${id}.log`), 'a'));
   } catch (error) {
-    said.push(`there will be no logs: ${explainDiskError(error as NodeJS.ErrnoException, plan.logDir)}`);
+    said.push(`log files cannot be written: ${explainDiskError(error as NodeJS.ErrnoException, plan.logDir)}`);
   }
   return said;
 }
@@ -77,13 +77,13 @@ function prepare(plan: Plan, options: ClusterOptions): Preparation {
   if (folders.length > 0 && options.memory && !options.fresh && !logIsGone) {
     return {
       kind: 'refused',
-      reason: `${folders.join(', ')}: a log is kept here on disk. --memory would start without it: add --fresh to remove it, or choose another folder with --data`,
+      reason: `${folders.join(', ')}: a log is stored here on disk. --memory would start without it: add --fresh to remove it, or choose another folder with --data`,
     };
   }
   if (folders.length > 0 && !options.fresh && record !== undefined && record.ids.join() !== ids.join()) {
     return {
       kind: 'refused',
-      reason: `${options.dataDir} holds a cluster of nodes ${record.ids.join(', ')}, and its nodes are fixed for good. Start it with --nodes ${record.ids.length}, add --fresh to remove it, or choose another folder with --data`,
+      reason: `${options.dataDir} holds a cluster of nodes ${record.ids.join(', ')}, which does not match these options. Start it with --nodes ${record.ids.length}, add --fresh to remove it, or choose another folder with --data`,
     };
   }
   if (options.fresh || logIsGone) {
@@ -111,7 +111,7 @@ function removeFolders(folders: readonly string[]): string | undefined {
   for (const folder of folders) {
     const strangers = strangersIn(folder) ?? [];
     if (strangers.length > 0) {
-      return `${folder} holds ${strangers.slice(0, 3).join(', ')}: not from a node, so nothing was removed. Move it away, or choose another folder with --data`;
+      return `${folder} holds ${strangers.slice(0, 3).join(', ')}, which no node created, so nothing was removed. Move it away, or choose another folder with --data`;
     }
   }
   for (const folder of folders) rmSync(folder, { recursive: true });

@@ -41,10 +41,10 @@ export function lastLeaderOf(reports: readonly NodeReport[]): number | null {
 /** Describes what a lone node is waiting for. `absent` lists the nodes that are not running, and `all` the whole cluster. */
 export function waitingFor(report: NodeReport, absent: readonly number[], all: readonly number[]): string {
   const { nodeId, formed } = report;
-  const others = `${absent.join(', ')} ${absent.length === 1 ? 'does' : 'do'} not run`;
+  const others = `${absent.join(', ')} ${absent.length === 1 ? 'is' : 'are'} not running`;
   return formed
-    ? `${nodeId} waits for a leader: ${Math.floor(all.length / 2) + 1} of ${all.length} nodes must see each other, and ${others}`
-    : `${nodeId} waits for the others: they become a cluster when ${all.join(', ')} have all met once, and ${others}`;
+    ? `${nodeId} is waiting for a leader: ${Math.floor(all.length / 2) + 1} of ${all.length} nodes must see each other, and ${others}`
+    : `${nodeId} is waiting for the others: the cluster forms once ${all.join(', ')} have all connected, and ${others}`;
 }
 
 /** Decides which leader changes to print. All times are milliseconds on the same clock. */
@@ -77,6 +77,6 @@ export class LeaderNews {
     if (this.#leaderlessSince === null || this.#leaderlessTold || now - this.#leaderlessSince <= leaderlessMs)
       return null;
     this.#leaderlessTold = true;
-    return `nobody leads: writes are refused until ${Math.floor(nodes / 2) + 1} of ${nodes} nodes see each other`;
+    return `no leader: writes are refused until ${Math.floor(nodes / 2) + 1} of ${nodes} nodes can reach each other`;
   }
 }

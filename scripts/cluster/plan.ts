@@ -75,15 +75,15 @@ export const commandLine = ({ command, byNpm }: Launcher, words: readonly string
 export function helpOf(launcher: Launcher): string {
   const rows: readonly (readonly [words: string, meaning: string])[] = [
     ['', 'three nodes: 8001, 8002, 8003'],
-    ['--nodes 5', 'another odd number of nodes, 1 to 7'],
-    ['--port 8101', `first port: nodes 8101, 8102, 8103; peers connect to each + ${peerPortOffset}`],
-    ['--data FOLDER', `where logs and identities are kept (${launcher.defaults.dataDir})`],
-    ['--fresh', 'removes what this cluster has kept, then starts'],
+    ['--nodes 5', 'number of nodes: 1, 3, 5 or 7'],
+    ['--port 8101', `first port: nodes 8101, 8102, 8103; each peer port is ${peerPortOffset} higher`],
+    ['--data FOLDER', `where logs and identities are stored (${launcher.defaults.dataDir})`],
+    ['--fresh', "deletes this cluster's data before starting"],
     ['--memory', 'keeps the log in memory only'],
-    ['--chaos', 'allows to kill, pause and cut nodes, on the dashboard and by POST /kill, /chaos/…'],
-    ['--inspect', 'offers every event of the actors, with its contents, to inspectors at /inspect'],
-    ['--leader 8001', 'which node leads while it can; else the one with the highest id'],
-    ['--only 8002', 'one node alone, beside the others that run already'],
+    ['--chaos', 'lets you kill, pause and disconnect nodes from the dashboard, or with POST /kill and /chaos/…'],
+    ['--inspect', 'streams every actor event, with its contents, to inspectors at /inspect'],
+    ['--leader 8001', 'the preferred leader (default: the node with the highest id)'],
+    ['--only 8002', 'starts only this node, while the others are already running'],
     ['--help', ''],
   ];
   const typed = rows.map(([words]) => commandLine(launcher, words === '' ? [] : [words]));
@@ -148,7 +148,7 @@ export function argumentsOf(given: readonly string[], defaults = defaultOptions,
     const flag = Object.hasOwn(flags, name) ? flags[name] : undefined;
     const set = Object.hasOwn(setters, name) ? setters[name] : undefined;
     if (flag !== undefined && equals === -1) options[flag] = true;
-    else if (set === undefined) faults.push(`${word}: unknown; there are ${names}`);
+    else if (set === undefined) faults.push(`${word}: unknown option; the options are ${names}`);
     else if (equals !== -1) set(word.slice(equals + 1));
     else set(rest[0]?.startsWith('--') === true ? undefined : rest.shift());
   }
@@ -163,7 +163,7 @@ export function argumentsOf(given: readonly string[], defaults = defaultOptions,
       faults.push(`--${name}: ${id}; accepted: a node of this cluster, ${options.firstPort}..${last}`);
   }
   if (options.only !== null && options.fresh) {
-    faults.push('--fresh: not together with --only: a node that lost its identity is no voter any more');
+    faults.push('--fresh: cannot be combined with --only, because a node that loses its identity can no longer vote');
   }
   return faults.length > 0 ? { faults } : { ok: options };
 }

@@ -60,7 +60,7 @@ export async function takenPorts(
       const running = (await healthOf(port, 2_000))?.nodeId === id;
       ours ||= running;
       lines.push(
-        `port ${port} (clients of node ${id}) ${trouble}${running ? `: a node ${id} runs there already` : ''}`,
+        `port ${port} (clients of node ${id}) ${trouble}${running ? `: node ${id} is already running there` : ''}`,
       );
     }
     const peerTrouble = await troubleWith(peerPort);
@@ -68,14 +68,14 @@ export async function takenPorts(
   }
   for (const port of links) {
     const trouble = await troubleWith(port);
-    if (trouble !== null) lines.push(`port ${port} (of a link) ${trouble}`);
+    if (trouble !== null) lines.push(`port ${port} (for a simulated link) ${trouble}`);
   }
   if (lines.length > 0) {
     const other = options.firstPort + 100;
     lines.push(
       options.only !== null
-        ? 'Stop what uses it, then try again.'
-        : `${ours ? 'Stop that cluster (Ctrl-C in its terminal)' : 'Stop what uses it'}, or take other ports: ${commandLine(plan.launcher, ['--port', `${other}`])}`,
+        ? 'Stop the process that uses it, then try again.'
+        : `${ours ? 'Stop that cluster (Ctrl-C in its terminal)' : 'Stop the process that uses it'}, or use other ports: ${commandLine(plan.launcher, ['--port', `${other}`])}`,
     );
   }
   return lines;

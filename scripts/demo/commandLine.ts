@@ -15,16 +15,16 @@ export type Understood =
   | { readonly kind: 'help' }
   | { readonly kind: 'faulty'; readonly faults: readonly string[] };
 
-export const usage = `npm run demo        plays a failover on a cluster of its own, and films it
+export const usage = `npm run demo        runs a failover on a temporary cluster and records it
 
-  --lang L          of the dashboards and captions: ${languages.join(', ')} (es)
-  --out FOLDER      gets demo.webm and failover.webp (results/demo)
-  --headed          in a window, to be watched; needs a screen
-  --no-record       plays only; then ffmpeg is not needed
-  --speed N         shortens the pauses for readers, up to 20 times (1)
+  --lang L          language of the dashboards and captions: ${languages.join(', ')} (es)
+  --out FOLDER      where to write demo.webm and failover.webp (results/demo)
+  --headed          shows the browser window; needs a display
+  --no-record       runs without recording, so ffmpeg is not needed
+  --speed N         shortens the reading pauses by this factor, up to 20 (1)
 
-Needs Chromium, and ffmpeg to film.
-Exit code: 0 it was played and nothing was lost, 1 something went wrong, 2 arguments or programs are missing.
+Needs Chromium, and ffmpeg to record.
+Exit code: 0 the demo ran and nothing was lost, 1 something went wrong, 2 bad arguments or missing programs.
 `;
 
 const options = {
@@ -57,7 +57,7 @@ export function understand(args: readonly string[]): Understood {
   }
   if (out?.trim() === '') faults.push("--out '': accepted: a folder");
   const films = given['no-record'] !== true;
-  if (!films && out !== undefined) faults.push('--out: nothing is put there with --no-record');
+  if (!films && out !== undefined) faults.push('--out: cannot be combined with --no-record');
   if (language === undefined || faults.length > 0) return { kind: 'faulty', faults };
   return { kind: 'play', wanted: { language, out: films ? (out ?? 'results/demo') : null, headed, speed } };
 }

@@ -49,32 +49,32 @@ export type Understood =
   | { readonly kind: 'faulty'; readonly faults: readonly string[] };
 
 export const usage = `npm run experiment -- ${experimentNames.join('|')}|all
-npm run experiment -- table        the plan against the newest results
-npm run experiment -- publish      copies the newest results, with new pictures, to where they can be committed
+npm run experiment -- table        compares the newest results with the plan's targets
+npm run experiment -- publish      copies the newest results, with new pictures, to a folder that can be committed
 
-  --urls a,b,c      the URLs of all nodes of a cluster that runs; without them one is started, and ended
-  --nodes N         of the one that is started: 3, 5 or 7 (3)
-  --port N          of the first node that is started; peers at each + 1000 (8001, if that is free)
+  --urls a,b,c      the URLs of all nodes of a running cluster; by default a temporary one is started
+  --nodes N         size of the temporary cluster: 3, 5 or 7 (3)
+  --port N          port of its first node; each peer port is 1000 higher (8001, if it is free)
   --wan             starts it as three regions, with the delays between them
-  --label L         ${labels.join(', ')}: under which the results are kept (wan with --wan, else local)
-  --out FOLDER      gets the results (results; of publish report/results)
-  --from FOLDER     of publish: has the results (results)
-  --language L      of the pictures: ${languages.join(', ')} (en)
+  --label L         ${labels.join(', ')}: the label for the results (wan with --wan, otherwise local)
+  --out FOLDER      where to write the results (results; for publish, report/results)
+  --from FOLDER     publish: where to read the results (results)
+  --language L      language of the pictures: ${languages.join(', ')} (en)
 
-  --messages N      concurrency: messages (100)
-  --clients N       concurrency: clients that send them, one message outstanding each (10)
-  --node N          concurrency: whom they ask: follower, leader, or an id (follower)
-  --warm-up MS      concurrency: for how long they write before that; these messages stay in the log too (5000)
+  --messages N      concurrency: number of messages (100)
+  --clients N       concurrency: number of clients, each with one message in flight (10)
+  --node N          concurrency: which node they write to: follower, leader, or an id (follower)
+  --warm-up MS      concurrency: how long they write before measuring; these messages stay in the log (5000)
   --rounds N        leader-failure: how many leaders are killed (5)
-  --samples N       latency: pings of each ordered pair of nodes (20)
+  --samples N       latency: pings for each ordered pair of nodes (20)
   --every MS        latency: how often the nodes are asked for their last ping (1000)
-  --apart MS        partition: how long (6000)
+  --apart MS        partition: how long it lasts (6000)
   --down MS         durability: how long all nodes stay dead (1000)
-  --conversations N causality: how many (20)
+  --conversations N causality: number of conversations (20)
 
-A cluster that runs must allow chaos (npm start -- --chaos) for all but concurrency, latency and causality; in the cloud
-gcp/README.md says how. Where calls need a token it comes from the environment: API_TOKEN.
-Exit code: 0 all that was promised held, 1 something did not, 2 the arguments or the cluster were wrong.
+A running cluster must allow chaos (npm start -- --chaos), except for concurrency, latency and causality.
+For a cloud cluster, see gcp/README.md. If requests need a token, set API_TOKEN in the environment.
+Exit code: 0 all guarantees held, 1 one did not, 2 the arguments or the cluster were wrong.
 `;
 
 const options = {
@@ -160,19 +160,19 @@ export function understand(args: readonly string[]): Understood {
   const urls: string[] = [];
   for (const text of values.urls?.split(',').map((each) => each.trim()) ?? []) {
     const url = urlIn(text);
-    if (url === undefined) wrong.push(`--urls ${text || "''"}: accepted: http://host:port, of each node`);
-    else if (urls.includes(url)) wrong.push(`--urls ${text}: stands there twice`);
+    if (url === undefined) wrong.push(`--urls ${text || "''"}: accepted: http://host:port for each node`);
+    else if (urls.includes(url)) wrong.push(`--urls ${text}: listed twice`);
     else urls.push(url);
   }
   if (values.urls !== undefined && urls.length < 3) {
-    wrong.push(`--urls: ${urls.length} of them; accepted: all nodes of a cluster, at least 3`);
+    wrong.push(`--urls: ${urls.length} given; accepted: all nodes of a cluster, at least 3`);
   }
   const nodes = whole('nodes', 3, 3, 7);
   if (nodes % 2 === 0) wrong.push(`--nodes ${nodes}: accepted: 3, 5 or 7`);
   const port = values.port === undefined ? null : whole('port', 0, 1_024, 64_000);
   const wan = values.wan === true;
   if (urls.length > 0 && (wan || values.nodes !== undefined || port !== null)) {
-    wrong.push('--urls: a cluster that runs; so no --wan, --nodes or --port');
+    wrong.push('--urls: uses a running cluster, so it cannot be combined with --wan, --nodes or --port');
   }
   if (wan && nodes !== 3) wrong.push('--wan: three regions, one node each');
 

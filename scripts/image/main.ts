@@ -17,7 +17,7 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 const install = {
   engine:
     'neither podman nor docker is installed: install one of them (https://podman.io, https://docs.docker.com/engine)',
-  gcloud: 'gcloud is not installed, which logs in at the registry: https://cloud.google.com/sdk/docs/install',
+  gcloud: 'gcloud is not installed, but is needed to log in to the registry: https://cloud.google.com/sdk/docs/install',
 };
 
 /** The requested engine, or else the first one installed. For a dry run, a requested engine need not be installed. */
@@ -69,7 +69,7 @@ async function perform(options: ImageOptions, facts: Facts): Promise<string> {
   }
   const registry = options.registry ?? '';
   const pushed = pushedName(registry, await runSteps(pushSteps(registry, options.tag, facts), root, say));
-  if (pushed === undefined) throw new ToolFault(`it is pushed, but ${facts.engine} does not tell its digest`);
+  if (pushed === undefined) throw new ToolFault(`the image was pushed, but ${facts.engine} did not report its digest`);
   return pushed;
 }
 

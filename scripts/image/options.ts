@@ -24,13 +24,13 @@ export interface ImageOptions {
 export const help = `Builds the container image of a node, and pushes it.
 
   npm run image -- build               builds distributed-log:latest with podman or docker
-  npm run image -- push                pushes it to gcr.io/$GCP_PROJECT_ID/distributed-log, and prints it by digest
+  npm run image -- push                pushes it to gcr.io/$GCP_PROJECT_ID/distributed-log, and prints its name with the digest
 
-  --engine podman|docker   the first that is installed
-  --tag TAG                latest
+  --engine podman|docker   default: the first one that is installed
+  --tag TAG                default: latest
   --base IMAGE             another base image: any with node (20.15+ or 22.2+), npm and a shell
-  --platform OS/CPU        linux/amd64, also on a machine of another kind: it is what the cloud machines are
-  --npmrc FILE             how npm reaches its registry while building, if not as everybody does; in no layer
+  --platform OS/CPU        default: linux/amd64 on any machine, to match the cloud VMs
+  --npmrc FILE             npm settings for the build, such as a private registry; not stored in any layer
   --registry NAME          where to push: HOST/…/NAME without a tag
   --dry-run                prints the commands and does nothing`;
 
@@ -76,7 +76,7 @@ function wordsOf(given: readonly string[]): Given {
       values[name] = value ?? '';
       if (!pattern.test(value ?? '')) faults.push(`${name}: ${value ?? '(nothing given)'}; accepted: ${accepted}`);
     } else if (word.startsWith('-')) {
-      faults.push(`${word}: unknown; there are ${Object.keys(patterns).join(', ')}, --dry-run, --help`);
+      faults.push(`${word}: unknown option; the options are ${Object.keys(patterns).join(', ')}, --dry-run, --help`);
     } else commands.push(word);
   }
   return { values, commands, dryRun, faults };

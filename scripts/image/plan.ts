@@ -23,9 +23,9 @@ type Parts = Pick<ImageOptions, 'base' | 'platform' | 'tag' | 'npmrc'>;
 const only = (command: Command): readonly Command[] => [command];
 
 const engineStep = (engine: Engine): Step => ({
-  title: `asking ${engine}`,
+  title: `checking ${engine}`,
   commands: only({ argv: [engine, 'version'] }),
-  next: `Does its engine run (${engine === 'podman' ? 'podman machine start' : 'start Docker'})? Or choose the other: --engine podman|docker`,
+  next: `Is its engine running (${engine === 'podman' ? 'podman machine start' : 'start Docker'})? Or choose the other: --engine podman|docker`,
 });
 
 export function buildSteps({ base, platform, tag, npmrc }: Parts, { engine }: Facts): readonly Step[] {
@@ -52,10 +52,10 @@ export function buildSteps({ base, platform, tag, npmrc }: Parts, { engine }: Fa
     {
       title: `building ${name}`,
       commands: only(build),
-      next: 'Are the registries of images and of npm reached? --base and --npmrc name others. Then run it again: what was built is kept',
+      next: 'Check that the image and npm registries are reachable; --base and --npmrc select others. Then run it again: finished layers are kept',
     },
     {
-      title: 'measuring it',
+      title: 'measuring its size',
       commands: only({ argv: [engine, 'image', 'inspect', '--format={{.Size}}', name] }),
       next: 'Run it again',
     },
@@ -96,7 +96,7 @@ function repositoryStep({ project, repository, location }: GoogleRepository): St
       { argv: ['gcloud', 'services', 'enable', 'artifactregistry.googleapis.com', `--project=${project}`, '--quiet'] },
       artifacts('create', repository, '--repository-format=docker', ...of),
     ],
-    next: `Are you logged in (gcloud auth login), is ${project} your project, and may you write to its Artifact Registry? Then run it again`,
+    next: `Are you logged in (gcloud auth login), is ${project} your project, and can you write to its Artifact Registry? Then run it again`,
   };
 }
 
@@ -144,7 +144,7 @@ export function pushSteps(registry: string, tag: string, facts: Facts): readonly
       ? []
       : [
           {
-            title: `logging in at ${google.host}`,
+            title: `logging in to ${google.host}`,
             commands: engine === 'docker' ? [seed, login] : only(login),
             next: 'Log in first: gcloud auth login',
           },
@@ -155,7 +155,7 @@ export function pushSteps(registry: string, tag: string, facts: Facts): readonly
         { argv: [engine, 'tag', local, remote] },
         { ...own('push', ...(engine === 'podman' ? [`--digestfile=${digestFile}`] : []), remote), shown: true },
       ],
-      next: 'May you write there, and is the network there? Then run it again: layers that have arrived are kept',
+      next: 'Check your write access and network connection, then run it again: uploaded layers are kept',
     },
     {
       title: 'reading its digest',
@@ -166,7 +166,7 @@ export function pushSteps(registry: string, tag: string, facts: Facts): readonly
             ? ['cat', digestFile]
             : ['docker', 'image', 'inspect', '--format={{join .RepoDigests "\\n"}}', remote],
       }),
-      next: 'It is pushed; run it again to see its digest',
+      next: 'The image was pushed; run it again to see its digest',
     },
   ];
 }

@@ -144,7 +144,7 @@ async function runStep({ title, commands, unless, next }: Step, place: Place, sa
   if (unless !== undefined) {
     const looked = await run(unless.command, place);
     if (looked.code === 0) {
-      done('there already, ');
+      done('already exists, ');
       return looked.stdout;
     }
     if (!unless.missing.test(looked.stderr)) throw failure(unless.command, looked, next);

@@ -63,10 +63,10 @@ export class NodeChaos implements Chaos {
         this.#asked.delete(ask);
         resolve(why);
       };
-      const late = setTimeout(() => done('the cluster script does not answer'), answerMs);
+      const late = setTimeout(() => done('the cluster script did not answer'), answerMs);
       this.#asked.set(ask, done);
       process.send?.(message, undefined, undefined, (error) => {
-        if (error) done('the cluster script has gone');
+        if (error) done('the cluster script has exited');
       });
     });
   }
@@ -86,7 +86,7 @@ export class NodeChaos implements Chaos {
       }
       case 'chaos.mend': {
         const { peer } = message;
-        logger.write('warn', 'chaos_mended', `the link to ${peer} is mended`, { peer });
+        logger.write('warn', 'chaos_mended', `the link to ${peer} is restored`, { peer });
         return links.mend(peer);
       }
     }
@@ -101,11 +101,11 @@ export class NodeChaos implements Chaos {
   #makeOwn(): Faults {
     const { nodeId, links, logger } = this.#options;
     const other = (node: NodeId): string | undefined =>
-      node === nodeId ? undefined : `nobody here can do that to ${node}: only npm start can`;
+      node === nodeId ? undefined : `this node cannot do that to ${node}: only npm start can`;
     return new Faults({
       revives: false,
       kill: (node) => other(node) ?? soon(() => process.kill(process.pid, 'SIGKILL')),
-      revive: (node) => other(node) ?? `${node} runs`,
+      revive: (node) => other(node) ?? `${node} is already running`,
       pause: (node, ms) => other(node) ?? soon(() => blockFor(ms)),
       resume: () => {},
       cut: (node, peer, oneWay) => {

@@ -161,7 +161,7 @@ export function readConfig(env: Environment, readText: ReadText): ConfigOutcome 
   // A node that is missing from an odd-sized list of peers joins their cluster.
   const isJoining = own === undefined && peers.length % 2 === 1 && peers.length <= votersMax;
   if (listed !== undefined && idKnown && !isJoining && (voters.length % 2 === 0 || voters.length > votersMax)) {
-    reader.fault('PEERS', `${peersAccepted} (with this node these are ${voters.length})`);
+    reader.fault('PEERS', `${peersAccepted} (there are ${voters.length}, including this node)`);
   }
   noteRelations(config, remote, reader);
   return reader.faults.length > 0 ? { faults: reader.faults } : { ok: Object.freeze(config) };
@@ -181,10 +181,13 @@ function noteRelations(config: Config, remote: boolean, reader: Reader): void {
     reader.fault('API_TOKEN_FOR', 'all only together with API_TOKEN, API_TOKEN_FILE or TOKENS_FILE');
   }
   if (port === peerPort && sound('PORT', 'PEER_PORT')) {
-    reader.fault('PEER_PORT', 'another port than PORT', `${peerPort}`);
+    reader.fault('PEER_PORT', 'a port other than PORT', `${peerPort}`);
   }
   const secretSound = sound('CLUSTER_SECRET', 'CLUSTER_SECRET_FILE');
   if ((remote || !isLoopback(config.peerHost)) && config.clusterSecret === null && secretSound) {
-    reader.fault('CLUSTER_SECRET', `${secretAccepted}; required (or its file) as peers are not on this machine only`);
+    reader.fault(
+      'CLUSTER_SECRET',
+      `${secretAccepted}; required (or its file) because some peers are on other machines`,
+    );
   }
 }

@@ -34,7 +34,7 @@ export class DiaryInFolder implements DiaryFile {
       if (isDiaryOf(this.#nodeId, text)) return text;
       const aside = `${this.#path}.aside`;
       renameSync(this.#path, aside);
-      const words = `${this.#path} is no diary of this node that this release can read: it is now ${aside}`;
+      const words = `${this.#path} is not a readable incident history of this node, so it was moved to ${aside}`;
       this.#log.write('warn', 'diary_put_aside', words);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#tell(error);
@@ -63,7 +63,11 @@ export class DiaryInFolder implements DiaryFile {
   }
   #tell(error: unknown): void {
     if (!this.hasLost)
-      this.#log.write('warn', 'diary_failed', `what GET /incidents tells is not kept: ${messageOf(error)}`);
+      this.#log.write(
+        'warn',
+        'diary_failed',
+        `the incident history (GET /incidents) could not be saved: ${messageOf(error)}`,
+      );
     this.hasLost = true;
   }
 }

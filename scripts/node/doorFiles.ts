@@ -42,7 +42,7 @@ export class DoorFiles {
     this.tokens = tokens;
     const ended = this.server?.useTokens(tokens) ?? 0;
     const names = [...new Set(tokens.map(({ name }) => name))].join(', ') || 'none';
-    return `${names}${ended > 0 ? `; ${ended} connections of others were ended` : ''}`;
+    return `${names}${ended > 0 ? `; ${ended} connections with revoked tokens were closed` : ''}`;
   }
 
   stop(): void {
@@ -54,5 +54,5 @@ export class DoorFiles {
 export function clearTextWarning({ tls, host, apiToken, tokensFile }: Config): string | undefined {
   const hasToken = apiToken !== null || Boolean(tokensFile);
   if (tls || isLoopback(host) || !hasToken) return undefined;
-  return `clients reach ${host} by plain HTTP: who is on the way reads tokens and messages. Set TLS_CERT and TLS_KEY, or let a proxy that speaks HTTPS stand before this port`;
+  return `clients reach ${host} over plain HTTP, so anyone on the network path can read tokens and messages. Set TLS_CERT and TLS_KEY, or put an HTTPS proxy in front of this port`;
 }

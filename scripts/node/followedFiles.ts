@@ -55,7 +55,7 @@ export function followFiles({ what, paths, take }: Followed, log: LogLines, ever
     } catch (error) {
       refused = now;
       if (isReported) return;
-      const message = `${what} stay as they were: ${messageOf(error)}`;
+      const message = `${what} could not be reloaded, so the previous version stays in use: ${messageOf(error)}`;
       log.write('warn', 'settings_refused', message, { files: [...paths] });
     }
   };

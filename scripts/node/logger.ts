@@ -64,7 +64,10 @@ export function createLogger(options: LoggerOptions): Logger {
   const { nodeId, level, folder, lamport } = options;
   const base = { name: 'distributed-log', node_id: nodeId };
   const stdout = new StandardOutput(options.stdout, (lost) =>
-    both.warn(fieldsOf('logger', 'stdout_recovered', { lost }), `nobody read stdout: ${lost} lines are missing there`),
+    both.warn(
+      fieldsOf('logger', 'stdout_recovered', { lost }),
+      `stdout was not being read: ${lost} lines were dropped from it`,
+    ),
   );
   const shown: Bunyan.Stream =
     options.format === 'gcp' ? { level, type: 'raw', stream: cloudLines(stdout) } : { level, stream: writable(stdout) };
@@ -76,9 +79,14 @@ export function createLogger(options: LoggerOptions): Logger {
           path: join(folder, `node_${nodeId}.log`),
           maxBytes: options.maxBytes ?? maxBytesByDefault,
           maxFiles: options.maxFiles ?? maxFilesByDefault,
-          onTrouble: (message) => aboutFile('error', 'log_file_failed', `lines go to stdout only: ${message}`),
+          onTrouble: (message) => aboutFile('error', 'log_file_failed', `logging to stdout only: ${message}`),
           onRecovered: (lost) =>
-            aboutFile('warn', 'log_file_recovered', `the file takes lines again; ${lost} are on stdout only`, { lost }),
+            aboutFile(
+              'warn',
+              'log_file_recovered',
+              `the log file is writable again; ${lost} lines went to stdout only`,
+              { lost },
+            ),
         });
   const both = Bunyan.createLogger({
     ...base,

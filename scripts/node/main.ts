@@ -78,7 +78,7 @@ async function main(): Promise<void> {
   const crash = (error: unknown): void => {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     logger.fatal('crashed', messageOf(error), { stack: text });
-    tell(`node ${config.nodeId} ends: ${text}`);
+    tell(`node ${config.nodeId} is exiting: ${text}`);
     exit(1);
   };
   process.on('uncaughtException', crash); // The node's state is in doubt, so it must stop.
@@ -92,7 +92,7 @@ async function main(): Promise<void> {
       return;
     }
     stoppingSince = performance.now();
-    logger.write('info', 'node_stopping', `node ${config.nodeId} stops: ${why}`);
+    logger.write('info', 'node_stopping', `node ${config.nodeId} is stopping: ${why}`);
     setTimeout(() => {
       logger.write('error', 'stop_late', `node ${config.nodeId} did not stop within ${stopDeadlineMs} ms`);
       exit(1);
@@ -104,11 +104,11 @@ async function main(): Promise<void> {
     });
   };
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => stop(signal));
-  const isAlone = 'the process that started it has ended, or wants it to end';
+  const isAlone = 'its parent process has exited or asked it to stop';
   process.on('disconnect', () => stop(isAlone));
   if (process.connected === false) stop(isAlone); // The parent exited while this script was loading.
 
-  logger.write('info', 'node_starting', `node ${config.nodeId} of ${config.voters.join(', ')} starts`, {
+  logger.write('info', 'node_starting', `node ${config.nodeId} is starting (voters: ${config.voters.join(', ')})`, {
     voters: config.voters,
     node_version: process.versions.node,
     memory: config.memory,

@@ -25,7 +25,7 @@ export function roomForClients(wanted: number, peers: number, filesMax: number =
   const room = filesMax - kept;
   if (room < clientsMin) {
     throw new Error(
-      `this process may open ${filesMax} files, and needs ${kept + clientsMin} or more: raise its limit (ulimit -n)`,
+      `this process may open only ${filesMax} files, but needs at least ${kept + clientsMin}: raise its limit (ulimit -n)`,
     );
   }
   const maxSurplus = Math.min(surplusMax, Math.ceil(room / 10));

@@ -8,11 +8,11 @@ export const reserved =
 export function portAdvice(error: unknown, host: string, port: number): string | undefined {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   if (code === 'EADDRINUSE') {
-    return `port ${port} on ${host} is taken: is this node running already? Stop what uses it, or set another PORT`;
+    return `port ${port} on ${host} is taken: is this node already running? Stop the process that uses it, or set another PORT`;
   }
   if (code === 'EACCES' && port >= 1024) return `port ${port} ${reserved}. Set another PORT`;
   if (code === 'EACCES') return `port ${port} on ${host} is not allowed for this user: set a PORT of 1024 or more`;
-  if (code === 'EADDRNOTAVAIL') return `${host} is no address of this machine: set another HOST`;
+  if (code === 'EADDRNOTAVAIL') return `${host} is not an address of this machine: set another HOST`;
   return undefined;
 }
 

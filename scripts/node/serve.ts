@@ -81,7 +81,7 @@ export async function serve(
 
   const room = await step('files_too_few', () => roomForClients(config.maxConnections, config.peers.length), '');
   if (room.maxConnections < config.maxConnections) {
-    const message = `clients have ${room.maxConnections} connections, not ${config.maxConnections} (MAX_CONNECTIONS): this process may open too few files (ulimit -n)`;
+    const message = `client connections are limited to ${room.maxConnections} instead of ${config.maxConnections} (MAX_CONNECTIONS), because the open file limit is too low (ulimit -n)`;
     logger.write('warn', 'connections_limited', message, { ...room });
   }
   const door = await step('settings_refused', () => new DoorFiles(config, logger.module('http')), '');
@@ -100,7 +100,7 @@ export async function serve(
     await step(
       'data_disk_missing',
       () => onDisk(() => accessSync(resolve(dataDir, dataMarker))),
-      `. DATA_MARKER asks for this file: is the disk for ${dataDir} mounted? On a new disk make the file yourself`,
+      `. DATA_MARKER requires this file: is the disk for ${dataDir} mounted? On a new disk, create the file yourself`,
     );
   }
   const lock = await step(
@@ -115,7 +115,7 @@ export async function serve(
   closers.push(() => lock.release());
   const fileSystem = fileSystemAt(dataDir);
   if (fileSystem.forgets !== null && !config.memory) {
-    logger.write('warn', 'disk_may_forget', `a power cut may take what is in ${dataDir}: ${fileSystem.forgets}`);
+    logger.write('warn', 'disk_may_forget', `a power cut may lose the data in ${dataDir}: ${fileSystem.forgets}`);
   }
 
   const links = new WebSocketLinks({
@@ -202,6 +202,6 @@ export async function serve(
 
 /** Describes a refused incoming handshake. The caller is told the reason too, and logs its own side. */
 function wordsOf({ address, claimed, refusal }: RefusedGreeting): string {
-  const who = claimed === null ? 'somebody' : `somebody who says to be node ${claimed}`;
-  return `${who}, at ${address}, called and was refused: ${refusal}`;
+  const who = claimed === null ? 'an unknown peer' : `a peer claiming to be node ${claimed}`;
+  return `refused a connection from ${who} at ${address}: ${refusal}`;
 }

@@ -50,12 +50,14 @@ function pack(target: string): string {
 
 function main([folder = '.', ...more]: readonly string[]): number {
   if (folder.startsWith('-') || more.length > 0) {
-    process.stderr.write('npm run package [-- FOLDER]: packs distributed-log into a file in FOLDER (here)\n');
+    process.stderr.write(
+      'npm run package [-- FOLDER]: packs distributed-log into a file in FOLDER (default: the current folder)\n',
+    );
     return 2;
   }
   try {
     const file = quoted(pack(resolve(root, folder)));
-    process.stdout.write(`${file}\n\nIn a folder of yours:\n  npm install ${file}\n  npx distributed-log\n`);
+    process.stdout.write(`${file}\n\nTo use it in your project:\n  npm install ${file}\n  npx distributed-log\n`);
     return 0;
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : error}\n`);

@@ -27,7 +27,7 @@ export interface Campaign {
 export function campaignIn(json: string): Campaign {
   const { violation, ...campaign } = JSON.parse(json) as Campaign & { readonly violation: { seed: string } | null };
   if (violation === null) return campaign;
-  throw new DataFault(`${campaignFile} ended at a violation, seed ${violation.seed}: mend it, and run another`);
+  throw new DataFault(`${campaignFile} ended at a violation, seed ${violation.seed}: fix it and run another campaign`);
 }
 
 export const coreMinutesOf = ({ coreSeconds }: Campaign): number => Math.round(coreSeconds / 60);

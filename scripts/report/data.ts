@@ -107,7 +107,7 @@ const months = 'enero febrero marzo abril mayo junio julio agosto septiembre oct
 function spanishDate(iso: string): string {
   const [, year, month, day] = /^(\d{4})-(\d{2})-(\d{2})/.exec(iso) ?? [];
   const name = months[Number(month) - 1];
-  if (!name) throw new DataFault(`${iso} is no date`);
+  if (!name) throw new DataFault(`${iso} is not a date`);
   return `${Number(day)} de ${name} de ${year}`;
 }
 
@@ -115,8 +115,8 @@ export function written(value: number | string, how: string): string {
   if (how === 'text') return escaped(String(value));
   if (how === 'date') return spanishDate(String(value));
   const [, kind, digits] = /^([sg]?)([0-3])$/.exec(how) ?? [];
-  if (digits === undefined) throw new DataFault(`"${how}" is no way to write a figure`);
-  if (typeof value !== 'number') throw new DataFault(`"${value}" is no number`);
+  if (digits === undefined) throw new DataFault(`"${how}" is not a known number format`);
+  if (typeof value !== 'number') throw new DataFault(`"${value}" is not a number`);
   const scaled = kind === 's' ? value / 1000 : value;
   return spanish(scaled, kind === 'g' ? digitsOf(scaled, Number(digits)) : Number(digits));
 }

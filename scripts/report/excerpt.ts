@@ -51,7 +51,7 @@ export function excerptOf(source: string, beginning: string): string {
   const [from] = found;
   if (from === undefined) throw new ExcerptFault(`nothing begins with "${beginning}"`);
   if (found.length > 1) {
-    throw new ExcerptFault(`"${beginning}" begins lines ${found.map((i) => i + 1).join(', ')}; say more of it`);
+    throw new ExcerptFault(`"${beginning}" begins lines ${found.map((i) => i + 1).join(', ')}; give a longer prefix`);
   }
   const text = withoutIndent(linesFrom(lines, from)).join('\n');
   const strange = /[^\n -~]/.exec(text);

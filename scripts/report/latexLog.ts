@@ -28,6 +28,6 @@ export function judged(log: string, pagesMax: number): Judged {
     if (points > tolerablePt) faults.push(line);
   }
   if (pages === 0) faults.push('no page was written');
-  if (pages > pagesMax) faults.push(`${pages} pages; at most ${pagesMax} are wanted`);
+  if (pages > pagesMax) faults.push(`${pages} pages; the limit is ${pagesMax}`);
   return { pages, again: /Rerun to get|rerun LaTeX/i.test(log), faults: [...new Set(faults)] };
 }

@@ -36,10 +36,10 @@ const pagesMax = 6;
 /** References and figure positions settle after three runs, so a fifth run would change nothing. */
 const latexRunsMax = 4;
 
-const usage = `npm run report                the PDF of the results in report/results; the pages get the simulator's figures
-npm run report -- --newest    takes over the newest results of the experiments first
+const usage = `npm run report                builds the PDF from report/results, and updates the simulator's figures in the docs
+npm run report -- --newest    copies the newest experiment results first
   --out FILE                  writes another PDF (report/report.pdf)
-Exit code: 0 the PDF is new, 1 it would have faults and is left as it was, 2 something is missing.
+Exit code: 0 the PDF was built, 1 it had errors and was left unchanged, 2 something is missing.
 `;
 
 /** Something is missing or wrong that the user has to fix. The message has one line per problem. */
@@ -112,7 +112,7 @@ export function lookedUp(
   );
   const commands = commandsFor(missing);
   if (faults.length > 0) {
-    const remedy = commands.length > 0 ? ['These make what is missing:', ...commands] : [];
+    const remedy = commands.length > 0 ? ['Run these commands to create what is missing:', ...commands] : [];
     throw new Wanting([...faults, ...remedy, ...wanting].join('\n'));
   }
   return { definitions: [...new Set([...data, ...code])].join(''), excerpts };
@@ -176,7 +176,7 @@ function build(out: string, say: Say): boolean {
   const { pages, faults } = typeset(env);
   if (faults.length > 0) {
     for (const fault of faults) say.line(fault);
-    say.line(`${out} is left as it was; see ${relative('.', join(buildFolder, 'report.log'))}`);
+    say.line(`${out} was left unchanged; see ${relative('.', join(buildFolder, 'report.log'))}`);
     return false; // Keep the previous PDF.
   }
   copyFileSync(join(buildFolder, 'report.pdf'), out);
@@ -190,7 +190,7 @@ function hint({ runs }: Summary, say: Say): void {
     ({ run: { label, experiment, began } }) => began > (runs[label]?.[experiment]?.began ?? ''),
   );
   const names = newer.map(({ run: { label, experiment } }) => `${experiment} (${label})`);
-  if (names.length > 0) say.line(`results/ has newer ones of ${names.join(', ')}: npm run report -- --newest`);
+  if (names.length > 0) say.line(`results/ has newer results for ${names.join(', ')}: npm run report -- --newest`);
 }
 
 /** Updates docs/testing.md with the numbers of the simulator's last long run. */
@@ -200,7 +200,7 @@ function tellCampaign(say: Say): void {
   const told = toldIn(text, campaignIn(readFileSync(join(root, campaignFile), 'utf8')));
   if (told === text) return;
   writeFileSync(path, told);
-  say.line(`${campaignPage} tells of the campaign in ${campaignFile}`);
+  say.line(`${campaignPage} now describes the campaign in ${campaignFile}`);
 }
 
 function main(): number {

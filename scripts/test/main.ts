@@ -52,7 +52,8 @@ export const runsOn = (platform: NodeJS.Platform, path: string): boolean => plat
 
 export function planOf(args: readonly string[], env: NodeJS.ProcessEnv): TestPlan | { readonly fault: string } {
   const unknown = args.find((word) => word.startsWith('-') && word !== '--full');
-  if (unknown !== undefined) return { fault: `${unknown}: unknown; there is --full, and words to choose files by` };
+  if (unknown !== undefined)
+    return { fault: `${unknown}: unknown option; use --full, or words that select test files` };
   const ci = env.CI !== undefined && env.CI !== '' && env.CI !== 'false';
   return { full: ci || args.includes('--full'), words: args.filter((word) => !word.startsWith('-')) };
 }
@@ -195,12 +196,12 @@ async function main(): Promise<void> {
     say(`${tier}: ${seconds(performance.now() - tierStartedAt)}\n`);
   }
 
-  if (triedAgain.length > 0) say(`tried a second time, see above: ${triedAgain.join(', ')}`);
+  if (triedAgain.length > 0) say(`retried (see above): ${triedAgain.join(', ')}`);
   const nothing = jobs.length + leftOut === 0;
-  if (nothing) say(`no test file holds ${plan.words.join(' or ')} in its path`);
+  if (nothing) say(`no test file has ${plan.words.join(' or ')} in its path`);
   const failed = nothing ? 1 : sum.failed;
   say(
-    `all: ${seconds(performance.now() - startedAt)}${plan.full ? '' : ' (the slow tier runs with --full, or CI set)'}`,
+    `all: ${seconds(performance.now() - startedAt)}${plan.full ? '' : ' (the slow tier runs with --full, or when CI is set)'}`,
   );
   say(summaryLine(sum.passed, failed, sum.skipped));
   process.exitCode = failed === 0 ? 0 : 1;

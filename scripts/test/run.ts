@@ -58,11 +58,11 @@ export function judge(ended: Ended): FileOutcome {
   const total = last('Total');
   const passed = last('Passed') ?? 0;
   const troubles: string[] = [];
-  if (timedOutAfterMs !== null) troubles.push(`ended after ${timedOutAfterMs / 1000} s without a result`);
+  if (timedOutAfterMs !== null) troubles.push(`timed out after ${timedOutAfterMs / 1000} s without a result`);
   else if (total === undefined) troubles.push('ended without a summary: is .run() missing, or did a hook throw?');
   else if (total === 0 && (last('Skipped') ?? 0) === 0) troubles.push('ran no test');
   for (const name of suitesNotRun(source)) troubles.push(`the suite ${name} is never run: ${name}.run() is missing`);
-  if (leftovers > 0) troubles.push(`left ${leftovers} process${leftovers === 1 ? '' : 'es'} behind (ended now)`);
+  if (leftovers > 0) troubles.push(`left ${leftovers} process${leftovers === 1 ? '' : 'es'} behind (now killed)`);
   const failedTests = total === undefined ? 0 : total - passed;
   if (failedTests === 0 && troubles.length === 0 && code !== 0) {
     troubles.push(signal === null ? `exit code ${code}` : `killed by ${signal}`);

@@ -39,17 +39,17 @@ const defaults: ClusterOptions = { ...defaultOptions, dataDir: 'data/wan' };
 const linkWords = (links: readonly Link[]): string =>
   links.map(({ from, to, rttMs: ms }) => `${from}-${to}=${ms}`).join();
 
-export const wanHelp = `Starts three nodes on this machine, in regions that are as far apart as ${regions.join(', ')}: 8001, 8002, 8003.
+export const wanHelp = `Starts three nodes (8001, 8002, 8003) on this machine, with simulated delays between the regions ${regions.join(', ')}.
 
   npm run wan                          ${linkWords(publishedLinks)} ms round trip
-  npm run wan -- --leader asia         which region leads while it can (${byDefault.leader})
-  npm run wan -- --rtt us-eu=80        other round trips, in ms, with commas between them
-  npm run wan -- --jitter MS           each piece takes up to so much longer (${byDefault.jitterMs})
-  npm run wan -- --loss PERCENT        of the pieces: these, and what is behind them, come 200 to 600 ms later (${byDefault.lossPercent})
-  npm run wan -- --seed WORD           repeats jitter and losses (${byDefault.seed})
+  npm run wan -- --leader asia         the region of the preferred leader (${byDefault.leader})
+  npm run wan -- --rtt us-eu=80        round-trip times in ms, separated by commas
+  npm run wan -- --jitter MS           maximum extra delay for each chunk of data (${byDefault.jitterMs})
+  npm run wan -- --loss PERCENT        share of chunks lost; each delays itself and later data by 200 to 600 ms (${byDefault.lossPercent})
+  npm run wan -- --seed WORD           makes jitter and losses repeatable (${byDefault.seed})
   npm run wan -- --help
 
-Of npm start it takes --port, --data (${defaults.dataDir}), --fresh, --memory, --chaos, --inspect and --only.`;
+It also takes these options of npm start: --port, --data (${defaults.dataDir}), --fresh, --memory, --chaos, --inspect and --only.`;
 
 const ownNames = ['--leader', '--rtt', '--jitter', '--loss', '--seed'] as const;
 type OwnName = (typeof ownNames)[number];
@@ -97,7 +97,7 @@ export function wanArgumentsOf(given: readonly string[]): WanArguments {
 
   const cluster = 'ok' in parsed ? parsed.ok : defaults;
   if (cluster.nodes !== regions.length)
-    faults.push(`--nodes: ${cluster.nodes}; there are three regions, a node in each`);
+    faults.push(`--nodes: ${cluster.nodes}; there are three regions, with one node in each`);
   if (cluster.firstPort + regions.length - 1 + linkPortOffset > portMax)
     faults.push(`--port: ${cluster.firstPort}; accepted: up to ${portMax - linkPortOffset - regions.length + 1} here`);
   if (faults.length > 0 || links === undefined) return { faults };
@@ -187,6 +187,6 @@ function aboutOf({ cluster, links, jitterMs, lossPercent, seed }: WanOptions): r
   const floors = commitLatencies([...regions.keys()], rtts).map(({ leader, ms }) => `${regions[leader]} ${ms} ms`);
   return [
     `links (simulated), round trip: ${far}; up to ${jitterMs} ms of jitter each way, ${lossPercent} % lost, seed ${seed}`,
-    `a commit takes at least, by who leads: ${floors.join(', ')}`,
+    `minimum commit latency, by leader: ${floors.join(', ')}`,
   ];
 }

@@ -91,7 +91,7 @@ Identities('if both slots are unreadable, the identity is lost and must not be o
   world.platter.flip('identity', slotBytes + 50);
   const { file, outcome } = read(world);
   assert.is(outcome.kind, 'lost');
-  assert.throws(() => save(world, file, virgin), /A2/);
+  assert.throws(() => save(world, file, virgin), /identity file state:/);
 });
 
 Identities('if there are segments but no identity file, the identity is lost', () => {

@@ -79,7 +79,7 @@ Keys('startup logs its progress while it reads a long log', () => {
   start(world, { volumes: 1, marks: 1, lastMs: 1 }, { write: (_, event, words) => told.push(`${event}: ${words}`) });
   assert.equal(
     told.slice(0, 2),
-    [50, 100].map((at) => `log_reading: the log is read: file ${at} of 102`),
+    [50, 100].map((at) => `log_reading: reading the log: file ${at} of 102`),
   );
 });
 

@@ -175,7 +175,7 @@ Segments('a valid frame that holds the wrong batch is damage', () => {
   batch.bytes.copy(wrong, frameHeaderBytes);
   platter.overwrite('segment-0000000001', frame.offset, wrong);
   const outcome = call(clock, (done: Parameters<SegmentedLog['read']>[2]) => log.read(0, 100_000, done));
-  assert.ok(outcome.kind === 'damaged' && outcome.why === 'found entry 6 behind 4', JSON.stringify(outcome));
+  assert.ok(outcome.kind === 'damaged' && outcome.why === 'found entry 6 after 4', JSON.stringify(outcome));
 });
 
 Segments('a read from the middle of a batch starts with the batch that holds the next entry', () => {
@@ -305,7 +305,7 @@ Segments('a failed fsync is permanent', () => {
   platter.faults.failingFsync = true;
   assert.is(writeGroup(clock, log, author.group(1)).kind, 'failed');
   platter.faults.failingFsync = false;
-  assert.throws(() => writeGroup(clock, log, author.group(1)), /A1/);
+  assert.throws(() => writeGroup(clock, log, author.group(1)), /log state:/);
 });
 
 Segments('corruption found by a read is reported, never skipped', () => {
@@ -357,11 +357,11 @@ Segments('two concurrent writes, or a write before recovery, violate an invarian
   const { clock, platter } = aDiskWorld();
   const author = new Author();
   const early = new SegmentedLog(platter.disk, smallSegments);
-  assert.throws(() => early.write(author.group(1), 0, () => {}), /A1/);
+  assert.throws(() => early.write(author.group(1), 0, () => {}), /log state:/);
   const { log } = openLog(clock, platter.disk);
   author.items = [];
   log.write(author.group(1), 0, () => {});
-  assert.throws(() => log.write(author.group(1), 0, () => {}), /A1/);
+  assert.throws(() => log.write(author.group(1), 0, () => {}), /log state:/);
 });
 
 Segments.run();

@@ -28,8 +28,8 @@ Formats('an upgrade needs a connected majority, and every connected voter must s
   assert.match(refusal(2, 3, 1, 1), /^2, 3 run an older release/);
   assert.is(refusal(2, 3, 2, 3), 'append');
   assert.is(refusal(3, 3, 3), 'append');
-  assert.match(refusal(3, 3), /no majority/);
-  assert.match(refusal(newestFormat + 1, 3, 3, 3), /knows formats up to/);
+  assert.match(refusal(3, 3), /a majority of the voters must be connected/);
+  assert.match(refusal(newestFormat + 1, 3, 3, 3), /supports formats up to/);
 });
 
 Formats('a new cluster starts with the newest format unless a founder is absent or runs an older release', () => {
@@ -92,7 +92,10 @@ const Changing = suite('a membership change (R28)');
 
 Changing('needs a log that can hold configurations', () => {
   const verdict = judgeOrder({ revision: null, change: { voters: [{ id: 1 }] } }, formed, connected(3, 3, 3));
-  assert.match(verdict.kind === 'refused' ? verdict.reason : verdict.kind, 'not agreed on format 2');
+  assert.match(
+    verdict.kind === 'refused' ? verdict.reason : verdict.kind,
+    'requires format 2, which the cluster has not agreed on',
+  );
 });
 
 Changing('preserves the rest of the configuration', () => {

@@ -146,7 +146,7 @@ Logs('skips ids only where a configuration declares a gap (R42)', () => {
     );
   const gap = { firstId: 4, nextId: 1000, wallTime: 1 };
   for (const wrong of [config(1000), config(4, gap), config(1000, { ...gap, firstId: 3 })])
-    breaks('A3', () => log.append(wrong));
+    breaks('log continuity', () => log.append(wrong));
   log.append(config(1000, gap));
   assert.is(log.nextId, 1000);
   log.commitTo(4);
@@ -158,15 +158,15 @@ Logs('skips ids only where a configuration declares a gap (R42)', () => {
 
 Logs('never splits a batch', () => {
   const log = logOf(aLogOf([e(1, 1), 3], [e(1, 1), 3]));
-  breaks('A3', () => log.cutAfter(4));
+  breaks('batch boundary', () => log.cutAfter(4));
   breaks('R8', () => logOf(aLogOf([e(1, 1), 3])).commitTo(2));
 });
 
 Logs('accepts a batch only if its index, id and epoch continue the log', () => {
   const [first, second] = aLogOf([e(2, 1), 3], [e(2, 1), 1]) as [Batch, Batch];
-  breaks('A3', () => new LogicalLog(emptyLog, big).append(second));
+  breaks('log continuity', () => new LogicalLog(emptyLog, big).append(second));
   const shifted = aBatch({ end: first.end, endLamport: 3, nextId: 9 }, e(2, 1), [aWrite()]);
-  breaks('A3', () => logOf([first]).append(shifted));
+  breaks('log continuity', () => logOf([first]).append(shifted));
   breaks('L2', () => logOf([first]).append(aBatch(first, e(1, 1), [aWrite()])));
 });
 
@@ -178,7 +178,7 @@ Logs('commits only forward, and only to the end of a batch', () => {
 });
 
 Logs('rejects a recovered tail that does not reach the commit index', () => {
-  breaks('A1', () => logOf(aLogOf([e(1, 1), 3]), 2));
+  breaks('log tail', () => logOf(aLogOf([e(1, 1), 3]), 2));
 });
 
 Logs('keeps a committed batch in memory until it is on the local disk', () => {

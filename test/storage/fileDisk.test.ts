@@ -286,7 +286,7 @@ Real('a permission error names the owner and the command that fixes it', () => {
     const denied = (path: string) => Object.assign(new Error('EACCES'), { code: 'EACCES', path });
     const user = userInfo().username;
     const closed = explainDiskError(denied(join(folder, 'missing')), folder);
-    assert.is(closed, `EACCES: ${folder} is closed to its own user: chmod -R u+rwX ${folder}`);
+    assert.is(closed, `EACCES: ${folder} is not accessible to its owner: chmod -R u+rwX ${folder}`);
     if (process.getuid?.() === 0) chownSync(folder, 65_534, 65_534);
     const foreign = process.getuid?.() === 0 ? folder : '/etc';
     const mend = `sudo chown -R ${user} ${foreign}`;

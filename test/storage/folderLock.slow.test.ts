@@ -178,8 +178,8 @@ Traced('falls back to a file lock where sockets are not supported', () =>
 Traced('a lock that belongs to another user is reported as such, with its owner', () =>
   inFolder(async (folder) => {
     const said = secondTry(folder, 'connect', 'EACCES');
-    assert.match(said, `another user's process has locked ${folder}, and may still run`);
-    assert.match(said, /EACCES.*\.lock-1 (belongs to|is closed to) /);
+    assert.match(said, `another user's process has locked ${folder} and may still be running`);
+    assert.match(said, /EACCES.*\.lock-1 (belongs to|is not accessible to) /);
   }),
 );
 

@@ -144,7 +144,7 @@ export class Reader {
       try {
         secret = this.#readText(path);
       } catch (error) {
-        this.fault(fileName, `a file that can be read (${messageOf(error)})`);
+        this.fault(fileName, `a readable file (${messageOf(error)})`);
         return null;
       }
     }
@@ -164,8 +164,8 @@ export class Reader {
   pair(certName: string, keyName: string): { readonly cert: string; readonly key: string } | null {
     const [cert, key] = [this.text(certName), this.text(keyName)];
     if (cert !== undefined && key !== undefined) return Object.freeze({ cert, key });
-    if (cert !== undefined) this.fault(keyName, `a file, as ${certName} is set`);
-    if (key !== undefined) this.fault(certName, `a file, as ${keyName} is set`);
+    if (cert !== undefined) this.fault(keyName, `a file, because ${certName} is set`);
+    if (key !== undefined) this.fault(certName, `a file, because ${keyName} is set`);
     return null;
   }
 

@@ -48,7 +48,7 @@ export type IntegerName = keyof typeof ranges;
 export const integers = ({ min, max }: Range): string => `integer ${min}..${max}`;
 export const flag = '1, true, yes, on or 0, false, no, off';
 export const peersAccepted = `id@host:port,… : an odd number of voters from 1 to ${votersMax}, each id and each address once; IPv6 in brackets`;
-export const secretAccepted = `at least ${secretLengthMin} printable characters, no spaces; two with a space or a line end between while it changes`;
+export const secretAccepted = `at least ${secretLengthMin} printable characters, no spaces; during rotation, two secrets separated by a space or newline`;
 export const tokenAccepted = `1 to ${tokenLengthMax} printable characters, no spaces`;
 export const originsAccepted = 'https://name or http://name:port, …';
 export const nodeUrlsAccepted = 'id@https://name or id@http://name:port/prefix, … ; each id once';
@@ -67,80 +67,95 @@ const integerRow = (name: IntegerName, byDefault: string, meaning: string): Vari
 
 /** Every variable that a node reads, in the order of the table in docs/configuration.md. */
 export const variables: readonly Variable[] = [
-  integerRow('NODE_ID', 'required', 'this node; of those with the highest `NODE_PRIORITY` the highest live id leads'),
-  integerRow('PORT', '`NODE_ID`, if that is 1024 or more', 'where clients connect (HTTP)'),
-  { name: 'HOST', accepted: 'address or name', byDefault: '127.0.0.1', meaning: 'on which address clients connect' },
-  integerRow('PEER_PORT', 'of this node in `PEERS`, else `PORT` + 1000', 'where the other nodes connect'),
+  integerRow(
+    'NODE_ID',
+    'required',
+    "this node's id; the live node with the highest `NODE_PRIORITY`, then the highest id, is the leader",
+  ),
+  integerRow('PORT', '`NODE_ID`, if that is 1024 or more', 'HTTP port for clients'),
+  { name: 'HOST', accepted: 'address or name', byDefault: '127.0.0.1', meaning: 'address to listen on for clients' },
+  integerRow('PEER_PORT', 'the port of this node in `PEERS`, or `PORT` + 1000', 'port for the other nodes'),
   {
     name: 'PEER_HOST',
     accepted: 'address or name',
     byDefault: '127.0.0.1; 0.0.0.0 if a peer is on another machine',
-    meaning: 'on which address the other nodes connect',
+    meaning: 'address to listen on for the other nodes',
   },
   {
     name: 'PEERS',
     accepted: peersAccepted,
     byDefault: 'required',
     meaning:
-      'the voters of a new cluster, with or without this node, the same on each; a node beside them joins, and needs one that lives',
+      'the voters of a new cluster, with or without this node; use the same list on every node. An additional node joins the cluster, and needs at least one of them to be running',
   },
-  { name: 'DATA_DIR', accepted: 'folder', byDefault: 'data/`NODE_ID`', meaning: 'log and identity; one folder a node' },
+  {
+    name: 'DATA_DIR',
+    accepted: 'folder',
+    byDefault: 'data/`NODE_ID`',
+    meaning: 'holds the log and identity; each node needs its own',
+  },
   {
     name: 'DATA_MARKER',
     accepted: 'file name',
     byDefault: 'none',
     meaning:
-      'the node starts only if `DATA_DIR` holds this file: made once on a disk that is to be mounted there, it keeps the node off the bare folder below',
+      'the node starts only if `DATA_DIR` contains this file. Create it once on the data disk, so that the node never runs on an empty mount point',
   },
   { name: 'LOG_DIR', accepted: 'folder', byDefault: 'logs', meaning: 'holds `node_<id>.log`' },
-  { name: 'LOG_LEVEL', accepted: levels.join(', '), byDefault: 'info', meaning: '`debug` has a line for each message' },
+  {
+    name: 'LOG_LEVEL',
+    accepted: levels.join(', '),
+    byDefault: 'info',
+    meaning: '`debug` logs a line for each message',
+  },
   {
     name: 'LOG_FORMAT',
     accepted: formats.join(', '),
     byDefault: 'bunyan',
-    meaning: 'of the lines on stdout; `gcp`: with `severity`, `message` and `time`, as Google Cloud Logging reads them',
+    meaning: 'log format on stdout; `gcp` uses the `severity`, `message` and `time` fields of Google Cloud Logging',
   },
   {
     name: 'CLUSTER_SECRET',
     accepted: secretAccepted,
     byDefault: 'none; required if a peer is on another machine',
-    meaning: 'by which nodes know each other, and encrypt what they say; the same on all',
+    meaning: 'shared secret that authenticates the nodes and encrypts their traffic; the same on every node',
   },
-  { name: 'CLUSTER_SECRET_FILE', accepted: 'file', byDefault: 'none', meaning: 'holds the secret instead' },
+  { name: 'CLUSTER_SECRET_FILE', accepted: 'file', byDefault: 'none', meaning: 'reads the secret from a file' },
   {
     name: 'PEER_TLS',
     accepted: tlsUses.join(', '),
     byDefault: 'preferred',
     meaning:
-      'TLS between nodes: with all whose release can do it; `required`: with nobody else; `off`: where the network encrypts',
+      'TLS between nodes. `preferred`: use it with every peer that supports it; `required`: refuse other peers; `off`: for networks that already encrypt',
   },
   {
     name: 'API_TOKEN',
     accepted: tokenAccepted,
     byDefault: 'none',
-    meaning: 'bearer token that calls then need; it may do everything',
+    meaning: 'bearer token that requests must then carry; grants full access',
   },
-  { name: 'API_TOKEN_FILE', accepted: 'file', byDefault: 'none', meaning: 'holds the token instead' },
+  { name: 'API_TOKEN_FILE', accepted: 'file', byDefault: 'none', meaning: 'reads the token from a file' },
   {
     name: 'API_TOKEN_FOR',
     accepted: tokenUses.join(', '),
-    byDefault: 'writes; with `TOKENS_FILE` all',
-    meaning: 'which calls need a token; `all` leaves out health and the files of the dashboard',
+    byDefault: 'writes; `all` with `TOKENS_FILE`',
+    meaning: "which requests need a token; `all` exempts health checks and the dashboard's static files",
   },
   {
     name: 'TOKENS_FILE',
     accepted: 'file',
     byDefault: 'none',
-    meaning: '[more tokens](security.md#tokens), each with a name and what it may do; read again when it changes',
+    meaning:
+      '[additional tokens](security.md#tokens), each with a name and permissions; reloaded when the file changes',
   },
   {
     name: 'TLS_CERT',
     accepted: 'file',
     byDefault: 'none',
-    meaning: 'certificate (PEM): clients speak [HTTPS](security.md#https) then; read again when it changes',
+    meaning: 'certificate (PEM) that enables [HTTPS](security.md#https) for clients; reloaded when the file changes',
   },
-  { name: 'TLS_KEY', accepted: 'file', byDefault: 'none', meaning: 'its private key' },
-  integerRow('NODE_PRIORITY', '0', 'a higher one leads before a higher id'),
+  { name: 'TLS_KEY', accepted: 'file', byDefault: 'none', meaning: 'private key for `TLS_CERT`' },
+  integerRow('NODE_PRIORITY', '0', 'leader preference: a higher priority wins over a higher id'),
   {
     name: 'CHAOS',
     accepted: flag,
@@ -152,46 +167,58 @@ export const variables: readonly Variable[] = [
     accepted: inspections.join(', '),
     byDefault: 'off; `npm start`: actors',
     meaning:
-      '`actors`: the dashboard shows what the actors do, without contents of messages; `all`: also every event with its ' +
+      '`actors`: the dashboard shows actor activity, without message contents; `all`: also streams every event with its ' +
       'contents, at `/inspect` from this machine',
   },
   {
     name: 'MEMORY',
     accepted: flag,
     byDefault: 'off',
-    meaning: 'keeps the log in memory only: lost when a majority ends',
+    meaning: 'keeps the log in memory only; it is lost if a majority of the nodes stops',
   },
   integerRow('HEARTBEAT_MS', `${defaultTiming.heartbeatMs}`, 'how often nodes ping each other'),
   integerRow(
     'SUSPECT_MS',
     `${defaultTiming.suspectMs}`,
-    'after how much silence a leader is suspected; at least 3 × `HEARTBEAT_MS`',
+    'how long the leader may be silent before it is suspected; at least 3 × `HEARTBEAT_MS`',
   ),
-  integerRow('STAGGER_MS', `${defaultTiming.staggerMs}`, 'how long each lower id waits for the higher one to stand'),
-  integerRow('HANDOVER_MS', `${defaultTiming.handoverMs}`, 'how long a hand-over may take before the leader resumes'),
-  integerRow('STABLE_MS', `${defaultTiming.stableMs}`, 'how long a returning higher node is watched before it leads'),
-  integerRow('SEGMENT_MB', '32', 'size of a log file, in MiB'),
+  integerRow(
+    'STAGGER_MS',
+    `${defaultTiming.staggerMs}`,
+    'how long each lower id waits for the next higher one to start an election',
+  ),
+  integerRow(
+    'HANDOVER_MS',
+    `${defaultTiming.handoverMs}`,
+    'how long a leadership transfer may take before the leader resumes',
+  ),
+  integerRow(
+    'STABLE_MS',
+    `${defaultTiming.stableMs}`,
+    'how long a returning higher-ranked node must stay up before it takes over as leader',
+  ),
+  integerRow('SEGMENT_MB', '32', 'size of a segment file, in MiB'),
   integerRow(
     'MAX_CONNECTIONS',
     `${defaultLimits.maxConnections}`,
-    'client connections; more are refused. Fewer where the process may open few files (`ulimit -n`)',
+    'maximum number of client connections; lowered if the open file limit (`ulimit -n`) is too small',
   ),
   integerRow(
     'KEEP_ALIVE_MS',
     `${defaultLimits.keepAliveMs}`,
-    'how long an idle connection of a client is kept; longer than a load balancer before it keeps its own',
+    'idle timeout for client connections; set it higher than that of your load balancer',
   ),
   {
     name: 'ALLOWED_ORIGINS',
     accepted: originsAccepted,
     byDefault: 'none',
-    meaning: 'sites whose pages may call this API, beside its own',
+    meaning: 'other origins whose pages may call this API (CORS)',
   },
   {
     name: 'NODE_URLS',
     accepted: nodeUrlsAccepted,
     byDefault: 'none',
-    meaning: 'where people reach the nodes: the dashboard links to those of the others',
+    meaning: 'URLs at which users reach the nodes; the dashboard uses them to link to the other nodes',
   },
 ];
 
