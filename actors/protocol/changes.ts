@@ -130,7 +130,7 @@ function judgeFormat(format: number, configuration: Configuration, connected: re
   const old = there.filter((one) => one.format < format);
   if (old.length > 0)
     return refuse(
-      `${listed(old.map(({ id }) => id))} still run an older release that does not support this format: upgrade them first`,
+      `${listed(old.map(({ id }) => id))} run an older release that does not support this format: upgrade them first`,
     );
   // Do not wait for voters that are down: they may be lost for good, and only this format lets us replace them. If one comes
   // back with an old release, it is refused (R39).
