@@ -41,7 +41,7 @@ Figures('shows who leads, who lags, and what each choice of leader would cost', 
   const lines = statusLines(seen, '203.0.113.80').join('\n');
   assert.match(lines, 'load balancer 203.0.113.80; 8001 leads');
   assert.match(lines, /log-node-2 .* healthy +follower +10 +6\n/);
-  assert.match(lines, /8001 +us-central1-a +99 ms +leads now, least/);
+  assert.match(lines, /8001 +us-central1-a +99 ms +leads now, lowest/);
   assert.match(lines, /8003 +asia-east1-a +154 ms/);
 });
 Figures('explains why a node is unreachable', () => {
@@ -53,7 +53,7 @@ Figures('explains why a node is unreachable', () => {
 Figures('reaches all nodes on the first ssh, when there is no key yet', async () => {
   const { world } = new PlayedCluster();
   assert.is(await exitOf(world, 'status'), 0);
-  assert.not.match(world.said.join(), 'not heard');
+  assert.not.match(world.said.join(), 'no response from');
 });
 Figures('shows the last output of a node that does not start', async () => {
   const world = new PlayedWorld((argv) => {
@@ -96,7 +96,7 @@ Figures('after a deploy lists addresses, links, commands and how to read the tok
 Figures('finds a node by any of its names', () => {
   const machines = seenOf({}, {}, {}).map(({ machine }) => machine);
   for (const who of ['log-node-2', '8002', 'europe']) assert.is(machineNamed(machines, who).place.id, 8002);
-  assert.throws(() => machineNamed(machines, 'mars'), /no such node; there are log-node-1 \(8001, us-central1-a\)/);
+  assert.throws(() => machineNamed(machines, 'mars'), /no such node; the nodes are log-node-1 \(8001, us-central1-a\)/);
 });
 Figures.run();
 
@@ -127,7 +127,7 @@ Rolling('does not start while a node is missing or receives no requests', () => 
   ]);
   const [first, second, third] = seenOf({}, {}, {}) as [Seen, Seen, Seen];
   const dead = { ...second, balancer: 'UNHEALTHY' };
-  assert.equal(obstacles([first, dead, third]), ['log-node-2: the load balancer finds it unhealthy']);
+  assert.equal(obstacles([first, dead, third]), ['log-node-2: the load balancer reports it as unhealthy']);
   const unasked = [first, dead, third].map((one) => ({ ...one, balancer: 'unknown' }));
   assert.equal(obstacles(unasked), [], 'one that finds nobody alive has no say');
 });

@@ -19,7 +19,7 @@ Options('require an access choice, and explain all three', () => {
   for (const word of ['who may use it?', '--api-token', '--allow-cidr RANGE', '--open']) assert.match(said, word);
   assert.is(faultsOf('deploy', '--open'), '');
   assert.is(faultsOf('deploy', '--api-token', '--allow-cidr', '203.0.113.7,2001:db8::/32'), '');
-  assert.match(faultsOf('deploy', '--open', '--api-token'), '--open: not together with');
+  assert.match(faultsOf('deploy', '--open', '--api-token'), '--open: cannot be combined with');
   assert.match(faultsOf('deploy', '--allow-cidr', '203.0.113.0/33'), '--allow-cidr: 203.0.113.0/33');
 });
 Options('default to three regions', () => {
@@ -58,7 +58,7 @@ Options('report all errors at once, by name', () => {
 Options('refuse secrets as values, and variables that the plan sets or the node would reject', () => {
   assert.match(faultsOf('deploy', '--api-token=abc'), '--api-token: takes no value');
   assert.match(faultsOf('deploy', '--open', '--set', 'CLUSTER_SECRET=aaaaaaaaaaaaaaaaaaa'), 'would be readable');
-  assert.match(faultsOf('deploy', '--open', '--set', 'PEERS=x'), 'is for this script to say');
+  assert.match(faultsOf('deploy', '--open', '--set', 'PEERS=x'), 'is set by this script');
   assert.match(faultsOf('deploy', '--open', '--set', 'LOG_LEVEL=loud'), 'LOG_LEVEL: loud; accepted: debug, info');
   assert.equal(optionsOf('deploy', '--open', '--set', 'LOG_LEVEL=debug').set, { LOG_LEVEL: 'debug' });
 });
@@ -78,8 +78,8 @@ Options('accept an image by tag, digest or full name, from a registry that VMs c
   assert.is(optionsOf('update', '--image', whole).registry, 'europe-west1-docker.pkg.dev/p-one/images');
   for (const image of ['v2', sha, 'gcr.io/p-one/distributed-log:v2'])
     assert.is(faultsOf('update', '--image', image), '', image);
-  assert.match(faultsOf('update', '--image', 'docker.io/library/node:22'), "in a registry of Google's");
-  assert.match(faultsOf('update', '--image', 'gcr.io/p-one/distributed-log'), 'a whole image with one of them');
+  assert.match(faultsOf('update', '--image', 'docker.io/library/node:22'), 'in a Google registry');
+  assert.match(faultsOf('update', '--image', 'gcr.io/p-one/distributed-log'), 'a full image name with either');
 });
 Options('are all in the help, with the commands', () => {
   const help = helpText();

@@ -37,7 +37,7 @@ Plan('creates dependencies first', () => {
     [
       'security policy distributed-log-known-addresses',
       'backend service distributed-log',
-      'only known addresses may come',
+      'allow only listed addresses',
       'port 443 of the address',
       'port 80 of the address',
     ],
@@ -96,7 +96,7 @@ Plan('allows ten addresses per rule and denies the rest', () => {
   );
 });
 Plan('detaches the policy when all addresses are allowed again', () => {
-  const step = stepsOf('--open').find(({ title }) => title === 'any address may come');
+  const step = stepsOf('--open').find(({ title }) => title === 'allow any address');
   assert.is(step?.look.isThere?.({ securityPolicy: 'https://x/securityPolicies/p' }), false);
   assert.is(step?.look.isThere?.({}), true);
   assert.match(shellLine(step!.make[0]!), / --security-policy= /);
@@ -208,7 +208,7 @@ Differences('covers only the fields that the plan specifies', () => {
   const other = differencesOf({ ...found, timeoutSec: 9 }, look);
   assert.equal(
     other.map(({ expectation }) => expectation.what),
-    ['how it asks'],
+    ['check timing'],
   );
   assert.match(shellLine(fixesOf(other[0]!)[0]!), 'health-checks update http');
 });

@@ -88,7 +88,7 @@ Run('does not mistake a denied lookup for a missing resource', async () => {
   const world = held(new Set(), ([, verb]) =>
     verb === 'describe' ? failure('PERMISSION_DENIED: no access, or it was not found') : undefined,
   );
-  assert.match(await stopOf(runner(world).make([step('a')])), /failed: to look at a[\s\S]*lacks a right/);
+  assert.match(await stopOf(runner(world).make([step('a')])), /failed: to check a[\s\S]*lacks a permission/);
   assert.equal(world.changes, []);
 });
 Run('retries transient errors, but not forever', async () => {
@@ -169,8 +169,8 @@ Commands('does nothing without gcloud, a login, a project, or podman', async () 
   const cases: readonly (readonly [broken: RegExp, words: string, stderr?: string])[] = [
     [/^gcloud version/, 'gcloud cannot be run'],
     [/^gcloud projects describe/, 'gcloud auth login', 'You do not currently have an active account selected.'],
-    [/^gcloud projects describe/, 'cannot be seen with this account'],
-    [/^(?:podman|docker) --version/, 'neither podman nor docker'],
+    [/^gcloud projects describe/, 'is not visible to this account'],
+    [/^(?:podman|docker) --version/, 'requires podman or docker'],
   ];
   for (const [broken, words, stderr = 'command not found'] of cases) {
     const world = loggedIn((line) => (broken.test(line) ? { code: 127, stdout: '', stderr } : undefined));
@@ -186,7 +186,7 @@ Commands('exits with 2 for invalid options, and runs nothing', async () => {
   const world = loggedIn();
   assert.is(await exitOf(world, 'deploy'), 2);
   assert.is(await exitOf(world, 'dploy'), 2);
-  assert.match(errors.join(''), 'dploy: unknown; there are deploy, status');
+  assert.match(errors.join(''), 'dploy: unknown command; the commands are deploy, status');
   assert.equal(world.ran, []);
 });
 Commands('prints the whole plan in a dry run, runs nothing, and writes the files that it names', async () => {
@@ -216,7 +216,7 @@ Commands('keeps a cluster where its data is', async () => {
 Commands('asks before it destroys, and does not treat silence as yes', async () => {
   const world = loggedIn((line) => (line.includes('networks describe') ? fine({}) : undefined));
   assert.is(await exitOf(world, 'destroy'), 1);
-  assert.match(errors.join(''), 'give --yes');
+  assert.match(errors.join(''), 'pass --yes');
   world.typed = 'another-project';
   assert.is(await exitOf(world, 'destroy'), 1);
   assert.equal(
@@ -248,7 +248,7 @@ Commands('deploys by digest, whatever the tag is called', async () => {
   });
   assert.is(await exitOf(world, 'deploy', '--open', '--image', 'v7', '--no-wait'), 0);
   assert.is(imageOfVm(world), `gcr.io/${project}/distributed-log@${sha}`);
-  assert.match(world.said.join('\n'), 'OPEN: whoever finds this address may read and write.');
+  assert.match(world.said.join('\n'), 'OPEN: anyone who finds this address can read and write.');
   assert.is(await exitOf(world, 'deploy', '--open', '--image', 'v8', '--no-wait'), 1);
   assert.match(errors.join(''), `there is no image gcr.io/${project}/distributed-log:v8`);
 });
@@ -274,6 +274,6 @@ Commands('finishes a deploy when the address responds, not when Google reports i
   assert.is(world.now(), 40_000);
   world.statuses.push(...Array.from({ length: 100 }, () => 502));
   assert.is(await exitOf(world, 'deploy', '--open', '--image', digest), 0, 'this machine may not reach it');
-  assert.match(world.said.join(), 'the last answer was 502');
+  assert.match(world.said.join(), 'the last status was 502');
 });
 Commands.run();

@@ -77,7 +77,7 @@ Update('stops no node if another has died in the meantime', async () => {
   });
   cluster.vms.get('log-node-3')!.downAt = 1;
   assert.is(await update(cluster), 1);
-  assert.match(errors.join(), 'not all nodes are well');
+  assert.match(errors.join(), 'some nodes are unhealthy');
   assert.equal(about(cluster, / reboot /), []);
   assert.is(cluster.vms.get('log-node-2')?.share, 1, 'and it gets requests as before');
 });
@@ -100,7 +100,7 @@ Update('recreates a lost disk, and continues once its node is a voter again', as
   assert.equal(made, ['log-node-3', 'log-node-3']);
   assert.match(cluster.world.ran.join('\n'), /disks create log-node-3-data \S+ --type=pd-ssd --size=50GB/);
   assert.equal(about(cluster, / reboot /), [], 'no other was touched');
-  assert.match(errors.join(), /log-node-3: it has copied the log, and does not vote/);
+  assert.match(errors.join(), /log-node-3: it has copied the log but does not vote/);
   assert.match(errors.join(), 'distributed-log voters 8001,8002,8003 --new-disk 8003');
   lost.votes = true;
   assert.is(await update(cluster), 0);

@@ -46,7 +46,7 @@ Command('starts a cluster in its own folder, and leaves no node running when npx
 
     const second = run(command, ['start', '--port', `${port}`], {});
     assert.is(await second.ends(), 1);
-    assert.match(second.text(), `or take other ports: npx distributed-log start --port ${port + 100}\n`);
+    assert.match(second.text(), `or use other ports: npx distributed-log start --port ${port + 100}\n`);
   } finally {
     told.child.kill('SIGTERM');
     await told.ends(); // Resolves when the last process that holds its output has exited.
@@ -86,7 +86,7 @@ Command('exits with 2 and lists the commands when given an unknown one', async (
 Command('lists all options of start when given an unknown one', async () => {
   const told = run(command, ['start', '--jsn'], {});
   assert.is(await told.ends(), 2);
-  assert.match(told.text(), '--jsn: unknown; there are --json, --nodes N,');
+  assert.match(told.text(), '--jsn: unknown option; the options are --json, --nodes N,');
 });
 
 Command('reports a missing build or an old Node.js before it loads anything else', async () => {

@@ -110,11 +110,11 @@ Routes('kill, revive, pause, partition and heal another node, and the logs agree
   await cluster.says(new RegExp(`${c} ended, it was the leader: killed by SIGKILL`));
   await hears('that it is killed', `killed:${c}`);
   await write(a, '2');
-  assert.is((await order(a, '/chaos/pause', { node: c })).json.detail, `${c} does not run here`);
+  assert.is((await order(a, '/chaos/pause', { node: c })).json.detail, `${c} is not running here`);
   assert.is((await order(b, '/chaos/revive', { node: c })).status, 200);
   await hearsEnd('that it is back', `killed:${c}`);
   await allHealthy(ids);
-  assert.is((await order(b, '/chaos/revive', { node: c })).json.detail, `${c} runs`);
+  assert.is((await order(b, '/chaos/revive', { node: c })).json.detail, `${c} is already running`);
 
   // A paused node does not respond, and resumes by itself.
   const pausedAt = performance.now();
@@ -174,8 +174,8 @@ Routes('restart a killed node after the given time, and let a paused node shut d
   const { cluster, ids } = town;
   const [a, b, c] = ids as [number, number, number];
   await order(a, '/kill', { node: b, ms: 1000 });
-  await cluster.says(new RegExp(`${b} is killed; it comes back in 1 s`));
-  await cluster.says(new RegExp(`${b} is started again`));
+  await cluster.says(new RegExp(`${b} was killed; it comes back in 1 s`));
+  await cluster.says(new RegExp(`${b} was restarted`));
   await allHealthy(ids);
   await order(a, '/chaos/pause', { node: c, ms: 60_000 });
   await end(town); // Exit code 0: no node had to be killed for ignoring the stop signal.
@@ -230,7 +230,7 @@ Routes('let a node without a supervisor inject faults only into itself', async (
     ['/chaos/cut', { node: 2, peer: 3 }],
     ['/chaos/cut', { node: 2, peer: 1, oneWay: true }],
   ] as const)
-    assert.match(String((await order(port, path, body)).json.detail), /nobody here can do that to 2/, path);
+    assert.match(String((await order(port, path, body)).json.detail), /this node cannot do that to 2/, path);
   const cut = await order(port, '/chaos/cut', { node: 2, peer: 1, ms: 60_000 });
   assert.equal(activeIn(cut).map(({ id }) => id), ['cut:1-2']); // biome-ignore format: one line
   assert.equal(activeIn(await order(port, '/chaos/heal', { id: 'cut:1-2' })), []);

@@ -22,7 +22,7 @@ Cluster('starts, reports readiness, and stops on Ctrl-C with exit code 0', async
 
   const second = run(script, args, env);
   assert.is(await second.ends(), 1);
-  assert.match(second.text(), `port ${port} (clients of node ${port}) is taken: a node ${port} runs there already`);
+  assert.match(second.text(), `port ${port} (clients of node ${port}) is taken: node ${port} is already running there`);
 
   cluster.child.kill('SIGINT');
   cluster.child.kill('SIGINT'); // npm forwards the signal, so it arrives twice.
@@ -63,7 +63,7 @@ Cluster('explains what a node started alone is waiting for, and which commands h
   // The data directories exist, but the nodes have never met.
   prepareFolder(planOf({ ...defaultOptions, firstPort: port, dataDir: join(folder, 'data') }, ''), defaultOptions);
   const alone = run(script, [...args, '--only', `${port + 1}`], env);
-  await alone.says(new RegExp(`${port + 1} waits for the others: .* and ${port}, ${port + 2} do not run`));
+  await alone.says(new RegExp(`${port + 1} is waiting for the others: .* and ${port}, ${port + 2} are not running`));
   // While the node is still loading its log, it does not know yet that it belongs to no cluster.
   const health = await until('a hint', async () => {
     const { json } = await call(port + 1, '/health');
@@ -72,7 +72,7 @@ Cluster('explains what a node started alone is waiting for, and which commands h
   assert.is(health.reason, 'no_leader');
   assert.match(String(health.hint), `once all of ${port}, ${port + 1}, ${port + 2} are connected`);
   const [, commands = ''] = await alone.says(/start them, in another terminal: {2}(.*)\n/);
-  await alone.says(/or stop this one, and start all: {2}npm start -- --port \d+ --data \S+\n/);
+  await alone.says(/or stop this one and start all: {2}npm start -- --port \d+ --data \S+\n/);
 
   const others = commands.split('    ').map((command) => run(script, command.split(' ').slice(3), env));
   for (const told of [alone, ...others]) await told.says(/ready in/);

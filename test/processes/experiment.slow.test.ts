@@ -47,7 +47,7 @@ Experiments('leave an existing cluster as they found it, even when interrupted',
   await told.says(/apart for/);
   told.child.kill('SIGINT');
   assert.is(await told.ends(), 130, told.text());
-  await cluster.says(/is mended/);
+  await cluster.says(/is restored/);
 
   const found = await clusterAt(urls, 'local');
   const written = await nodeOf(found, port + 2).write('after it', { timeoutMs: 20_000 });

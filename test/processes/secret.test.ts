@@ -22,7 +22,7 @@ Secret("is reported in the listener's log, and by /health on both sides", async 
     for (const node of cluster.nodes) node.start();
     const odd = cluster.node(1);
     const { msg, address, claimed } = await odd.logged('greeting_refused');
-    assert.match(msg, /^somebody who says to be node [23], at .*, called and was refused: wrong cluster secret$/);
+    assert.match(msg, /^refused a connection from a peer claiming to be node [23] at .*: wrong cluster secret$/);
     assert.ok([2, 3].includes(Number(claimed)) && address !== undefined);
     // The other two cannot form a cluster without it.
     for (const id of [2, 3]) assert.equal(await strangersOf(cluster.node(id)), [503, 'no_leader', [1], 'string']);

@@ -252,11 +252,11 @@ Voters('a dangerous change is refused with a reason', () => {
     return told.kind === 'refused' ? `${told.code}: ${told.reason}` : told.kind;
   };
   assert.is(order(scenario, 1, { format: 2 }).kind, 'done');
-  assert.match(refusal({ voters: [{ id: 1 }, { id: 2 }] }), /1, 3, 5 or 7 nodes can vote, each once; these are 1, 2/);
+  assert.match(refusal({ voters: [{ id: 1 }, { id: 2 }] }), /1, 3, 5 or 7 distinct voters, but got 1, 2/);
   assert.match(refusal({ voters: [{ id: 1 }, { id: 2 }, { id: 9 }] }), /node 9 is not connected: start it/);
   assert.is(refusal({ voters: [{ id: 3 }, { id: 1 }, { id: 2 }] }), 'done', 'it is so already');
   assert.is(refusal({ voters: [{ id: 3 }] }), 'done');
-  assert.match(refusal({ voters: [{ id: 1 }] }, 0), /CLUSTER_CHANGED: somebody has changed the cluster meanwhile/);
+  assert.match(refusal({ voters: [{ id: 1 }] }, 0), /CLUSTER_CHANGED: the cluster has changed in the meantime/);
   cluster.kill(3);
   scenario.run(1000);
   assert.is(order(scenario, 1, { voters: [{ id: 1 }, { id: 2 }, { id: 3 }] }).kind, 'unknown', 'its one voter is dead');

@@ -113,7 +113,7 @@ export function runPowerCut(moment: Moment, seed: number): PowerCut {
   for (const { node, message } of scenario.lines('log_damaged')) wrong.push(`node ${node}: ${message}`);
   if (wrong.length === 0) wrong.push(...votesOf(scenario));
   if (wrong.length === 0) wrong.push(...scenario.verdict());
-  const torn = scenario.lines('log_recovered').filter(({ message }) => message.includes('cut short')).length;
+  const torn = scenario.lines('log_recovered').filter(({ message }) => message.includes('was interrupted')).length;
   return { cuts, acknowledged: scenario.done().length, torn, wrong: wrong.slice(0, 5) };
 }
 

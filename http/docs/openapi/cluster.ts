@@ -109,14 +109,14 @@ const change: Operation = {
       body: { type: json, text: '{"voters": [8001, 8002]}' },
       status: 409,
       code: 'CLUSTER_REFUSED',
-      detail: '1, 3, 5 or 7 nodes can vote, each once; these are 8001, 8002',
+      detail: 'a cluster needs 1, 3, 5 or 7 distinct voters, but got 8001, 8002',
     },
     {
       path: '/cluster',
       body: { type: json, text: '{"first_id": 100}' },
       status: 409,
       code: 'CLUSTER_REFUSED',
-      detail: 'the newest message is 57: that one stays',
+      detail: 'the newest message is 57, and it cannot be removed',
     },
     {
       path: '/cluster',
@@ -124,7 +124,7 @@ const change: Operation = {
       body: { type: json, text: '{"voters": [8001, 8002, {"id": 8003, "disk": "9f3b61d02c5e4a17"}]}' },
       status: 412,
       code: 'CLUSTER_CHANGED',
-      detail: 'somebody has changed the cluster meanwhile: 8001 vote now. Look again, then decide',
+      detail: 'the cluster has changed in the meantime: the voters are now 8001. Check its status and try again',
     },
   ],
 };

@@ -85,7 +85,7 @@ const postMessage: Operation = {
       body: { type: json, text: '{"message": "pay 99"}' },
       status: 422,
       code: 'KEY_REUSED',
-      detail: 'this Idempotency-Key came before with another body',
+      detail: 'this Idempotency-Key was already used with a different body',
     },
     {
       path: '/',

@@ -177,7 +177,7 @@ Folder('that is unusable is refused with a reason; an unusable log folder gets a
   writeFileSync(data, '');
   assert.match(prepare(), /^refused: (EEXIST|ENOTDIR): .*: choose another folder$/);
   const [line = ''] = warningsOf(planOf(options, join(data, 'logs')), { ...options, memory: true });
-  assert.match(line, /^there will be no logs: (EEXIST|ENOTDIR): .*: choose another folder$/);
+  assert.match(line, /^log files cannot be written: (EEXIST|ENOTDIR): .*: choose another folder$/);
 });
 
 Folder('gets one lasting secret that only its owner can read', () => {

@@ -56,7 +56,7 @@ News('says once that there is no leader, and later who leads again', () => {
   assert.is(news.leaderless(3, 5000), null);
   news.note(null, 5000);
   assert.is(news.leaderless(3, 6000), null);
-  assert.is(news.leaderless(3, 6001), 'nobody leads: writes are refused until 2 of 3 nodes see each other');
+  assert.is(news.leaderless(3, 6001), 'no leader: writes are refused until 2 of 3 nodes can reach each other');
   assert.is(news.leaderless(3, 7000), null);
   assert.is(news.note(3, 8000), '3 leads again, after 3.0 s');
 });
@@ -65,11 +65,11 @@ News('says what a lone node is waiting for: all nodes the first time, a majority
   const alone = report(2, 'follower', null, 0);
   assert.is(
     waitingFor({ ...alone, formed: false }, [1, 3], [1, 2, 3]),
-    '2 waits for the others: they become a cluster when 1, 2, 3 have all met once, and 1, 3 do not run',
+    '2 is waiting for the others: the cluster forms once 1, 2, 3 have all connected, and 1, 3 are not running',
   );
   assert.is(
     waitingFor(alone, [1], [1, 2, 3]),
-    '2 waits for a leader: 2 of 3 nodes must see each other, and 1 does not run',
+    '2 is waiting for a leader: 2 of 3 nodes must see each other, and 1 is not running',
   );
 });
 

@@ -84,7 +84,7 @@ Arguments('that are invalid are reported together', () => {
     /^leader: there is no such experiment; there are concurrency, leader-failure,/m,
     /^--messages 0: accepted: a whole number from 1/m,
     /^--urls ftp:\/\/b: accepted: http:\/\/host:port/m,
-    /^--urls: 1 of them; accepted: all nodes of a cluster, at least 3/m,
+    /^--urls: 1 given; accepted: all nodes of a cluster, at least 3/m,
     /^--label moon: accepted: local, wan, cloud/m,
     /^--out '': accepted: a folder/m,
     /^--node x: accepted/m,
@@ -93,10 +93,10 @@ Arguments('that are invalid are reported together', () => {
 });
 
 Arguments('that exclude each other are refused', () => {
-  assert.match(faultsOf('all --wan --urls http://a,http://b,http://c'), /so no --wan, --nodes or --port/);
+  assert.match(faultsOf('all --wan --urls http://a,http://b,http://c'), /cannot be combined with --wan, --nodes or --port/);
   assert.match(faultsOf('all --wan --nodes 5'), /three regions, one node each/);
   assert.match(faultsOf('all --nodes 4'), /accepted: 3, 5 or 7/);
-  assert.match(faultsOf('all --urls http://a,http://a/,http://c'), /http:\/\/a\/: stands there twice/);
+  assert.match(faultsOf('all --urls http://a,http://a/,http://c'), /http:\/\/a\/: listed twice/);
   assert.match(faultsOf('--unknown'), /--unknown/);
 });
 

@@ -237,7 +237,7 @@ Running('builds, shows its progress on stderr, and says what it built', () => {
   const { status, stdout, stderr, verbs } = runImage(['build'], ['podman']);
   assert.is(status, 0, stderr);
   assert.is(stdout, 'distributed-log:latest is built, 127 MB\n');
-  assert.match(stderr, /asking podman … \d+\.\d s\nbuilding distributed-log:latest …/);
+  assert.match(stderr, /checking podman … \d+\.\d s\nbuilding distributed-log:latest …/);
   assert.equal(verbs, ['podman version', 'podman build', 'podman image']);
 });
 
@@ -289,7 +289,7 @@ Running('names the command that failed, what it said, and what to do', () => {
   assert.is(push.stdout, '');
   assert.match(
     push.stderr,
-    /it broke here\n.*failed \(exit code 3\)\nThe command was: podman push .*\nMay you write there/s,
+    /it broke here\n.*failed \(exit code 3\)\nThe command was: podman push .*\nCheck your write access/s,
   );
   const token = runImage(['push'], ['podman', 'gcloud'], { ...project, FAILS: 'gcloud auth' });
   assert.match(token.stderr, /it broke here\n\nThe command was: gcloud auth print-access-token \| podman login/);

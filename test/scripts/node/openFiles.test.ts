@@ -38,7 +38,7 @@ Files('are reported at startup if the limit is too low', () => {
   const env = { NODE_ID: '8001', PEERS: '8002@127.0.0.1:9002,8003@127.0.0.1:9003', DATA_DIR: folder, LOG_DIR: folder };
   const { status, stderr } = under(150, [main], env);
   assert.is(status, 1);
-  assert.match(stderr, 'this process may open 150 files, and needs 176 or more: raise its limit (ulimit -n)');
+  assert.match(stderr, 'this process may open only 150 files, but needs at least 176: raise its limit (ulimit -n)');
   rmSync(folder, { recursive: true });
 });
 

@@ -128,9 +128,9 @@ Data('use the format that the text requests', () => {
   assert.is(written(12, 'g2'), '12');
   assert.is(written('2026-03-09T10:00:00.000Z', 'date'), '9 de marzo de 2026');
   assert.is(written('AMD_EPYC 50%', 'text'), 'AMD\\_EPYC 50\\%');
-  assert.throws(() => written(1, '9'), 'no way to write');
-  assert.throws(() => written('x', '1'), 'no number');
-  assert.throws(() => written('x', 'date'), 'no date');
+  assert.throws(() => written(1, '9'), 'not a known number format');
+  assert.throws(() => written('x', '1'), 'not a number');
+  assert.throws(() => written('x', 'date'), 'not a date');
 });
 
 Data("escape all of LaTeX's special characters", () => {
@@ -253,7 +253,7 @@ Log('passes with six pages and warnings too small to be visible', () => {
 });
 
 Log('reports page and layout problems', () => {
-  assert.equal(judged(good, 5).faults, ['6 pages; at most 5 are wanted']);
+  assert.equal(judged(good, 5).faults, ['6 pages; the limit is 5']);
   for (const line of [
     'Overfull \\hbox (12.5pt too wide) in paragraph at lines 1--2',
     'Overfull \\vbox (3pt too high) has occurred',

@@ -83,7 +83,7 @@ Files('fail when the process crashes after its tests', async () => {
 Files('fail when they hang', async () => {
   const outcome = await planted(`S('a', () => new Promise(() => setInterval(() => {}, 1000))); S.run();`, 500);
   assert.is(counts(outcome), '0 1 0');
-  assert.match(outcome.troubles.join(), 'ended after 0.5 s');
+  assert.match(outcome.troubles.join(), 'timed out after 0.5 s');
 });
 
 const alive = (pid: number): boolean => {

@@ -67,7 +67,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['oldEpochCommits', 'R9', 'pipeline/leader', 'figure8', 1, /^I[34]/]),
   bug(['otherEpochsAck', 'R9', 'pipeline/leader', 'lateAcks', 1, /^I5/]),
   bug(['lowerEpochTaken', 'R3, R7', 'pipeline', 'lateAppends', 1, /^I7/], { alsoReplaces: ['log/desk'] }),
-  bug(['noPreviousCheck', 'R7', 'protocol/logicalLog', ['isolate', 'power', 'kill'], 4, /^I2|A3/]),
+  bug(['noPreviousCheck', 'R7', 'protocol/logicalLog', ['isolate', 'power', 'kill'], 4, /^I2|log continuity:|batch boundary:/]),
   bug(['sameEpochCut', 'R7', 'pipeline/follower', ['one-way cut', 'slow disk'], 10, /R7|R8/]),
   bug(['tornTailTaken', 'R-D3', 'protocol/record', ['power', 'slow disk'], 12, /^I[3-9]/]),
   bug(['lamportForgets', 'PROTOCOL §9', 'clock', ['blackout'], 1, /^I10/], quick),
