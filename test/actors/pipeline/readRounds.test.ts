@@ -154,7 +154,7 @@ Reads('the read of a peer is answered with its nonce and the epoch', () => {
 Reads('a single node is its own majority', () => {
   const world = aLeader({ voters: [1] });
   read(world, 1);
-  assert.equal(confirmed(world), [[1, 3]]);
+  assert.equal(confirmed(world), [[1, 1]]);
 });
 
 Reads('only committed messages are returned (R11)', () => {
