@@ -46,7 +46,7 @@ const isOwn = (it: unknown): boolean => {
 };
 
 /** Makes XState's generated event names readable: `xstate.after.300.link.greeting` becomes `after 300 ms`. */
-export function eventWords(eventType: string): string {
+export function eventLabel(eventType: string): string {
   if (!eventType.startsWith('xstate.')) return eventType;
   const [, delay] = /^xstate\.after\.([^.]+)/.exec(eventType) ?? [];
   if (delay !== undefined) return Number.isNaN(Number(delay)) ? `after ${delay}` : `after ${delay} ms`;
@@ -69,7 +69,7 @@ function statesOf(node: StateNode, parent: StateNode | null): ChartState[] {
 
 function edgesOf(node: StateNode): ChartEdge[] {
   const transitions = [
-    ...[...node.transitions.values()].flat().map((edge) => ({ edge, event: eventWords(edge.eventType) })),
+    ...[...node.transitions.values()].flat().map((edge) => ({ edge, event: eventLabel(edge.eventType) })),
     ...(node.always ?? []).map((edge) => ({ edge, event: 'always' })),
   ];
   const own = transitions.flatMap(({ edge, event }, i) => {

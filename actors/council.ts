@@ -6,7 +6,7 @@
  * - Each request has a nonce that is unique across restarts, because a leader may still hold a request from an earlier boot.
  * - Each request is settled exactly once. If its deadline passes first, the outcome is unknown.
  */
-import type { CouncilEvent } from './events.ts';
+import type { AdminRequestsEvent } from './events.ts';
 import type { OrderOutcome } from './facade.ts';
 import type { Clock } from './ports.ts';
 import { send } from './post.ts';
@@ -16,7 +16,7 @@ import type { OrderAnswer } from './protocol/frames.ts';
 import { type Scope, type ServiceLogic, service, tell } from './system.ts';
 import { Wake } from './wake.ts';
 
-export interface CouncilInput {
+export interface AdminRequestsInput {
   readonly self: NodeId;
   readonly boot: number;
   readonly clock: Clock;
@@ -29,33 +29,33 @@ interface Pending {
 }
 
 /** A change takes two round trips to a majority, and a leadership transfer may happen between them. */
-const orderMs = 15_000;
+const requestTimeoutMs = 15_000;
 const askAgainMs = 250;
 /** Each boot gets its own range of nonces, larger than it can use up. No leader holds a request until the ranges wrap around. */
-const ordersOfBoot = 2 ** 32;
+const noncesPerBoot = 2 ** 32;
 const bootsApart = 2 ** 20;
 
-export class Council {
-  readonly #input: CouncilInput;
+export class AdminRequests {
+  readonly #input: AdminRequestsInput;
   readonly #scope: Scope;
   readonly #pending = new Map<number, Pending>();
   readonly #wake: Wake;
   #leader: NodeId | null = null;
   #nonce: number;
 
-  constructor(input: CouncilInput, scope: Scope) {
+  constructor(input: AdminRequestsInput, scope: Scope) {
     this.#input = input;
     this.#scope = scope;
-    this.#nonce = (input.boot % bootsApart) * ordersOfBoot;
+    this.#nonce = (input.boot % bootsApart) * noncesPerBoot;
     this.#wake = new Wake(input.clock, () => tell(scope, 'council', { type: 'order.due' }));
   }
 
-  receive(event: CouncilEvent): void {
+  receive(event: AdminRequestsEvent): void {
     const { clock } = this.#input;
     switch (event.type) {
       case 'order.given': {
         const nonce = ++this.#nonce;
-        this.#pending.set(nonce, { order: event.order, settle: event.settle, deadlineAt: clock.now() + orderMs });
+        this.#pending.set(nonce, { order: event.order, settle: event.settle, deadlineAt: clock.now() + requestTimeoutMs });
         this.#ask(nonce, event.order);
         return this.#wake.by(clock.now() + askAgainMs);
       }
@@ -68,7 +68,7 @@ export class Council {
       case 'order.answered':
         return this.#answered(event.nonce, event.answer);
       case 'order.due':
-        return this.#look();
+        return this.#retryOrExpire();
     }
   }
   stop(): void {
@@ -88,7 +88,7 @@ export class Council {
   }
 
   /** Expires overdue requests and resends the rest, which may have been lost with a connection. The leader ignores duplicates. */
-  #look(): void {
+  #retryOrExpire(): void {
     const now = this.#input.clock.now();
     for (const [nonce, { order, settle, deadlineAt }] of this.#pending) {
       if (now < deadlineAt) this.#ask(nonce, order);
@@ -101,6 +101,6 @@ export class Council {
   }
 }
 
-export const council: ServiceLogic<CouncilEvent, CouncilInput> = service(
-  (input: CouncilInput, scope) => new Council(input, scope),
+export const council: ServiceLogic<AdminRequestsEvent, AdminRequestsInput> = service(
+  (input: AdminRequestsInput, scope) => new AdminRequests(input, scope),
 );

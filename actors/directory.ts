@@ -46,7 +46,7 @@ export class Directory {
   #founders: Roster;
   #configuration: Configuration;
   /** The last VOTERS frame that was announced, as JSON. */
-  #told = '';
+  #lastAnnounced = '';
 
   constructor({ self, addresses, roster, configuration }: DirectoryInput, scope: Scope) {
     this.#self = self;
@@ -65,13 +65,13 @@ export class Directory {
       case 'configuration.changed':
         this.#configuration = event.configuration;
         this.#find(event.configuration.voters);
-        return this.#tell();
+        return this.#announce();
       case 'peer.connected': {
         const { peer, hello } = event;
         this.#connected.delete(peer);
         this.#note([{ id: peer, address: hello.about?.address ?? '' }]);
         this.#connected.set(peer, hello.incarnation);
-        return this.#tell(peer);
+        return this.#announce(peer);
       }
       case 'peer.disconnected':
         this.#connected.delete(event.peer);
@@ -96,7 +96,7 @@ export class Directory {
   }
 
   /** Sends the voter list to all connected peers if it has changed, and otherwise only to the peer that just connected. */
-  #tell(newcomer?: NodeId): void {
+  #announce(newcomer?: NodeId): void {
     const { revision, ids } = this.#configuration;
     const voters = ids.flatMap((id) => {
       const address = id === this.#self ? '' : addressAt(this.#addresses, id, 0);
@@ -104,8 +104,8 @@ export class Directory {
     });
     const frame: Voters = { kind: 'voters', revision, voters };
     const text = JSON.stringify(frame);
-    const isNews = text !== this.#told;
-    this.#told = text;
+    const isNews = text !== this.#lastAnnounced;
+    this.#lastAnnounced = text;
     if (voters.length === 0) return;
     for (const [peer, disk] of this.#connected)
       if ((isNews || peer === newcomer) && !this.#findsAll(peer, disk)) send(this.#scope, peer, frame);

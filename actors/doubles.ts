@@ -9,14 +9,14 @@
  * acknowledgements could contradict those of the first process. It stays out until it is restarted. Its disk is also marked as
  * damaged (R-D3), so that it then votes only after its log matches a leader's.
  */
-import type { DoublesEvent } from './events.ts';
+import type { DuplicateNodesEvent } from './events.ts';
 import type { Clock, LogLines } from './ports.ts';
 import { send } from './post.ts';
 import type { NodeId } from './protocol/epoch.ts';
-import type { Double } from './status.ts';
+import type { DuplicateNode } from './status.ts';
 import { type Scope, type ServiceLogic, service, tell } from './system.ts';
 
-export interface DoublesInput {
+export interface DuplicateNodesInput {
   readonly self: NodeId;
   /** The peers that have a link. The set can grow later. */
   readonly peers: ReadonlySet<NodeId>;
@@ -27,23 +27,23 @@ export interface DoublesInput {
 /** How long a duplicate stays reported. While the second process runs, it redials about once a second. */
 const recentMs = 15_000;
 
-export class Doubles {
-  readonly #input: DoublesInput;
+export class DuplicateNodes {
+  readonly #input: DuplicateNodesInput;
   readonly #scope: Scope;
-  readonly #known = new Map<NodeId, { readonly double: Double; readonly until: number }>();
+  readonly #known = new Map<NodeId, { readonly double: DuplicateNode; readonly until: number }>();
 
-  constructor(input: DoublesInput, scope: Scope) {
+  constructor(input: DuplicateNodesInput, scope: Scope) {
     this.#input = input;
     this.#scope = scope;
   }
 
   /** The recently seen duplicates of this node and of other nodes. */
-  get known(): readonly Double[] {
+  get known(): readonly DuplicateNode[] {
     const now = this.#input.clock.now();
     return [...this.#known.values()].flatMap(({ double, until }) => (until >= now ? [double] : []));
   }
 
-  receive(event: DoublesEvent): void {
+  receive(event: DuplicateNodesEvent): void {
     if (event.type === 'double.found') {
       const { double } = event;
       this.#note(double);
@@ -57,7 +57,7 @@ export class Doubles {
     tell(this.#scope, 'writer', { type: 'voice.lost' });
   }
 
-  #note(double: Double, forGood = false): void {
+  #note(double: DuplicateNode, forGood = false): void {
     const { node, first, second } = double;
     const isNews = !this.known.some((known) => known.node === node);
     const until = forGood ? Number.POSITIVE_INFINITY : this.#input.clock.now() + recentMs;
@@ -70,6 +70,6 @@ export class Doubles {
   }
 }
 
-export const doubles: ServiceLogic<DoublesEvent, DoublesInput> = service(
-  (input: DoublesInput, scope) => new Doubles(input, scope),
+export const doubles: ServiceLogic<DuplicateNodesEvent, DuplicateNodesInput> = service(
+  (input: DuplicateNodesInput, scope) => new DuplicateNodes(input, scope),
 );

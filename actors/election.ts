@@ -18,7 +18,7 @@
  * - The pipeline is halted while this node has promised an epoch that has no leader yet.
  */
 import { raise, setup } from 'xstate';
-import { withPulse } from './election/pulse.ts';
+import { withHeartbeatFastPath } from './election/pulse.ts';
 import {
   adopt,
   afterPromise,
@@ -31,7 +31,7 @@ import {
   type ElectionContext,
   type ElectionInput,
   type Events,
-  endOffice,
+  endLeadership,
   follows,
   halt,
   holdAppend,
@@ -51,7 +51,7 @@ import {
   resume,
   sendHandover,
   sendProbes,
-  tellRoom,
+  announceDiskSpace,
 } from './election/steps.ts';
 import type { End } from './election/vacancy.ts';
 import { Ballot, type Standing } from './protocol/ballot.ts';
@@ -76,7 +76,7 @@ const chart = setup({
   },
   guards: {
     mayProbe: ({ context }) => context.ballot.mayProbe(now({ context })),
-    hasProbeMajority: ({ context: { ballot } }) => ballot.isEncouraged,
+    hasProbeMajority: ({ context: { ballot } }) => ballot.hasPreVoteMajority,
     isRefusedByLeader: ({ context: { ballot }, event }) =>
       event.type === 'probeNo.received' && event.frame.nonce === ballot.nonce && event.frame.reason === 'leader',
     wonWithOwnLog: ({ context: { ballot } }) => ballot.won && ballot.best().id === ballot.self,
@@ -163,7 +163,7 @@ const chart = setup({
     noteDisconnected,
     noteDisk: ({ context, self, system }, full: boolean) => {
       context.ballot.diskFull = full;
-      tellRoom({ context, self, system });
+      announceDiskSpace({ context, self, system });
     },
     noteBound: ({ context }, roster: Roster) => context.ballot.bind(roster, now({ context })),
     noteConfiguration: ({ context: { ballot } }, configuration: Configuration) => {
@@ -192,9 +192,9 @@ const chart = setup({
     countOk: ({ context: { ballot }, event }) => {
       if (event.type === 'probeOk.received' && event.frame.nonce === ballot.nonce) ballot.oks.add(event.peer);
     },
-    backOff: ({ context }) => context.ballot.retryAfterRefusal(now({ context }), context.dice.next()),
-    noteInVain: ({ context }) => context.ballot.campaignedInVain(),
-    retryLater: ({ context }) => context.ballot.retryAfterFailure(now({ context }), context.dice.next()),
+    backOff: ({ context }) => context.ballot.retryAfterRefusal(now({ context }), context.random.next()),
+    noteInVain: ({ context }) => context.ballot.noteFailedCampaign(),
+    retryLater: ({ context }) => context.ballot.retryAfterFailure(now({ context }), context.random.next()),
     campaign: ({ context, self, system }, token: HandoverToken | null) => campaign({ context, self, system }, token),
     /** Campaigns again with a higher epoch, without a pre-vote, to win back nodes that promised a failed campaign (R18). */
     renew: ({ context, self, system }) => campaign({ context, self, system }, null),
@@ -210,11 +210,11 @@ const chart = setup({
     lead,
     established: ({ context, self, system }) => announceLeader({ context, self, system }, true),
     stepDown: ({ context, self, system }, { why, reason }: { why: End; reason?: string }) => {
-      endOffice({ context, self, system }, why, reason);
+      endLeadership({ context, self, system }, why, reason);
       if (context.ballot.leaving) tell({ self, system }, 'node', { type: 'office.left' });
     },
     /** Unlike `stepDown`, this does not let the node shut down yet: the promise to the successor must be durable first. */
-    yieldOffice: ({ context, self, system }) => endOffice({ context, self, system }, 'handed over'),
+    yieldOffice: ({ context, self, system }) => endLeadership({ context, self, system }, 'handed over'),
     turnGrey: ({ context }) => context.ballot.turnGrey(now({ context })),
     drain,
     sendHandover,
@@ -443,4 +443,4 @@ const chart = setup({
   },
 });
 
-export const election = withPulse(chart);
+export const election = withHeartbeatFastPath(chart);

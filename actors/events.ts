@@ -12,7 +12,7 @@ import type {
   ReadRequest,
   RunOutcomes,
   RunRequest,
-  Trouble,
+  RequestError,
 } from './facade.ts';
 import type { SeenView, Wanted } from './observation.ts';
 import type { CloseReason, Connection } from './ports.ts';
@@ -37,7 +37,7 @@ import type { Identity } from './protocol/identityRecord.ts';
 import type { KeyTable } from './protocol/keyTable.ts';
 import type { RecoveredLog } from './protocol/logicalLog.ts';
 import type { Timing } from './protocol/timing.ts';
-import type { Double } from './status.ts';
+import type { DuplicateNode } from './status.ts';
 
 /** Identifies a connection within one boot of this node. Newer connections have higher keys. */
 export type ConnectionKey = number;
@@ -137,9 +137,9 @@ export type DirectoryEvent =
 
 // -------------------------------------------------------------------------------------------------- duplicate nodes
 
-export type DoublesEvent =
+export type DuplicateNodesEvent =
   /** A link has found two live processes that run as its peer. */
-  { readonly type: 'double.found'; readonly double: Double } | FrameReceived<'doubled'>;
+  { readonly type: 'double.found'; readonly double: DuplicateNode } | FrameReceived<'doubled'>;
 
 // --------------------------------------------------------------------------------------------------------- election
 
@@ -192,7 +192,7 @@ export type LeaderChanged = {
 // ----------------------------------------------------------------------------------------------- replicator, pipeline
 
 /** Role changes. The election sends them to the replicator, which passes them to the pipeline. */
-export type OfficeEvent =
+export type RoleEvent =
   /**
    * There is no leader. `promised` is the newest promised epoch, and that epoch's candidate may fetch this node's log. The
    * pipeline passes a new promise on to the writer, so that it is queued after all earlier writes (R3).
@@ -216,7 +216,7 @@ export type OfficeEvent =
   | { readonly type: 'office.resumed' };
 
 export type ReplicatorEvent =
-  | OfficeEvent
+  | RoleEvent
   | { readonly type: 'follower.behind' }
   | { readonly type: 'follower.level' }
   | { readonly type: 'barrier.committed'; readonly epoch: Epoch };
@@ -231,7 +231,7 @@ export interface LogReadBack {
   readonly batches: readonly Batch[];
 }
 export type PipelineEvent =
-  | OfficeEvent
+  | RoleEvent
   | FrameReceived<
       'append' | 'ack' | 'reject' | 'fetch' | 'fetchBack' | 'gone' | 'data' | 'forward' | 'readIndex' | 'ask'
     >
@@ -356,7 +356,7 @@ export type IngressEvent =
   | {
       readonly type: 'write.requested';
       readonly request: AppendRequest;
-      readonly settle: (outcome: Appended | Trouble) => void;
+      readonly settle: (outcome: Appended | RequestError) => void;
     }
   | LeaderChanged
   | PeerGreeted
@@ -382,7 +382,7 @@ export type SessionsEvent =
   | {
       readonly type: 'read.requested';
       readonly request: ReadRequest;
-      readonly settle: (outcome: ReadPoint | Trouble) => void;
+      readonly settle: (outcome: ReadPoint | RequestError) => void;
     }
   | { readonly type: 'commit.watched'; readonly listener: BatchesListener }
   | { readonly type: 'commit.unwatched'; readonly listener: BatchesListener }
@@ -396,7 +396,7 @@ export type SessionsEvent =
 
 // --------------------------------------------------------------------------------------------------- admin requests
 
-export type CouncilEvent =
+export type AdminRequestsEvent =
   | { readonly type: 'order.given'; readonly order: Order; readonly settle: (answer: OrderOutcome) => void }
   | { readonly type: 'order.answered'; readonly nonce: number; readonly answer: OrderAnswer }
   | FrameReceived<'told'>
@@ -487,7 +487,7 @@ export interface Mailboxes {
   readonly clock: ClockEvent;
   readonly formation: FormationEvent;
   readonly directory: DirectoryEvent;
-  readonly doubles: DoublesEvent;
+  readonly doubles: DuplicateNodesEvent;
   readonly election: ElectionEvent;
   readonly replicator: ReplicatorEvent;
   readonly pipeline: PipelineEvent;
@@ -496,7 +496,7 @@ export interface Mailboxes {
   readonly gateway: GatewayEvent;
   readonly ingress: IngressEvent;
   readonly sessions: SessionsEvent;
-  readonly council: CouncilEvent;
+  readonly council: AdminRequestsEvent;
   readonly metrics: MetricsEvent;
   readonly observer: ObserverEvent;
   readonly node: NodeEvent;

@@ -40,7 +40,7 @@ export interface RunRequest extends Omit<AppendRequest, 'key'> {
   readonly first: number;
 }
 /** Either one outcome for the whole run, or one per message. */
-export type RunOutcomes = readonly (Appended | Trouble)[];
+export type RunOutcomes = readonly (Appended | RequestError)[];
 
 /** Message i of the request has id `firstId + i` and Lamport time `firstLamport + i`. */
 export interface Appended {
@@ -74,7 +74,7 @@ export type TroubleCode =
   | 'STOPPING'
   | 'STARTING';
 
-export interface Trouble {
+export interface RequestError {
   readonly kind: 'trouble';
   readonly code: TroubleCode;
   /** `not_done`: the write is definitely not in the log, so a retry is safe. `unknown`: it may be committed, now or later. */
@@ -168,12 +168,12 @@ export type OrderOutcome =
   | { readonly kind: 'unknown' };
 
 export interface NodeFacade {
-  append(request: AppendRequest): Promise<Appended | Trouble>;
+  append(request: AppendRequest): Promise<Appended | RequestError>;
   appendRun(request: RunRequest): Promise<RunOutcomes>;
   /** Returns why a write of this size (or, without a size, any write) would be refused now. Call it before reading a body. */
-  writeRefusal(bytes?: number): Trouble | null;
+  writeRefusal(bytes?: number): RequestError | null;
   /** Waits until the request's conditions are met. */
-  readPoint(request: ReadRequest): Promise<ReadPoint | Trouble>;
+  readPoint(request: ReadRequest): Promise<ReadPoint | RequestError>;
   /**
    * Returns the committed batches that hold the messages with ids in (afterId, upToId], in order. The result is about
    * `maxBytes` long, and has at least one batch if there are any. The first and last batch may hold extra messages, so filter
@@ -188,7 +188,7 @@ export interface NodeFacade {
   /** The cluster's members and voters, as far as this node knows. */
   cluster(): ClusterStatus;
   /** Sends an admin request, such as a membership change (R28), to the leader. */
-  order(order: Order): Promise<OrderOutcome | Trouble>;
+  order(order: Order): Promise<OrderOutcome | RequestError>;
   metrics(): MetricsReading;
   resetMetrics(): void;
   /** Returns the function that ends the subscription. */

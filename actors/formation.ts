@@ -18,17 +18,17 @@
  */
 import { assign, enqueueActions, setup } from 'xstate';
 import type { ConnectionKey, FormationEvent } from './events.ts';
-import type { Clock, Dice, LogLines } from './ports.ts';
+import type { Clock, RandomSource, LogLines } from './ports.ts';
 import { send } from './post.ts';
 import { type Configuration, newestFormat, type Roster } from './protocol/configuration.ts';
 import type { NodeId } from './protocol/epoch.ts';
 import { type About, formatOf, type Hello, maxFrameBytes, protocolVersion } from './protocol/frames.ts';
 import { drawId, type Identity, sameMembers } from './protocol/identityRecord.ts';
-import { formedAs } from './protocol/rescue.ts';
+import { originalClusterId } from './protocol/rescue.ts';
 import type { RefusedPeer } from './status.ts';
 import { tell, tellLink } from './system.ts';
 
-export type IdentityTrouble = 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH';
+export type IdentityProblem = 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH';
 
 export interface FormationInput {
   readonly identity: Identity;
@@ -38,7 +38,7 @@ export interface FormationInput {
   readonly priority: number;
   readonly memoryLost: boolean;
   readonly clock: Pick<Clock, 'now'>;
-  readonly dice: Dice;
+  readonly random: RandomSource;
   readonly log: LogLines;
 }
 
@@ -63,7 +63,7 @@ export interface FormationContext extends FormationInput {
   /** Another process was already running as this node, so this one refuses all handshakes (doubles.ts). */
   readonly isSecond: boolean;
   /** The problem that was logged last, so that it is not logged repeatedly. */
-  readonly told: IdentityTrouble | null;
+  readonly told: IdentityProblem | null;
 }
 
 export function identityTrouble({
@@ -75,7 +75,7 @@ export function identityTrouble({
 }: Pick<
   FormationContext,
   'mismatched' | 'roster' | 'identity' | 'configuration' | 'isSecond'
->): IdentityTrouble | null {
+>): IdentityProblem | null {
   if (isSecond) return 'TWO_PROCESSES';
   if (roster !== null && configuration.ids.length > 0 && !configuration.hasVoter(nodeId, incarnation))
     return configuration.ids.includes(nodeId) ? 'IDENTITY_LOST' : 'NOT_A_VOTER';
@@ -120,8 +120,8 @@ export function judge(
     );
   if (clusterId === null || roster === null) return { kind: 'wait' };
   if (hello.clusterId !== null && hello.clusterId !== clusterId)
-    return formedAs(hello.clusterId) === formedAs(clusterId)
-      ? refuse('incarnation', wordsOfRescue(clusterId, hello.clusterId))
+    return originalClusterId(hello.clusterId) === originalClusterId(clusterId)
+      ? refuse('incarnation', rescueMessage(clusterId, hello.clusterId))
       : refuse('mismatch', `it belongs to cluster ${hello.clusterId}, this node to ${clusterId}`);
   if (hello.about === null && roster.get(hello.from) !== hello.incarnation)
     return refuse(
@@ -131,8 +131,8 @@ export function judge(
   return { kind: hello.clusterId === null ? 'wait' : 'accept' };
 }
 /** Explains a refusal after a rescue (R42). A node that was left behind is not a configuration mismatch. */
-const wordsOfRescue = (ours: string, theirs: string): string =>
-  ours === formedAs(ours)
+const rescueMessage = (ours: string, theirs: string): string =>
+  ours === originalClusterId(ours)
     ? `the cluster was rescued without this node, and is another one now (${theirs}): to join it, start in an empty folder`
     : `the cluster was rescued without it, and is another one now (${ours}): it may join in an empty folder`;
 const refuse = (because: Because, reason: string): Judgement => ({
@@ -149,9 +149,9 @@ const judgeIn = (
 function causeOfRefusal(because: Because, ours: string | null, { clusterId: theirs }: Hello): RefusedPeer['cause'] {
   if (because === 'version') return 'release';
   if (ours === null || theirs === null || ours === theirs) return because === 'mismatch' ? 'otherPeers' : 'release';
-  if (formedAs(ours) !== formedAs(theirs)) return 'otherCluster';
-  if (ours === formedAs(ours)) return 'rescuedThere';
-  return theirs === formedAs(theirs) ? 'rescuedHere' : 'rescuedTwice';
+  if (originalClusterId(ours) !== originalClusterId(theirs)) return 'otherCluster';
+  if (ours === originalClusterId(ours)) return 'rescuedThere';
+  return theirs === originalClusterId(theirs) ? 'rescuedHere' : 'rescuedTwice';
 }
 
 /** A refused peer calls again every few seconds. After this long without a call, it has been stopped. */
@@ -179,7 +179,7 @@ const isLostEverywhere = ({
   });
 
 const secondReason = 'this process is the second one that runs as this node';
-const troubleWords: Readonly<Record<IdentityTrouble, string>> = {
+const problemMessages: Readonly<Record<IdentityProblem, string>> = {
   TWO_PROCESSES: secondReason,
   IDENTITY_LOST:
     'the cluster knows this node with another disk: it copies the log and does not vote. If that disk is there, start it with its data folder; else let it vote on this one',
@@ -275,11 +275,11 @@ export const formation = setup({
         tellLink({ self, system }, peer, { type: 'hello.refused', key: connection, reason: judgement.reason });
     },
     draw: enqueueActions(({ context, enqueue, self, system }) => {
-      const { identity, dice, greetings } = context;
+      const { identity, random, greetings } = context;
       const roster: Roster = new Map(
         identity.membership.map((id) => [id, greetings.get(id)?.hello.incarnation ?? identity.incarnation]),
       );
-      const clusterId = drawId(() => dice.next());
+      const clusterId = drawId(() => random.next());
       enqueue.assign({ clusterId, roster });
       enqueue(() => tell({ self, system }, 'writer', { type: 'roster.persist', clusterId, roster }));
     }),
@@ -315,7 +315,7 @@ export const formation = setup({
     })),
     logTrouble: ({ context }) => {
       const code = identityTrouble(context);
-      if (code && code !== context.told) context.log.write('error', code.toLowerCase(), troubleWords[code], { code });
+      if (code && code !== context.told) context.log.write('error', code.toLowerCase(), problemMessages[code], { code });
     },
     clearDamageIfLostEverywhere: ({ context, self, system }) => {
       if (!isLostEverywhere(context)) return;

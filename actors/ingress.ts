@@ -14,12 +14,12 @@
  */
 
 import type { ConnectionKey, IngressEvent } from './events.ts';
-import type { Appended, AppendRequest, RunRequest, Trouble } from './facade.ts';
+import type { Appended, AppendRequest, RunRequest, RequestError } from './facade.ts';
 import { Admission } from './ingress/admission.ts';
-import { Lane, type Way } from './ingress/lane.ts';
-import { Numbered } from './ingress/numbered.ts';
+import { Lane, type Route } from './ingress/lane.ts';
+import { SortedNumberMap } from './ingress/numbered.ts';
 import { numbersFor, type Pending, type PendingRun, partsOf } from './ingress/pending.ts';
-import { RollCall } from './ingress/rollCall.ts';
+import { Linger } from './ingress/rollCall.ts';
 import { Sends } from './ingress/sends.ts';
 import { refused, stopped, stopping, tooLate } from './ingress/troubles.ts';
 import type { Clock, WallClock } from './ports.ts';
@@ -58,10 +58,10 @@ export class Ingress {
   readonly #wake: Wake;
   readonly #admission: Admission;
   /** Writes that are waiting to be sent, in order of arrival. */
-  readonly #held = new Numbered<Pending>();
+  readonly #held = new SortedNumberMap<Pending>();
   #arrivals = 0;
   #sentAt = 0;
-  readonly #rollCall = new RollCall();
+  readonly #linger = new Linger();
   readonly #lanes = new WeakMap<object, Lane>();
   /** Writes that have been sent and whose outcome is still open. */
   readonly #sends: Sends;
@@ -187,13 +187,13 @@ export class Ingress {
     this.#arrivals += numbersFor(pending);
     this.#held.set(pending.arrival, pending);
     this.#admission.came(bytes);
-    if (run && this.#format < formatOfRuns) this.#divide(pending, run);
+    if (run && this.#format < formatOfRuns) this.#splitRun(pending, run);
     this.#deadlines.by(pending.deadlineAt);
     this.#sendSoon();
   }
 
   /** Replaces a run with its single writes (R10e). */
-  #divide(whole: Pending, run: PendingRun): void {
+  #splitRun(whole: Pending, run: PendingRun): void {
     const parts = partsOf(whole, run);
     if (whole.send) this.#sends.addParts(parts, whole.send);
     else for (const part of parts) this.#held.set(part.arrival, part);
@@ -212,7 +212,7 @@ export class Ingress {
   }
 
   /** Returns why a write with this size and Lamport token would be refused now. Without arguments, why any write would be. */
-  refusal(bytes = 0, waitsFor: Lamport = 0): Trouble | null {
+  refusal(bytes = 0, waitsFor: Lamport = 0): RequestError | null {
     if (this.#stopping) return stopping;
     return absurdToken(waitsFor, this.#commitLamport) ?? this.#admission.refusal(bytes, this.waiting);
   }
@@ -222,7 +222,7 @@ export class Ingress {
   /** Sends on a timer, so that requests that arrived together are all queued first and go out in one frame. */
   #sendSoon(): void {
     if (this.#held.size === 0) return;
-    const calledAt = this.#rollCall.sendAt(this.#held.size, this.#input.clock.now());
+    const calledAt = this.#linger.sendAt(this.#held.size, this.#input.clock.now());
     this.#wake.by(this.#sends.areSoonBack ? Math.max(calledAt, this.#sentAt + gatherMs) : calledAt);
   }
 
@@ -232,12 +232,12 @@ export class Ingress {
     if (leader === null || this.#held.size === 0) return;
     const connection = leader === self ? 0 : this.#connections.get(leader);
     if (connection === undefined) return;
-    const way: Way = { epoch: this.#epoch, to: leader, connection };
+    const way: Route = { epoch: this.#epoch, to: leader, connection };
     const now = clock.now();
     // A linger may have started since the timer was set.
-    const calledAt = this.#rollCall.sendAt(this.#held.size, now);
+    const calledAt = this.#linger.sendAt(this.#held.size, now);
     if (calledAt > now) return this.#wake.by(calledAt);
-    this.#rollCall.sent(this.#held.size, now);
+    this.#linger.sent(this.#held.size, now);
     const late = new Set<Lane>();
     let writes: ForwardedWrite[] = [];
     let bytes = 0;
@@ -285,7 +285,7 @@ export class Ingress {
     else send(this.#scope, leader, { kind: 'forward', epoch, writes });
   }
 
-  #encode(pending: Pending, way: Way): EncodedWrite {
+  #encode(pending: Pending, way: Route): EncodedWrite {
     const { self, boot } = this.#input;
     const { contents, key } = pending.request;
     const tag = { origin: self, boot, n: this.#sends.nextN(numbersFor(pending)) };
@@ -313,7 +313,7 @@ export class Ingress {
     const pending = this.#sends.of(n);
     const whole = pending ? undefined : this.#sends.runAround(n);
     if (!whole?.run) return pending;
-    this.#divide(whole, whole.run);
+    this.#splitRun(whole, whole.run);
     return this.#sends.of(n);
   }
 
@@ -339,7 +339,7 @@ export class Ingress {
       answered.tookMs = now - pending.sentAt;
       if (earlier === null) taken += pending.request.contents.length;
     }
-    if (answered.count > 0) this.#rollCall.answered(answered, this.#sends.size, this.#held.size, now);
+    if (answered.count > 0) this.#linger.answered(answered, this.#sends.size, this.#held.size, now);
     if (taken > 0) tell(this.#scope, 'metrics', { type: 'messages.taken', count: taken });
     this.#sendSoon();
   }
@@ -362,8 +362,8 @@ export class Ingress {
     this.#held.set(pending.arrival, pending);
   }
 
-  #holdAll(inVain: readonly Pending[]): void {
-    for (const pending of inVain) this.#hold(pending);
+  #holdAll(failedSends: readonly Pending[]): void {
+    for (const pending of failedSends) this.#hold(pending);
   }
   #forget(pending: Pending): void {
     if (pending.send) this.#sends.remove(pending);
@@ -412,7 +412,7 @@ export class Ingress {
 
   // ------------------------------------------------------------------------------------------------- settling
 
-  #settle(pending: Pending, outcome: Appended | Trouble): void {
+  #settle(pending: Pending, outcome: Appended | RequestError): void {
     this.#forget(pending);
     this.#admission.went(pending.bytes);
     const told =

@@ -5,9 +5,9 @@
 import type { SnapshotFrom } from 'xstate';
 import { actorsBelow, type RunningActor } from './chart.ts';
 import type { LamportClock } from './clock.ts';
-import type { Doubles } from './doubles.ts';
+import type { DuplicateNodes } from './doubles.ts';
 import type { election } from './election.ts';
-import type { MetricsReading, Trouble } from './facade.ts';
+import type { MetricsReading, RequestError } from './facade.ts';
 import { type formation, identityTrouble, refusedLately } from './formation.ts';
 import type { Ingress } from './ingress.ts';
 import type { link } from './link.ts';
@@ -21,7 +21,7 @@ import { newestFormat, type Voter } from './protocol/configuration.ts';
 import type { NodeId } from './protocol/epoch.ts';
 import { formatOf } from './protocol/frames.ts';
 import type { LogicalLog } from './protocol/logicalLog.ts';
-import { formedAs } from './protocol/rescue.ts';
+import { originalClusterId } from './protocol/rescue.ts';
 import type { replicator } from './replicator.ts';
 import type { Sessions } from './sessions.ts';
 import type { ClusterNode, ClusterStatus, NodeStatus, PeerStatus, Role } from './status.ts';
@@ -36,9 +36,9 @@ export interface LookSettings {
 }
 
 /** The state object of each service actor, by actor id. */
-interface Insides {
+interface ServiceStates {
   readonly clock: LamportClock;
-  readonly doubles: Doubles;
+  readonly doubles: DuplicateNodes;
   readonly ingress: Ingress;
   readonly metrics: Metrics;
   readonly pipeline: Pipeline;
@@ -62,7 +62,7 @@ interface System {
   get(name: string): { getSnapshot(): unknown } | undefined;
 }
 
-const starting: Trouble = {
+const starting: RequestError = {
   kind: 'trouble',
   code: 'STARTING',
   outcome: 'not_done',
@@ -70,9 +70,9 @@ const starting: Trouble = {
   retryAfterMs: 500,
 };
 /** A lagging voter serves what it has, but a learner that is still catching up would show a misleadingly empty log. */
-const copying: Trouble = { ...starting, detail: 'this node does not vote, and copies the log' };
-const leftBehind: Trouble = { ...starting, detail: 'the cluster was rescued without this node: see /health' };
-const stopped: Trouble = { kind: 'trouble', code: 'STOPPING', outcome: 'not_done', detail: 'this node is stopping' };
+const copying: RequestError = { ...starting, detail: 'this node does not vote, and copies the log' };
+const leftBehind: RequestError = { ...starting, detail: 'the cluster was rescued without this node: see /health' };
+const stopped: RequestError = { kind: 'trouble', code: 'STOPPING', outcome: 'not_done', detail: 'this node is stopping' };
 
 const noMetrics: MetricsReading = {
   uptimeSeconds: 0,
@@ -103,12 +103,12 @@ const noCluster: ClusterStatus = {
 };
 const roleOf = ({ isNow, isBefore }: Voter): ClusterNode['role'] => (isNow ? (isBefore ? 'votes' : 'joins') : 'leaves');
 
-export class Look {
+export class StateReader {
   readonly #system: System;
   readonly #settings: LookSettings;
   readonly #startedAt: number;
   #logId: string | null = null;
-  #wellWith: { readonly node?: Charts['node'] | undefined; readonly formation?: Charts['formation'] | undefined } = {};
+  #servingSnapshots: { readonly node?: Charts['node'] | undefined; readonly formation?: Charts['formation'] | undefined } = {};
 
   constructor(system: unknown, settings: LookSettings) {
     this.#system = system as System;
@@ -117,8 +117,8 @@ export class Look {
   }
 
   /** Returns the state object of a service actor. */
-  inside<Name extends keyof Insides>(name: Name): Insides[Name] | undefined {
-    const snapshot = this.#system.get(name)?.getSnapshot() as { readonly context: Insides[Name] } | undefined;
+  inside<Name extends keyof ServiceStates>(name: Name): ServiceStates[Name] | undefined {
+    const snapshot = this.#system.get(name)?.getSnapshot() as { readonly context: ServiceStates[Name] } | undefined;
     return snapshot?.context;
   }
   chart<Name extends keyof Charts>(name: Name): Charts[Name] | undefined {
@@ -129,14 +129,14 @@ export class Look {
   }
 
   /** Why this node cannot serve requests, or null. Every write checks this, so a null is cached until either snapshot changes. */
-  get trouble(): Trouble | null {
+  get trouble(): RequestError | null {
     const node = this.chart('node');
     const formation = this.chart('formation');
-    if (node && node === this.#wellWith.node && formation === this.#wellWith.formation) return null;
+    if (node && node === this.#servingSnapshots.node && formation === this.#servingSnapshots.formation) return null;
     if (!this.is('working')) return this.is('recovering') ? starting : stopped;
     const why = formation ? identityTrouble(formation.context) : null;
     if (why !== 'IDENTITY_LOST' && why !== 'NOT_A_VOTER') {
-      this.#wellWith = { node, formation };
+      this.#servingSnapshots = { node, formation };
       return null;
     }
     const isBehind = this.log?.commit === 0 || this.chart('replicator')?.matches('catchingUp') === true;
@@ -156,7 +156,7 @@ export class Look {
   /** The id is cached once it is known, because committed entries are never replaced while a node runs. */
   get logId(): string | null {
     const firstEpoch = this.#logId === null ? this.inside('pipeline')?.core.firstEpoch : 0;
-    if (firstEpoch) this.#logId = `${formedAs(this.chart('formation')?.context.clusterId ?? '')}-${firstEpoch}`;
+    if (firstEpoch) this.#logId = `${originalClusterId(this.chart('formation')?.context.clusterId ?? '')}-${firstEpoch}`;
     return this.#logId;
   }
   get #ballot() {

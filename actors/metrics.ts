@@ -190,12 +190,12 @@ export class Metrics {
     this.#committed += messages;
     const bucket = this.#turnBuckets();
     this.#buckets[bucket] = (this.#buckets[bucket] ?? 0) + messages;
-    if (this.#input.log.wantsDebug) this.#tellEach(batches);
-    this.#tell(lastId - messages + 1, lastId, messages);
+    if (this.#input.log.wantsDebug) this.#logEachMessage(batches);
+    this.#logRange(lastId - messages + 1, lastId, messages);
   }
 
   /** Logs a range of committed ids at info level. Ranges are merged so that there are at most ten lines per second. */
-  #tell(firstId: number, lastId: number, count: number): void {
+  #logRange(firstId: number, lastId: number, count: number): void {
     const led = this.#led;
     if (this.#line && this.#line.led !== led) this.#writeLine();
     if (this.#line) {
@@ -217,7 +217,7 @@ export class Metrics {
     const which = count === 1 ? `message ${firstId}` : `messages ${firstId} to ${lastId}`;
     this.#input.log.write('info', event as string, `${which} ${words}`, { first_id: firstId, last_id: lastId, count });
   }
-  #tellEach(batches: readonly Batch[]): void {
+  #logEachMessage(batches: readonly Batch[]): void {
     for (const batch of batches) {
       for (const { write, firstId, firstLamport } of batch.writes()) {
         for (const i of write.contents.keys())

@@ -43,7 +43,7 @@ import { formation } from './formation.ts';
 import { gateway } from './gateway.ts';
 import { ingress } from './ingress.ts';
 import { handlersFor, link } from './link.ts';
-import { Look } from './look.ts';
+import { StateReader } from './look.ts';
 import { metrics } from './metrics.ts';
 import { makeFacade } from './nodeFacade.ts';
 import {
@@ -177,7 +177,7 @@ export const nodeMachine = setup({
             callsFirst,
             links: ports.links,
             addressOf: (id: NodeId, failures: number) => addressAt(addresses, id, failures),
-            dice: ports.dice,
+            random: ports.random,
             log: ports.log,
             nextKey: () => ++keys.last,
             greetingMs,
@@ -222,7 +222,7 @@ export const nodeMachine = setup({
   on: {
     'store.failed': { actions: { type: 'fail', params: ({ event }) => event.reason } },
     'xstate.error.actor.*': {
-      actions: { type: 'fail', params: ({ event }) => `${event.actorId}: ${wordsOf(event.error)}` },
+      actions: { type: 'fail', params: ({ event }) => `${event.actorId}: ${describeError(event.error)}` },
     },
   },
   states: {
@@ -314,7 +314,7 @@ export const nodeMachine = setup({
   },
 });
 
-const wordsOf = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));
+const describeError = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));
 
 export function createNode(options: NodeOptions): Node {
   const record = makeRecord(options.nodeId, options.ports, () => look.standing);
@@ -340,10 +340,10 @@ export function createNode(options: NodeOptions): Node {
     input: settings,
   });
   deliverInOrder(root, options.onEvent, record.counts);
-  const look = new Look(root.system, settings);
+  const look = new StateReader(root.system, settings);
   root.subscribe({
     error: (error) => {
-      const reason = wordsOf(error);
+      const reason = describeError(error);
       settings.ports.log.write('error', 'node_failed', reason);
       if (options.failed) options.failed(reason);
       else throw error;

@@ -2,8 +2,8 @@
 import type { AnyStateMachine } from 'xstate';
 import { chartsOf } from './chart.ts';
 import type { Viewer } from './events.ts';
-import type { Appended, AppendRequest, NodeFacade, ReadPoint, Trouble } from './facade.ts';
-import type { Look } from './look.ts';
+import type { Appended, AppendRequest, NodeFacade, ReadPoint, RequestError } from './facade.ts';
+import type { StateReader } from './look.ts';
 import { isRun, maxKeyBytes } from './protocol/keys.ts';
 import { maxMessagesInWrite } from './protocol/write.ts';
 import { type Scope, tell } from './system.ts';
@@ -17,11 +17,11 @@ function mustBeEncodable({ contents, key }: AppendRequest): void {
     throw new RangeError(`a key has 1 to ${maxKeyBytes} bytes, this one ${keyBytes}`);
 }
 
-export function makeFacade(scope: Scope, machine: AnyStateMachine, look: Look): NodeFacade {
+export function makeFacade(scope: Scope, machine: AnyStateMachine, look: StateReader): NodeFacade {
   return {
     append: (request) => {
       mustBeEncodable(request);
-      return new Promise<Appended | Trouble>((settle) => {
+      return new Promise<Appended | RequestError>((settle) => {
         const refusal = look.trouble;
         if (refusal) settle(refusal);
         else tell(scope, 'ingress', { type: 'write.requested', request, settle });
@@ -40,7 +40,7 @@ export function makeFacade(scope: Scope, machine: AnyStateMachine, look: Look): 
     writeRefusal: (bytes) => look.trouble ?? look.inside('ingress')?.refusal(bytes) ?? null,
 
     readPoint: (request) =>
-      new Promise<ReadPoint | Trouble>((settle) => {
+      new Promise<ReadPoint | RequestError>((settle) => {
         const refusal = look.trouble;
         if (refusal) settle(refusal);
         else tell(scope, 'sessions', { type: 'read.requested', request, settle });

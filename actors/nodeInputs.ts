@@ -92,7 +92,7 @@ export const pipelineInput = (context: NodeContext) => ({
 });
 export function electionInput(context: NodeContext) {
   const { identity } = recoveredOf(context);
-  const { clock: time, dice, failpoints, log } = context.ports;
+  const { clock: time, random, failpoints, log } = context.ports;
   const { last, configurations } = logOf(context);
   return {
     self: context.nodeId,
@@ -106,7 +106,7 @@ export function electionInput(context: NodeContext) {
     bound: identity.clusterId !== null,
     damaged: identity.damaged,
     clock: time,
-    dice,
+    random,
     failpoints,
     log,
   };
@@ -130,6 +130,6 @@ export const formationInput = (context: NodeContext) => ({
   priority: context.priority,
   memoryLost: recoveredOf(context).memoryLost,
   clock: context.ports.clock,
-  dice: context.ports.dice,
+  random: context.ports.random,
   log: context.ports.log,
 });

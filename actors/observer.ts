@@ -10,11 +10,11 @@
  *   only about one view per round trip.
  * - A peer's view is only ever displayed, and only if it is well-formed and describes that peer.
  * - A new watcher gets the full event history. Later views hold the events since then, and the full history is repeated every
- *   `wholeStoryMs` for watchers that missed a view.
+ *   `fullHistoryEveryMs` for watchers that missed a view.
  */
 
 import type { ObserverEvent, Viewer } from './events.ts';
-import { Look, type LookSettings } from './look.ts';
+import { StateReader, type LookSettings } from './look.ts';
 import {
   type MetricsView,
   maxOneOf,
@@ -49,7 +49,7 @@ const longestPauseMs = 1000;
 const askEveryMs = 1000;
 /** No view is sent on a connection that has more than this many bytes queued. */
 const maxBufferedBytes = 16 * 1024;
-const wholeStoryMs = 5000;
+const fullHistoryEveryMs = 5000;
 /** Averages and percentiles take a millisecond to compute and change slowly, so they are cached. */
 const metricsEveryMs = 500;
 
@@ -63,7 +63,7 @@ const noMetrics: MetricsView = {
   perSecond: 0,
 };
 
-interface Asker {
+interface PeerWatcher {
   readonly wanted: Wanted;
   readonly until: number;
   readonly nextAt: number;
@@ -88,10 +88,10 @@ const withinBounds = (wanted: Wanted): Wanted => ({
 export class Observer {
   readonly #input: ObserverInput;
   readonly #scope: Scope;
-  readonly #look: Look;
+  readonly #look: StateReader;
   readonly #wake: Wake;
   readonly #viewers = new Map<Viewer, Wanted>();
-  readonly #askers = new Map<NodeId, Asker>();
+  readonly #askers = new Map<NodeId, PeerWatcher>();
   readonly #peerViews = new PeerViews();
   readonly #sample = new MessageSample();
   readonly #recall: Recall;
@@ -113,7 +113,7 @@ export class Observer {
   constructor(input: ObserverInput, scope: Scope) {
     this.#input = input;
     this.#scope = scope;
-    this.#look = new Look(scope.system, input);
+    this.#look = new StateReader(scope.system, input);
     this.#wake = new Wake(input.ports.clock, () => tell(scope, 'observer', { type: 'view.due' }));
     this.#recall = new Recall({ ...input.ports, past: input.past }, scope, this.#look);
   }
@@ -267,7 +267,7 @@ export class Observer {
   #story(now: number): NodeView['story'] {
     const { story } = this.#input.record;
     if (now < this.#wholeAt) return story.since(this.#wholeUntil);
-    this.#wholeAt = now + wholeStoryMs;
+    this.#wholeAt = now + fullHistoryEveryMs;
     this.#wholeUntil = story.told;
     return story.stories;
   }

@@ -16,7 +16,7 @@
 
 import type { FrameReceived, PipelineEvent, Recovered } from './events.ts';
 import { Adopter } from './pipeline/adopter.ts';
-import { Core, type CoreInput, type Office } from './pipeline/core.ts';
+import { Core, type CoreInput, type PipelineRole } from './pipeline/core.ts';
 import { Donor } from './pipeline/donor.ts';
 import { Follower } from './pipeline/follower.ts';
 import { Leader } from './pipeline/leader.ts';
@@ -34,13 +34,13 @@ export interface PipelineInput extends CoreInput {
   readonly tailBytes: number;
 }
 
-const halted: Office = { kind: 'halted', persisted: () => undefined };
+const halted: PipelineRole = { kind: 'halted', persisted: () => undefined };
 /** If a connected follower has not answered for this many suspicion timeouts, the leader resends from its match index. */
 const unansweredSuspicions = 8;
 
 export class Pipeline {
   readonly core: Core;
-  office: Office | Follower | Adopter | Leader = halted;
+  office: PipelineRole | Follower | Adopter | Leader = halted;
   readonly #donor: Donor;
   /** The peers whose handshake has been accepted. */
   readonly #connected = new Set<NodeId>();
@@ -121,7 +121,7 @@ export class Pipeline {
       case 'ping.noted':
         return this.#pinged(event);
       case 'peer.connected':
-        return this.#greet(event.peer, event.hello);
+        return this.#answerHello(event.peer, event.hello);
       case 'peer.disconnected':
         this.#connected.delete(event.peer);
         this.#setNear(event.peer, false);
@@ -142,7 +142,7 @@ export class Pipeline {
         core.log.configurations.formed(event.roster);
         return core.tellConfiguration();
       case 'log.measured':
-        if (office instanceof Leader) office.changes.limits.measured(event.first);
+        if (office instanceof Leader) office.changes.retention.measured(event.first);
         return;
       case 'space.measured':
         core.space = event.space;
@@ -154,11 +154,11 @@ export class Pipeline {
         if (office instanceof Follower) office.healed();
         return;
       default:
-        this.#changeOffice(event);
+        this.#changeRole(event);
     }
   }
 
-  #changeOffice(event: Extract<PipelineEvent, { type: `office.${string}` }>): void {
+  #changeRole(event: Extract<PipelineEvent, { type: `office.${string}` }>): void {
     const { core, office } = this;
     switch (event.type) {
       case 'office.draining':
@@ -168,7 +168,7 @@ export class Pipeline {
         if (office instanceof Leader) office.resume();
         return;
       case 'office.halted':
-        this.#leaveOffice(halted);
+        this.#replaceRole(halted);
         this.#donor.serves = event.promised;
         if (event.isNew) tell(core.scope, 'writer', { type: 'promise.persist', epoch: event.promised, to: event.to });
         return;
@@ -177,18 +177,18 @@ export class Pipeline {
           office instanceof Follower && office.epoch === event.epoch
             ? office
             : new Follower(core, event.epoch, event.leader);
-        if (follower !== office) this.#leaveOffice(follower);
+        if (follower !== office) this.#replaceRole(follower);
         for (const received of event.appends) follower.append(received);
         return;
       }
       case 'office.adopting':
-        return this.#leaveOffice(new Adopter(core, event.epoch, event.donor, event.target));
+        return this.#replaceRole(new Adopter(core, event.epoch, event.donor, event.target));
       case 'office.leading':
-        return this.#leaveOffice(new Leader(core, event.epoch, this.#connected, this.#near));
+        return this.#replaceRole(new Leader(core, event.epoch, this.#connected, this.#near));
     }
   }
 
-  #leaveOffice(next: Office): void {
+  #replaceRole(next: PipelineRole): void {
     if (this.office instanceof Leader) this.office.end();
     for (const peer of [...this.#near]) this.#setNear(peer, false);
     this.#ends = [];
@@ -197,7 +197,7 @@ export class Pipeline {
   }
 
   /** Drops unappended writes from the peer's previous connection, then answers its HELLO, so that the answer is final (R24). */
-  #greet(peer: NodeId, hello: Hello): void {
+  #answerHello(peer: NodeId, hello: Hello): void {
     const { core, office } = this;
     this.#connected.add(peer);
     const leader = office instanceof Leader ? office : null;

@@ -23,7 +23,7 @@ export interface WallClock {
 }
 
 /** A random source for jitter, incarnations and cluster ids. */
-export interface Dice {
+export interface RandomSource {
   /** Returns a number in [0, 1). */
   next(): number;
 }
@@ -170,7 +170,7 @@ export interface Past {
 export interface Ports {
   readonly clock: Clock;
   readonly wallClock: WallClock;
-  readonly dice: Dice;
+  readonly random: RandomSource;
   readonly failpoints: Failpoints;
   /** Holds the log's segments and the identity file. With `--memory`, the adapter keeps the segments in memory. */
   readonly disk: Disk;

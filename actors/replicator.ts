@@ -6,13 +6,13 @@
  *   halted -> adopting -> leading             this node was elected: it fetches the best log, then appends its own batches
  */
 import { setup } from 'xstate';
-import type { OfficeEvent, ReplicatorEvent } from './events.ts';
+import type { RoleEvent, ReplicatorEvent } from './events.ts';
 import { tell } from './system.ts';
 
 export const replicator = setup({
   types: { events: {} as ReplicatorEvent },
   actions: {
-    pass: ({ self, system }, order: OfficeEvent) => tell({ self, system }, 'pipeline', order),
+    pass: ({ self, system }, order: RoleEvent) => tell({ self, system }, 'pipeline', order),
     announceBarrier: ({ self, system }, epoch: number) =>
       tell({ self, system }, 'election', { type: 'barrier.committed', epoch }),
   },

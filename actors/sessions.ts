@@ -12,7 +12,7 @@
  */
 
 import type { BatchesListener, SessionsEvent } from './events.ts';
-import type { ReadPoint, ReadRequest, Trouble } from './facade.ts';
+import type { ReadPoint, ReadRequest, RequestError } from './facade.ts';
 import type { Clock } from './ports.ts';
 import type { Epoch, Index, Lamport, NodeId } from './protocol/epoch.ts';
 import { type Scope, type ServiceLogic, service, tell } from './system.ts';
@@ -32,7 +32,7 @@ export interface SessionsInput {
 
 interface Waiting {
   readonly request: ReadRequest;
-  readonly settle: (outcome: ReadPoint | Trouble) => void;
+  readonly settle: (outcome: ReadPoint | RequestError) => void;
   readonly deadlineAt: number;
   /** The read index, which must be committed here first. Null until the leader has replied. */
   index: Index | null;
@@ -50,7 +50,7 @@ const askAgainMs = 100;
 const askSoonMs = 25;
 const maxWaiting = 100_000;
 /** Each boot gets its own range of nonces, larger than it can use up. */
-const noncesOfBoot = 2 ** 32;
+const noncesPerBoot = 2 ** 32;
 /** The ranges wrap around after this many boots. No reply stays in flight that long. */
 const bootsApart = 2 ** 20;
 
@@ -72,7 +72,7 @@ export class Sessions {
   constructor(input: SessionsInput, scope: Scope) {
     this.#input = input;
     this.#scope = scope;
-    this.#nonce = (input.boot % bootsApart) * noncesOfBoot;
+    this.#nonce = (input.boot % bootsApart) * noncesPerBoot;
     this.#commit = input.commit;
     this.#commitLamport = input.commitLamport;
     this.#point = { kind: 'ready', lastId: input.lastId, lastLamport: input.lastLamport };
@@ -126,7 +126,7 @@ export class Sessions {
         this.#listeners.delete(event.listener);
         return;
       case 'deadline.due':
-        return this.#look();
+        return this.#retryOrExpire();
     }
   }
 
@@ -208,12 +208,12 @@ export class Sessions {
     this.#settle(waiting, this.#point);
   }
 
-  #settle(waiting: Waiting, outcome: ReadPoint | Trouble): void {
+  #settle(waiting: Waiting, outcome: ReadPoint | RequestError): void {
     this.#waiting.delete(waiting.nonce);
     waiting.settle(outcome);
   }
 
-  #look(): void {
+  #retryOrExpire(): void {
     const now = this.#input.clock.now();
     for (const waiting of this.#waiting.values()) {
       if (waiting.deadlineAt <= now) this.#settle(waiting, this.#tooLate(waiting));
@@ -224,7 +224,7 @@ export class Sessions {
     }
   }
 
-  #tooLate({ index, request }: Waiting): Trouble {
+  #tooLate({ index, request }: Waiting): RequestError {
     const trouble = { kind: 'trouble', outcome: 'not_done', retryAfterMs: 200 } as const;
     if (index === null && this.#leader === null)
       return { ...trouble, code: 'NO_LEADER', detail: 'no majority has a leader' };

@@ -33,7 +33,7 @@ export interface PeerStatus {
 }
 
 /** Two processes that run as the same node. `first` and `second` say where they run, in the order in which they connected. */
-export interface Double {
+export interface DuplicateNode {
   readonly node: NodeId;
   readonly first: string;
   readonly second: string;
@@ -117,7 +117,7 @@ export interface NodeStatus {
   /** Why this node cannot be a voter, or null. */
   readonly identityTrouble: 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH' | 'DAMAGED' | null;
   /** The known duplicates of this node and of other nodes. */
-  readonly doubles: readonly Double[];
+  readonly doubles: readonly DuplicateNode[];
   /** Peers that were refused in the last seconds, by ascending id. */
   readonly refused: readonly RefusedPeer[];
   /** This node keeps its log in memory, lost it in a restart, and has not copied it back yet. */

@@ -12,8 +12,8 @@
  */
 import { assign, enqueueActions, fromCallback, setup } from 'xstate';
 import type { NodeEvent, Recovered, StoreEvent } from './events.ts';
-import type { Desk } from './log/desk.ts';
-import { Keeper } from './log/keeper.ts';
+import type { WriteQueue } from './log/desk.ts';
+import { Scrubber } from './log/keeper.ts';
 import type { SegmentedLog } from './log/segments.ts';
 import { type RecoveryInput, recoverNode } from './log/startup.ts';
 import type { Clock, LogLines } from './ports.ts';
@@ -28,7 +28,7 @@ export interface StoreInput extends RecoveryInput {
 
 type Events =
   | StoreEvent
-  | { readonly type: 'recovery.done'; readonly desk: Desk; readonly recovered: Recovered }
+  | { readonly type: 'recovery.done'; readonly queue: WriteQueue; readonly recovered: Recovered }
   | { readonly type: 'recovery.failed'; readonly reason: string }
   | { readonly type: 'space.due' }
   | { readonly type: 'space.known'; readonly usedRatio: number; readonly freeBytes: number };
@@ -39,7 +39,7 @@ export interface StoreContext extends StoreInput {
   readonly space: Wake;
 }
 
-export interface KeeperInput {
+export interface ScrubberInput {
   readonly segments: SegmentedLog;
   readonly keys: KeyTable;
   readonly clock: Clock;
@@ -57,14 +57,14 @@ export const store = setup({
       recoverNode(input, (outcome) =>
         sendBack(
           outcome.kind === 'recovered'
-            ? { type: 'recovery.done', desk: outcome.desk, recovered: outcome.recovered }
+            ? { type: 'recovery.done', queue: outcome.queue, recovered: outcome.recovered }
             : { type: 'recovery.failed', reason: outcome.reason },
         ),
       );
     }),
     writer,
-    keeper: fromCallback<StoreEvent, KeeperInput>(({ input: { segments, keys, clock, log } }) => {
-      const keeper = new Keeper(segments, keys, clock, log);
+    keeper: fromCallback<StoreEvent, ScrubberInput>(({ input: { segments, keys, clock, log } }) => {
+      const keeper = new Scrubber(segments, keys, clock, log);
       return () => keeper.stop();
     }),
   },
@@ -75,8 +75,8 @@ export const store = setup({
       event.type === 'space.known' && context.nearlyFull && event.usedRatio < spaceAgainAt,
   },
   actions: {
-    spawnWriter: enqueueActions(({ context: { clock, failpoints, log }, enqueue }, desk: Desk) => {
-      enqueue.spawnChild('writer', { id: 'writer', systemId: 'writer', input: { desk, clock, failpoints, log } });
+    spawnWriter: enqueueActions(({ context: { clock, failpoints, log }, enqueue }, queue: WriteQueue) => {
+      enqueue.spawnChild('writer', { id: 'writer', systemId: 'writer', input: { queue, clock, failpoints, log } });
     }),
     announceRecovered: ({ self, system }, recovered: Recovered) =>
       tell({ self, system }, 'node', { type: 'store.recovered', recovered }),
@@ -148,7 +148,7 @@ export const store = setup({
         'recovery.done': {
           target: 'ready',
           actions: [
-            { type: 'spawnWriter', params: ({ event }) => event.desk },
+            { type: 'spawnWriter', params: ({ event }) => event.queue },
             { type: 'announceRecovered', params: ({ event }) => event.recovered },
             'askSpace',
           ],
@@ -164,8 +164,8 @@ export const store = setup({
         id: 'keeper',
         src: 'keeper',
         input: ({ context: { clock, log }, event }) => {
-          const { desk, recovered } = event as Extract<Events, { type: 'recovery.done' }>;
-          return { segments: desk.segments, keys: recovered.keys, clock, log };
+          const { queue, recovered } = event as Extract<Events, { type: 'recovery.done' }>;
+          return { segments: queue.segments, keys: recovered.keys, clock, log };
         },
       },
       initial: 'open',

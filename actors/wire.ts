@@ -13,7 +13,7 @@
  */
 import type { FrameCounts, WireEvent } from './events.ts';
 import { Outbox } from './link/outbox.ts';
-import { Signs } from './link/signs.ts';
+import { PeerHealthLog } from './link/signs.ts';
 import type { Clock, Connection, LogLines } from './ports.ts';
 import type { NodeId } from './protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from './protocol/frameCodec.ts';
@@ -30,7 +30,7 @@ export interface WireInput {
 }
 
 /** The frames that may arrive before the peer's HELLO is accepted. */
-const greetings: ReadonlySet<FrameKind> = new Set(['hello', 'proposal', 'doubled']);
+const handshakeFrames: ReadonlySet<FrameKind> = new Set(['hello', 'proposal', 'doubled']);
 
 /** Enough for one flow control window in each direction, the control frames, and one frame of the maximum size. */
 export const maxBufferedBytes = 4 * 1024 * 1024 + maxFrameBytes;
@@ -55,7 +55,7 @@ const nothingCounted = (): { -readonly [K in keyof FrameCounts]: FrameCounts[K] 
 export class Wire {
   readonly #input: WireInput;
   readonly #scope: Scope;
-  readonly #signs: Signs;
+  readonly #healthLog: PeerHealthLog;
   readonly roundTrips = new RoundTrips();
   /** The number of our pings that were echoed, and the latest round-trip time. They are only reported; no timeout uses them. */
   #pingsAnswered = 0;
@@ -80,7 +80,7 @@ export class Wire {
   constructor(input: WireInput, scope: Scope) {
     this.#input = input;
     this.#scope = scope;
-    this.#signs = new Signs(input.peer, input.clock, input.log);
+    this.#healthLog = new PeerHealthLog(input.peer, input.clock, input.log);
   }
 
   get pingsAnswered(): number {
@@ -114,11 +114,11 @@ export class Wire {
         this.#hasGreeted = false;
         this.#isGreeted = false;
         this.#unanswered = 0;
-        this.#signs.connected();
+        this.#healthLog.connected();
         return this.#admit(event.key);
       case 'rival.came':
         this.#rival = { key: event.key, since: this.#input.clock.now(), hello: null };
-        return this.#doubt();
+        return this.#checkForDeadPeer();
       case 'wire.accept':
         this.#isGreeted = event.key === this.#key;
         return;
@@ -166,8 +166,8 @@ export class Wire {
     this.#counts.bytesOut += bytes.length;
     this.#outbox?.send(bytes, frame.kind === 'append' ? frame.holdMs : 0);
     if (frame.kind !== 'ping') return;
-    this.#signs.pinged(++this.#unanswered);
-    this.#doubt();
+    this.#healthLog.pinged(++this.#unanswered);
+    this.#checkForDeadPeer();
     tell(this.#scope, 'metrics', { type: 'frames.counted', ...this.#counts });
     this.#counts = nothingCounted();
   }
@@ -179,7 +179,7 @@ export class Wire {
     if (hello) this.#in(hello);
   }
 
-  #doubt(): void {
+  #checkForDeadPeer(): void {
     if (this.#rival && this.#unanswered > maxUnanswered)
       tellLink(this.#scope, this.#input.peer, { type: 'peer.fell-silent' });
   }
@@ -220,7 +220,7 @@ export class Wire {
     this.#heardAt = clock.now();
     const { lamport } = received;
     const frame = located(received.frame, this.#connection);
-    if (!this.#isGreeted && !greetings.has(frame.kind)) {
+    if (!this.#isGreeted && !handshakeFrames.has(frame.kind)) {
       this.#drop();
       return;
     }
@@ -259,7 +259,7 @@ export class Wire {
     this.#lastEcho = echo;
     this.#lastRttMs = rttMs;
     this.#pingsAnswered++;
-    this.#signs.answered(rttMs);
+    this.#healthLog.answered(rttMs);
   }
 }
 

@@ -19,7 +19,7 @@
  *   to replace it.
  */
 import type { ReadReply, WriterEvent, WriterProgress } from './events.ts';
-import { beginningFormat, type Desk } from './log/desk.ts';
+import { beginningFormat, type WriteQueue } from './log/desk.ts';
 import type { ReadOutcome, WriteOutcome } from './log/segments.ts';
 import type { Clock, Failpoints, LogLines } from './ports.ts';
 import type { Index } from './protocol/epoch.ts';
@@ -27,7 +27,7 @@ import { type Scope, type ServiceLogic, service, tell } from './system.ts';
 import { Wake } from './wake.ts';
 
 export interface WriterInput {
-  readonly desk: Desk;
+  readonly queue: WriteQueue;
   readonly clock: Clock;
   readonly failpoints: Failpoints;
   readonly log: LogLines;
@@ -60,7 +60,7 @@ export class Writer {
     this.#group = new Wake(input.clock, () => this.#tellSelf({ type: 'group.due' }));
     this.#quiet = new Wake(input.clock, () => this.#tellSelf({ type: 'quiet.due' }));
     this.#retry = new Wake(input.clock, () => this.#tellSelf({ type: 'retry.due' }));
-    const { segments } = input.desk;
+    const { segments } = input.queue;
     segments.onRoomChanged = () => this.#tellSelf({ type: 'room.changed' });
     // Recovery may have found the disk full before there was a listener to notify.
     if (!segments.hasRoom) this.#retry.by(input.clock.now());
@@ -68,61 +68,61 @@ export class Writer {
 
   /** The size of the log on disk. */
   get bytes(): number {
-    return this.#input.desk.segments.bytes;
+    return this.#input.queue.segments.bytes;
   }
   get damageFound(): boolean {
-    return this.#input.desk.segments.damageFound;
+    return this.#input.queue.segments.damageFound;
   }
   get figures() {
-    const { desk } = this.#input;
-    return { waiting: desk.length, written: desk.segments.last.index };
+    const { queue } = this.#input;
+    return { waiting: queue.length, written: queue.segments.last.index };
   }
 
   receive(event: WriterEvent): void {
-    const { desk, clock } = this.#input;
+    const { queue, clock } = this.#input;
     switch (event.type) {
       case 'log.write':
-        desk.addBatch(event.ticket, event.epoch, {
+        queue.addBatch(event.ticket, event.epoch, {
           previous: event.previous,
           batch: event.batch,
           ...(event.begins && { begins: true as const }),
         });
-        desk.commit = Math.max(desk.commit, event.commit);
+        queue.commit = Math.max(queue.commit, event.commit);
         return event.isReceived && this.#state === 'idle' ? this.#group.by(clock.now()) : this.#next();
       case 'promise.persist':
-        desk.addSave({ kind: 'promise', epoch: event.epoch, to: event.to, orderedAt: clock.now() });
+        queue.addSave({ kind: 'promise', epoch: event.epoch, to: event.to, orderedAt: clock.now() });
         return this.#next();
       case 'roster.persist':
-        desk.addSave({ kind: 'roster', clusterId: event.clusterId, roster: event.roster });
+        queue.addSave({ kind: 'roster', clusterId: event.clusterId, roster: event.roster });
         return this.#next();
       case 'voice.lost':
         // A node that has not joined a cluster yet has no state that could be wrong.
-        if (desk.identity.clusterId === null || desk.identity.damaged) return;
-        desk.addSave({ kind: 'damage' });
+        if (queue.identity.clusterId === null || queue.identity.damaged) return;
+        queue.addSave({ kind: 'damage' });
         return this.#next();
       case 'damage.clear':
-        desk.addSave({ kind: 'heal' });
+        queue.addSave({ kind: 'heal' });
         return this.#next();
       case 'log.drop':
-        desk.commit = Math.max(desk.commit, event.commit);
+        queue.commit = Math.max(queue.commit, event.commit);
         return this.#dropUpTo(event.before);
       case 'start.heard':
         this.#heardStart = event.index;
         return;
       case 'commit.noted':
-        desk.commit = event.commit;
-        return this.#beQuiet();
+        queue.commit = event.commit;
+        return this.#scheduleMarker();
       case 'space.measured':
         return tell(this.#scope, 'pipeline', {
           type: 'space.measured',
           space: { log: this.bytes, free: event.freeBytes },
         });
       case 'log.read':
-        return desk.segments.read(event.after, event.maxBytes, (outcome) => this.#answer(event.reply, outcome));
+        return queue.segments.read(event.after, event.maxBytes, (outcome) => this.#answer(event.reply, outcome));
       case 'log.measure':
-        return event.reply(desk.segments.firstWithin(event.bytes));
+        return event.reply(queue.segments.firstWithin(event.bytes));
       case 'messages.read':
-        return this.#readMessages(event, desk.segments.locateId(event.afterId + 1));
+        return this.#readMessages(event, queue.segments.locateId(event.afterId + 1));
       case 'writer.finish':
         this.#isFinishing = true;
         return this.#state === 'refusing' ? this.#giveUp() : this.#next();
@@ -132,11 +132,11 @@ export class Writer {
   }
 
   #progress(event: WriterProgress): void {
-    const { desk } = this.#input;
+    const { queue } = this.#input;
     switch (event.type) {
       case 'group.written':
-        desk.done(event.count);
-        desk.markedCommit = Math.max(desk.markedCommit, event.commit);
+        queue.done(event.count);
+        queue.markedCommit = Math.max(queue.markedCommit, event.commit);
         this.#isRefused = false;
         this.#noteRoom();
         tell(this.#scope, 'pipeline', { type: 'log.persisted', ticket: event.ticket, ms: event.ms });
@@ -154,26 +154,26 @@ export class Writer {
         this.#tellSaved();
         return this.#goOn();
       case 'commit.marked':
-        desk.markedCommit = event.commit;
+        queue.markedCommit = event.commit;
         return this.#goOn();
       case 'room.changed':
         return this.#noteRoom();
       case 'retry.due':
         this.#dropHeard();
         if (this.#state === 'refusing') this.#write();
-        else desk.segments.seekRoom();
+        else queue.segments.seekRoom();
         return this.#noteRoom();
       case 'group.due':
         return this.#next();
       case 'quiet.due':
-        if (this.#state === 'idle' && desk.next === null && desk.commit > desk.markedCommit) this.#mark();
+        if (this.#state === 'idle' && queue.next === null && queue.commit > queue.markedCommit) this.#mark();
     }
   }
 
   /** Tells the store when the disk becomes full or has room again. Keeps retrying while it is full. */
   #noteRoom(): void {
     if (this.#state === 'finished') return;
-    const isFull = this.#isRefused || !this.#input.desk.segments.hasRoom;
+    const isFull = this.#isRefused || !this.#input.queue.segments.hasRoom;
     if (isFull) this.#retry.by(this.#input.clock.now() + retryFullMs);
     if (isFull !== this.#isFull) tell(this.#scope, 'store', { type: isFull ? 'disk.filled' : 'disk.freed' });
     this.#isFull = isFull;
@@ -185,26 +185,26 @@ export class Writer {
   }
   #next(): void {
     if (this.#state !== 'idle') return;
-    const { desk } = this.#input;
+    const { queue } = this.#input;
     if (this.#dropBefore > 0) return this.#drop();
-    if (desk.next === 'batch') this.#write();
-    else if (desk.next !== null) this.#save();
-    else if (!this.#isFinishing) this.#beQuiet();
+    if (queue.next === 'batch') this.#write();
+    else if (queue.next !== null) this.#save();
+    else if (!this.#isFinishing) this.#scheduleMarker();
     // A final marker records the commit index for the next startup.
-    else if (desk.commit > desk.markedCommit) this.#mark();
+    else if (queue.commit > queue.markedCommit) this.#mark();
     else this.#finish();
   }
 
   /** Schedules a marker if the commit index is not yet recorded on disk. */
-  #beQuiet(): void {
-    const { desk, clock } = this.#input;
-    if (desk.commit > desk.markedCommit) this.#quiet.by(clock.now() + quietMs);
+  #scheduleMarker(): void {
+    const { queue, clock } = this.#input;
+    if (queue.commit > queue.markedCommit) this.#quiet.by(clock.now() + quietMs);
   }
 
   /** The node is stopping and the disk is full. Discarding the queue is safe, because nothing in it was acknowledged. */
   #giveUp(): void {
-    const { desk } = this.#input;
-    desk.done(desk.length);
+    const { queue } = this.#input;
+    queue.done(queue.length);
     this.#goOn();
   }
   #finish(): void {
@@ -212,7 +212,7 @@ export class Writer {
     this.#group.cancel();
     this.#quiet.cancel();
     this.#retry.cancel();
-    this.#input.desk.identityFile.close();
+    this.#input.queue.identityFile.close();
     tell(this.#scope, 'store', { type: 'writer.finished' });
   }
 
@@ -228,11 +228,11 @@ export class Writer {
 
   #write(): void {
     this.#state = 'busy';
-    const { desk, clock } = this.#input;
-    const { items, ticket } = desk.group();
-    const { commit } = desk;
+    const { queue, clock } = this.#input;
+    const { items, ticket } = queue.group();
+    const { commit } = queue;
     const begunAt = clock.now();
-    desk.segments.write(items, commit, (outcome) => {
+    queue.segments.write(items, commit, (outcome) => {
       if (outcome.kind === 'failed') return this.#fail(outcome.error.message);
       if (outcome.kind === 'full') return this.#tellSelf({ type: 'group.refused' });
       this.#tellSelf({ type: 'group.written', count: items.length, ticket, commit, ms: clock.now() - begunAt });
@@ -241,7 +241,7 @@ export class Writer {
 
   #mark(): void {
     this.#state = 'busy';
-    const { segments, commit } = this.#input.desk;
+    const { segments, commit } = this.#input.queue;
     segments.mark(commit, (outcome) => {
       if (outcome.kind === 'failed') return this.#fail(outcome.error.message);
       this.#tellSelf({ type: 'commit.marked', commit }); // Even if the disk was full: the marker is only a hint for startup.
@@ -255,7 +255,7 @@ export class Writer {
   }
   /** On a full disk, deletes files up to the start that the leader announced, as far as this node has committed (R35). */
   #dropHeard(): void {
-    const { commit, segments } = this.#input.desk;
+    const { commit, segments } = this.#input.queue;
     const before = Math.min(this.#heardStart, commit + 1, segments.last.index + 1);
     if (before > this.#droppedBefore) this.#dropUpTo(before);
   }
@@ -263,8 +263,8 @@ export class Writer {
   /** Takes priority over other work, because it frees space. The commit index must be on disk before any file is deleted. */
   #drop(): void {
     this.#state = 'busy';
-    const { desk } = this.#input;
-    const { segments, commit, markedCommit } = desk;
+    const { queue } = this.#input;
+    const { segments, commit, markedCommit } = queue;
     const before = this.#dropBefore;
     const finish = (outcome: WriteOutcome): void => {
       if (outcome.kind === 'failed') return this.#fail(outcome.error.message);
@@ -276,15 +276,15 @@ export class Writer {
       if (commit === markedCommit) return drop();
       segments.mark(commit, (outcome) => (outcome.kind === 'written' ? drop() : finish(outcome)));
     };
-    if (!desk.agreeOn(beginningFormat)) return mark();
-    desk.identityFile.save(desk.identity, (outcome) =>
+    if (!queue.agreeOn(beginningFormat)) return mark();
+    queue.identityFile.save(queue.identity, (outcome) =>
       outcome.kind === 'saved' ? mark() : this.#fail(outcome.error.message),
     );
   }
   /** If not even a marker fitted on the disk, the deletion is retried with the next log start that the writer is given. */
   #noteDropped({ before, isDone }: Extract<WriterProgress, { type: 'files.dropped' }>): void {
     if (this.#dropBefore === before) this.#dropBefore = 0;
-    const { beginning, lowestId } = this.#input.desk.segments;
+    const { beginning, lowestId } = this.#input.queue.segments;
     if (isDone) {
       this.#droppedBefore = Math.max(this.#droppedBefore, before);
       tell(this.#scope, 'pipeline', { type: 'log.shortened', beginning, lowestId });
@@ -294,35 +294,35 @@ export class Writer {
 
   #save(): void {
     this.#state = 'busy';
-    const { desk } = this.#input;
-    const order = desk.firstSave();
-    const { identity } = desk;
+    const { queue } = this.#input;
+    const order = queue.firstSave();
+    const { identity } = queue;
     if (order.kind === 'promise') {
       if (order.epoch <= identity.promised) return this.#tellSelf({ type: 'order.saved' });
-      const { epoch, to } = desk.newestPromise();
-      desk.identity = { ...identity, promised: epoch, promisedTo: to };
+      const { epoch, to } = queue.newestPromise();
+      queue.identity = { ...identity, promised: epoch, promisedTo: to };
     } else if (order.kind === 'roster') {
-      desk.identity = { ...identity, clusterId: order.clusterId, roster: order.roster };
+      queue.identity = { ...identity, clusterId: order.clusterId, roster: order.roster };
     } else if (order.kind === 'format') {
-      desk.agreeOn(order.format);
+      queue.agreeOn(order.format);
     } else {
-      desk.identity = { ...identity, damaged: order.kind === 'damage' };
+      queue.identity = { ...identity, damaged: order.kind === 'damage' };
     }
-    desk.identityFile.save(desk.identity, (outcome) =>
+    queue.identityFile.save(queue.identity, (outcome) =>
       outcome.kind === 'saved' ? this.#tellSelf({ type: 'order.saved' }) : this.#fail(outcome.error.message),
     );
   }
 
   #tellSaved(): void {
-    const { desk, clock, failpoints, log } = this.#input;
-    const order = desk.firstSave();
-    desk.done(1);
+    const { queue, clock, failpoints, log } = this.#input;
+    const order = queue.firstSave();
+    queue.done(1);
     switch (order.kind) {
       case 'promise':
         return tell(this.#scope, 'election', {
           type: 'promise.persisted',
           epoch: order.epoch,
-          position: desk.segments.last,
+          position: queue.segments.last,
           ms: clock.now() - order.orderedAt,
         });
       case 'roster':
@@ -351,13 +351,13 @@ export class Writer {
     };
     if (outcome.kind === 'failed') return fail(outcome.error.message);
     const why = `${outcome.why}; restart the node and it will repair itself`;
-    this.#input.desk.segments.distrust(outcome.at.segment, () => fail(why));
+    this.#input.queue.segments.distrust(outcome.at.segment, () => fail(why));
   }
 
   /** The sparse index may point a few batches before the message. Skips those, and reads on if nothing else was returned. */
   #readMessages(event: Extract<WriterEvent, { type: 'messages.read' }>, after: number): void {
     const { afterId, maxBytes, reply } = event;
-    this.#input.desk.segments.read(after, maxBytes, (outcome) => {
+    this.#input.queue.segments.read(after, maxBytes, (outcome) => {
       if (outcome.kind !== 'batches') return this.#answer(reply, outcome);
       const wanted = outcome.batches.filter(({ nextId }) => nextId > afterId + 1);
       const newest = outcome.batches.at(-1);

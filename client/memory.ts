@@ -7,7 +7,7 @@ import { LogError } from './errors.ts';
 /** A bookmark is `<log id>@<Lamport time>`. The id may be empty, because nodes of release 0.1.0 send no Log-Id. */
 const pattern = /^([!-~]{0,100})@(\d{1,16})$/;
 
-export class Memory {
+export class SessionPosition {
   #logId: string | undefined;
   #lamport = 0;
 

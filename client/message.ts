@@ -2,7 +2,7 @@
 import { InvalidAnswer, LogError } from './errors.ts';
 import type { Codec, Message } from './types.ts';
 
-export interface Raw {
+export interface WireMessage {
   readonly id: number;
   readonly content: string;
   readonly lamport_timestamp: number;
@@ -11,9 +11,9 @@ export interface Raw {
   readonly seen: number;
 }
 
-export function checkedMessage(value: unknown): Raw {
+export function checkedMessage(value: unknown): WireMessage {
   const { id, content, lamport_timestamp: lamport } = Object(value);
-  if (Number.isInteger(id) && Number.isInteger(lamport) && typeof content === 'string') return value as Raw;
+  if (Number.isInteger(id) && Number.isInteger(lamport) && typeof content === 'string') return value as WireMessage;
   throw new InvalidAnswer('a message');
 }
 
@@ -27,7 +27,7 @@ export class Received<T> implements Message<T> {
   readonly #codec: Codec<T>;
   #value: { readonly is: T } | undefined;
 
-  constructor(raw: Raw, codec: Codec<T>) {
+  constructor(raw: WireMessage, codec: Codec<T>) {
     this.id = raw.id;
     this.lamport = raw.lamport_timestamp;
     this.nodeId = raw.node_id;
@@ -50,7 +50,7 @@ export class Received<T> implements Message<T> {
  * Parses lines of NDJSON or of server-sent events. Returns the messages, and a number for each position marker, which is the id
  * after which the stream continues. If any line is corrupt, it throws and returns none of them.
  */
-export function saidIn(lines: string): readonly (Raw | number)[] {
+export function parseLines(lines: string): readonly (WireMessage | number)[] {
   // Parsing all lines as one array is much faster than parsing them one by one.
   if (lines.startsWith('{')) return JSON.parse(`[${lines.trimEnd().replaceAll('\n', ',')}]`).map(checkedMessage);
   return lines.split('\n').flatMap((line) => {

@@ -7,9 +7,9 @@
  */
 import { InvalidAnswer } from './errors.ts';
 import { type Failure, failureOfAnswer, failureOfThrow } from './failure.ts';
-import { Memory } from './memory.ts';
+import { SessionPosition } from './memory.ts';
 import { request } from './request.ts';
-import type { Tries } from './tries.ts';
+import type { Attempts } from './tries.ts';
 import type { Options } from './types.ts';
 import { onAbort, sleep, within } from './waiting.ts';
 
@@ -19,16 +19,16 @@ export interface Call {
   readonly body?: string;
 }
 
-export interface Question<R> {
+export interface RetriedCall<R> {
   /** Builds the request for an attempt that may take `tryMs`. */
   call(tryMs: number): Call;
   /** Extracts the result from a successful response. If this throws, it counts as a failure of the node. */
   read(answer: Answer): Promise<R>;
-  readonly memory: Memory;
+  readonly memory: SessionPosition;
   /** The deadline. It uses the wall clock, so that time during which the machine was suspended counts too. */
   readonly until: number;
   readonly signal?: AbortSignal | undefined;
-  readonly tries: Tries;
+  readonly tries: Attempts;
   readonly firstTryMs?: number;
   /** The address to try first, whatever its record. */
   readonly firstUrl?: string | undefined;
@@ -58,7 +58,7 @@ interface Node {
 export const maxWaitMs = 60_000; // The largest `timeout` that nodes accept.
 const firstTryMs = 2_000;
 /** Extra time for the network, on top of the timeout that the node is given. */
-const wayMs = 1_000;
+const networkAllowanceMs = 1_000;
 const shortestTryMs = 100;
 /** Readers share an answer of /health for this long. */
 const healthFreshMs = 1_000;
@@ -82,7 +82,7 @@ export class Nodes {
     this.#options = options;
   }
 
-  async ask<R>(question: Question<R>): Promise<R> {
+  async ask<R>(question: RetriedCall<R>): Promise<R> {
     const { signal, until, tries } = question;
     const tried = new Set<string>();
     const refusing = new Set<string>();
@@ -123,7 +123,7 @@ export class Nodes {
   async next(tried: ReadonlySet<string>, signal?: AbortSignal): Promise<string> {
     return (await this.#next(tried, maxWaitMs, signal)).url;
   }
-  async headersFor(memory: Memory): Promise<Record<string, string>> {
+  async headersFor(memory: SessionPosition): Promise<Record<string, string>> {
     const token = await this.#tokenNow();
     return { ...memory.headers, ...(token !== undefined && { Authorization: `Bearer ${token}` }) };
   }
@@ -136,7 +136,7 @@ export class Nodes {
   health(url: string): Promise<Health> {
     const known = this.#health.get(url);
     if (known && performance.now() - known.askedAt < healthFreshMs) return known.answer;
-    const answer = this.#fetch(url, { path: '/health' }, new Memory(), AbortSignal.timeout(firstTryMs))
+    const answer = this.#fetch(url, { path: '/health' }, new SessionPosition(), AbortSignal.timeout(firstTryMs))
       .then(async (response) => {
         await response.text(); // Reading the body keeps the connection for the next request.
         return { status: response.status, lamport: Number(response.headers.get('lamport-time')) };
@@ -190,7 +190,7 @@ export class Nodes {
     this.#haveMet = true;
   }
 
-  async #try<R>(node: Node, question: Question<R>, tryMs: number): Promise<{ readonly value: R } | Failure> {
+  async #try<R>(node: Node, question: RetriedCall<R>, tryMs: number): Promise<{ readonly value: R } | Failure> {
     const { memory, signal } = question;
     const { url } = node;
     const call = question.call(tryMs);
@@ -200,7 +200,7 @@ export class Nodes {
     const timer = setTimeout(() => {
       isLate = true;
       stop.abort();
-    }, tryMs + wayMs);
+    }, tryMs + networkAllowanceMs);
     let isAccepted = false;
     try {
       const response = await this.#fetch(url, call, memory, stop.signal);
@@ -225,7 +225,7 @@ export class Nodes {
     return this.#token;
   }
 
-  async #fetch(url: string, call: Call, memory: Memory, signal: AbortSignal): Promise<Response> {
+  async #fetch(url: string, call: Call, memory: SessionPosition, signal: AbortSignal): Promise<Response> {
     const headers = { ...(await this.headersFor(memory)), ...call.headers };
     return request(this.#options.fetch ?? fetch, url + call.path, { headers, body: call.body, signal });
   }

@@ -1,7 +1,7 @@
 /**
  * Flattens an async generator of arrays into an iterator of items. A buffered item costs only the await of `for await` itself.
  */
-export class OneByOne<Piece, Item> implements AsyncIterableIterator<Item> {
+export class FlattenedIterator<Piece, Item> implements AsyncIterableIterator<Item> {
   readonly #pieces: AsyncGenerator<readonly Piece[]>;
   readonly #made: (piece: Piece) => Item;
   readonly #ended: AbortController;

@@ -9,11 +9,11 @@
  */
 import { InvalidAnswer, LogError } from './errors.ts';
 import { Lines } from './lines.ts';
-import type { Memory } from './memory.ts';
-import { checkedMessage, type Raw, Received, saidIn } from './message.ts';
+import type { SessionPosition } from './memory.ts';
+import { checkedMessage, type WireMessage, Received, parseLines } from './message.ts';
 import type { Answer, Nodes } from './nodes.ts';
-import { OneByOne } from './oneByOne.ts';
-import { Tries } from './tries.ts';
+import { FlattenedIterator } from './oneByOne.ts';
+import { Attempts } from './tries.ts';
 import type { Codec, Message, ReadOptions } from './types.ts';
 import { onAbort } from './waiting.ts';
 import { Watchdog } from './watchdog.ts';
@@ -24,7 +24,7 @@ const firstLineMs = 4_000;
 
 export interface Source<T> {
   readonly nodes: Nodes;
-  readonly memory: Memory;
+  readonly memory: SessionPosition;
   readonly codec: Codec<T>;
   readonly timeoutMs: number;
   /** Aborts when the client closes. Then `follow()` ends, and an unfinished `read()` fails. */
@@ -70,15 +70,15 @@ export class Reader<T> {
 
   messages(): AsyncIterable<Message<T>> {
     const { memory, codec } = this.#source;
-    const made = (message: Raw): Message<T> => {
+    const made = (message: WireMessage): Message<T> => {
       this.#buffered--;
       memory.noteTime(message.lamport_timestamp);
       return new Received(message, codec);
     };
-    return new OneByOne(this.#pieces(), made, this.#ended);
+    return new FlattenedIterator(this.#pieces(), made, this.#ended);
   }
 
-  async *#pieces(): AsyncGenerator<readonly Raw[]> {
+  async *#pieces(): AsyncGenerator<readonly WireMessage[]> {
     const { closing } = this.#source;
     const { signal } = this.#options;
     const end = (): void => this.#ended.abort();
@@ -92,7 +92,7 @@ export class Reader<T> {
       end();
       this.#lines?.stop(); // The lines may have been opened just as the reader ended.
     }
-    if (signal?.aborted) throw new Tries('read').aborted(signal.reason);
+    if (signal?.aborted) throw new Attempts('read').aborted(signal.reason);
     if (closing.aborted && !this.#follows && !(this.#isComplete && this.#buffered === 0))
       throw new LogError('CLOSED', 'the client was closed before the last message');
   }
@@ -102,11 +102,11 @@ export class Reader<T> {
   }
 
   /** The next messages, from whichever node has them; undefined at the end. */
-  async #next(): Promise<readonly Raw[] | undefined> {
+  async #next(): Promise<readonly WireMessage[] | undefined> {
     const { nodes } = this.#source;
     const { signal } = this.#ended;
     const beganAt = Date.now();
-    const tries = new Tries('read');
+    const tries = new Attempts('read');
     while (!this.#isComplete && !signal.aborted) {
       try {
         if (this.#gap) throw this.#gap;
@@ -152,8 +152,8 @@ export class Reader<T> {
   }
 
   /** The first message at this place, if there is one. It comes as a JSON array, which does not parse when it is cut off. */
-  #peek(place: string, wantedAt: number): Promise<Raw | undefined> {
-    return this.#ask(wantedAt, new Tries('read'), `${place}&limit=1`, 'application/json', async ({ response }) => {
+  #peek(place: string, wantedAt: number): Promise<WireMessage | undefined> {
+    return this.#ask(wantedAt, new Attempts('read'), `${place}&limit=1`, 'application/json', async ({ response }) => {
       const list: unknown = await response.json();
       if (!Array.isArray(list)) throw new InvalidAnswer('a list of messages');
       return list.map(checkedMessage)[0];
@@ -161,9 +161,9 @@ export class Reader<T> {
   }
 
   /** Returns the messages in these lines that continue the sequence. Skips duplicates and stops at a gap. */
-  #taken(lines: string): readonly Raw[] {
-    const taken: Raw[] = [];
-    for (const found of saidIn(lines)) {
+  #taken(lines: string): readonly WireMessage[] {
+    const taken: WireMessage[] = [];
+    for (const found of parseLines(lines)) {
       if (typeof found === 'number') this.#at ??= found;
       if (typeof found === 'number' || this.#isComplete) continue;
       this.#at ??= found.id - 1;
@@ -195,7 +195,7 @@ export class Reader<T> {
     return this.#last === undefined ? '' : `&last=${this.#last}`;
   }
 
-  async #open(wantedAt: number, tries: Tries, isTail = this.#follows): Promise<Lines> {
+  async #open(wantedAt: number, tries: Attempts, isTail = this.#follows): Promise<Lines> {
     const place = this.#place;
     // Nodes refuse a tail that has both `last` and `limit`.
     const isLimited = this.#left < Infinity && !(isTail && place.startsWith('&last'));
@@ -225,7 +225,7 @@ export class Reader<T> {
 
   #ask<R>(
     wantedAt: number,
-    tries: Tries,
+    tries: Attempts,
     query: string,
     type: string,
     read: (answer: Answer) => Promise<R>,

@@ -1,12 +1,12 @@
 /** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
 import type { OpenSocket } from './appendSocket.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
-import { Memory } from './memory.ts';
+import { SessionPosition } from './memory.ts';
 import { checkedMessage, Received } from './message.ts';
 import type { Nodes } from './nodes.ts';
 import { Reader } from './reader.ts';
 import { Stream } from './stream.ts';
-import { Tries } from './tries.ts';
+import { Attempts } from './tries.ts';
 import type {
   AppendOptions,
   CallOptions,
@@ -37,12 +37,12 @@ export interface Shared<T> {
 
 class ClientSession<T> implements Session<T> {
   readonly #shared: Shared<T>;
-  readonly #memory: Memory;
+  readonly #memory: SessionPosition;
   readonly #writer: Writer;
 
   constructor(shared: Shared<T>, bookmark: string | undefined) {
     this.#shared = shared;
-    this.#memory = new Memory(bookmark);
+    this.#memory = new SessionPosition(bookmark);
     this.#writer = new Writer(shared.nodes, this.#memory, shared);
   }
 
@@ -110,7 +110,7 @@ class ClientSession<T> implements Session<T> {
       memory: this.#memory,
       until: Date.now() + timeoutMs,
       signal,
-      tries: new Tries('read'),
+      tries: new Attempts('read'),
       call: (tryMs) => ({ path: `${path}?timeout=${tryMs}` }),
       read: async ({ response }) => resultOf(await response.json()),
     });

@@ -9,18 +9,18 @@
  */
 import { type Answer, AppendSocket, type End, type OpenSocket } from './appendSocket.ts';
 import { LogError } from './errors.ts';
-import type { Memory } from './memory.ts';
+import type { SessionPosition } from './memory.ts';
 import type { Nodes } from './nodes.ts';
-import { Tries } from './tries.ts';
+import { Attempts } from './tries.ts';
 import type { Codec, Position, StreamOptions, Tally } from './types.ts';
 import { onAbort } from './waiting.ts';
-import { marked, refusalOf, write } from './write.ts';
+import { withBomIfAmbiguous, refusalOf, write } from './write.ts';
 import type { Busy } from './writer.ts';
 
 const maxFrames = 10_000;
 const maxLength = 4 * 1024 * 1024;
 const maxBuffered = 1024 * 1024;
-const lookEveryMs = 500;
+const checkEveryMs = 500;
 /** If frames are in flight and no acknowledgement arrives for this long, the stream moves to the next node. */
 const silentMs = 5_000;
 /** If no WebSocket has ever opened, the stream uses POST for this long before it tries a WebSocket again. */
@@ -28,7 +28,7 @@ const postForMs = 5_000;
 
 export interface StreamParts<T> {
   readonly nodes: Nodes;
-  readonly memory: Memory;
+  readonly memory: SessionPosition;
   readonly codec: Codec<T>;
   readonly openSocket: OpenSocket;
 }
@@ -78,7 +78,7 @@ export class Stream<T> implements Busy {
   async #run(): Promise<Tally> {
     const { nodes } = this.#parts;
     const { signal } = this.#options;
-    const timer = setInterval(this.#changed, lookEveryMs);
+    const timer = setInterval(this.#changed, checkEveryMs);
     const unsubscribe = onAbort(signal, this.#changed);
     const tried = new Set<string>();
     try {
@@ -134,7 +134,7 @@ export class Stream<T> implements Busy {
     if (this.#sourceFailure) throw this.#sourceFailure.error;
     const { signal, timeoutMs } = this.#options;
     const end = signal?.aborted ? signal : this.#abandoned;
-    if (end) throw new Tries('write').aborted(end.reason);
+    if (end) throw new Attempts('write').aborted(end.reason);
     if (this.#frames.length > 0 && Date.now() > this.#answeredAt + timeoutMs)
       throw new LogError('TIMEOUT', `no answer within ${timeoutMs} ms`, { outcome: 'not_done' });
   }
@@ -194,7 +194,7 @@ export class Stream<T> implements Busy {
         this.#throwIfOver();
         if (socket.isReady && sent < last && socket.bufferedAmount < maxBuffered) {
           this.#hasOpened = true;
-          socket.send(marked(this.#frames[++sent - this.#next] as string));
+          socket.send(withBomIfAmbiguous(this.#frames[++sent - this.#next] as string));
         } else if (this.#isExhausted && this.#frames.length === 0) return undefined;
         else if (socket.isReady && sent === last && !isFull && !this.#isExhausted)
           await Promise.race([this.#take(), this.#change]);
@@ -224,7 +224,7 @@ export class Stream<T> implements Busy {
         batch: () => batch,
         until: this.#answeredAt + timeoutMs,
         signal,
-        tries: new Tries('write'),
+        tries: new Attempts('write'),
       });
       const { id, lamport } = position as Position;
       this.#note({ n: this.#next, first_id: id, count: 1, lamport_timestamp: lamport });

@@ -5,7 +5,7 @@ const gravity: readonly Outcome[] = ['not_done', 'unknown', 'done'];
 const graver = (one: Outcome, other: Outcome = 'not_done'): Outcome =>
   gravity.indexOf(one) > gravity.indexOf(other) ? one : other;
 
-export class Tries {
+export class Attempts {
   readonly #isWrite: boolean;
   /** The strongest outcome of any attempt: a later `not_done` does not cancel an earlier `unknown` or `done`. */
   #outcome: Outcome = 'not_done';

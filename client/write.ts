@@ -1,7 +1,7 @@
 /** Sends one write. Its idempotency key stays the same across retries, so it is committed at most once. */
 import { InvalidAnswer, LogError } from './errors.ts';
-import type { Memory } from './memory.ts';
-import type { Call, Nodes, Question } from './nodes.ts';
+import type { SessionPosition } from './memory.ts';
+import type { Call, Nodes, RetriedCall } from './nodes.ts';
 import type { Position } from './types.ts';
 
 const maxMessageBytes = 1024 * 1024;
@@ -13,14 +13,14 @@ export interface Batch {
   readonly jsons: readonly string[];
   readonly key: string;
 }
-interface Write extends Pick<Question<unknown>, 'until' | 'signal' | 'tries'> {
+interface Write extends Pick<RetriedCall<unknown>, 'until' | 'signal' | 'tries'> {
   /** Called before each attempt. */
   readonly batch: () => Batch;
 }
 
 export function write(
   nodes: Nodes,
-  memory: Memory,
+  memory: SessionPosition,
   { batch, until, signal, tries }: Write,
 ): Promise<readonly Position[]> {
   const since = memory.lamport;
@@ -49,12 +49,12 @@ function requestOf(texts: readonly string[], jsons: readonly string[]): Call & {
   return {
     path: '/',
     headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
-    body: `message=${encodeURIComponent(marked(text))}`,
+    body: `message=${encodeURIComponent(withBomIfAmbiguous(text))}`,
   };
 }
 
 /** Prepends a byte order mark if the node might otherwise mistake the text for another encoding. The mark is not stored. */
-export const marked = (text: string): string => (/[^\t-\ufefe]/.test(text.slice(0, 4)) ? `\ufeff${text}` : text);
+export const withBomIfAmbiguous = (text: string): string => (/[^\t-\ufefe]/.test(text.slice(0, 4)) ? `\ufeff${text}` : text);
 
 /** The answer must give a position for each of the `count` messages that were sent. */
 function positionsIn(answer: unknown, count: number): readonly Position[] {

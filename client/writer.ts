@@ -7,9 +7,9 @@
  *   attempt can have been committed, a retry leaves out the abandoned appends, so their outcome `not_done` stays true.
  */
 import { LogError } from './errors.ts';
-import type { Memory } from './memory.ts';
+import type { SessionPosition } from './memory.ts';
 import type { Nodes } from './nodes.ts';
-import { Tries } from './tries.ts';
+import { Attempts } from './tries.ts';
 import type { AppendOptions, Position } from './types.ts';
 import { onAbort } from './waiting.ts';
 import { type Batch, byteLength, refusalOf, write } from './write.ts';
@@ -18,7 +18,7 @@ const maxMessagesInRequest = 10_000;
 /** Appends are joined up to this body size, which nginx's default limit of 1 MiB lets through. */
 const maxJoinedBytes = 1_000_000;
 /** Deadlines are checked at least this often, so that a browser tab that was suspended soon notices that they have passed. */
-const lookEveryMs = 5_000;
+const deadlineCheckMs = 5_000;
 
 /** One call of `append` or `appendBatch`. Its messages are committed atomically, with consecutive ids. */
 interface Item {
@@ -49,21 +49,21 @@ export interface WriterLimits {
 
 export class Writer implements Busy {
   readonly #nodes: Nodes;
-  readonly #memory: Memory;
+  readonly #memory: SessionPosition;
   readonly #limits: WriterLimits;
   readonly #name = randomName();
   #n = 0;
   /** All unsettled appends, those in flight first. */
   readonly #open = new Set<Item>();
   #queue: Item[] = [];
-  #tries = new Tries('write');
+  #tries = new Attempts('write');
   #underWay: ReadonlySet<Item> = new Set();
   #stop = new AbortController();
   #timer: ReturnType<typeof setTimeout> | undefined;
   #lookAt = Infinity;
   #idle: Promise<void> = Promise.resolve();
 
-  constructor(nodes: Nodes, memory: Memory, limits: WriterLimits) {
+  constructor(nodes: Nodes, memory: SessionPosition, limits: WriterLimits) {
     this.#nodes = nodes;
     this.#memory = memory;
     this.#limits = limits;
@@ -79,7 +79,7 @@ export class Writer implements Busy {
     const refusal = texts.map(refusalOf).find((error) => error !== undefined);
     if (refusal) throw refusal;
     if (texts.length === 0) return Promise.resolve([]);
-    if (signal?.aborted) throw new Tries('write').aborted(signal.reason);
+    if (signal?.aborted) throw new Attempts('write').aborted(signal.reason);
     const jsons = texts.map((text) => JSON.stringify(text));
     const length = jsons.reduce((sum, { length }) => sum + length + 1, 0);
     if (held.length > 0 && held.length + length > bufferLength) throw bufferFull();
@@ -112,7 +112,7 @@ export class Writer implements Busy {
   }
 
   /** Rejects these appends, and aborts the request in flight if no caller is waiting for it any more. */
-  #giveUp(items: readonly Item[], errorOf: (tries: Tries) => LogError): void {
+  #giveUp(items: readonly Item[], errorOf: (tries: Attempts) => LogError): void {
     const error = errorOf(this.#tries);
     const { code, message, cause } = error;
     for (const item of items) {
@@ -123,7 +123,7 @@ export class Writer implements Busy {
   }
 
   #lookBy(time: number): void {
-    const at = Math.min(time, Date.now() + lookEveryMs);
+    const at = Math.min(time, Date.now() + deadlineCheckMs);
     if (at >= this.#lookAt) return;
     clearTimeout(this.#timer);
     this.#lookAt = at;
@@ -142,7 +142,7 @@ export class Writer implements Busy {
     await undefined; // Yield once, so that appends made in the same tick share a request.
     for (let items = this.#take(); items.length > 0; items = this.#take()) {
       this.#underWay = new Set(items);
-      this.#tries = new Tries('write');
+      this.#tries = new Attempts('write');
       if (this.#stop.signal.aborted) this.#stop = new AbortController();
       try {
         const positions = await this.#write();

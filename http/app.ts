@@ -21,7 +21,7 @@ import type { Edge } from './edge.ts';
 import { getMetrics, resetMetrics } from './figures/metrics.ts';
 import { getHealth, getLamportTime, getLeader, getLive, getState } from './figures/status.ts';
 import type { ClientWaits } from './incidents/clientWaits.ts';
-import type { Diary } from './incidents/diary.ts';
+import type { IncidentHistory } from './incidents/diary.ts';
 import { getIncidents } from './incidents/route.ts';
 import { dashboard } from './live/dashboard.ts';
 import { openInspect } from './live/inspectRoute.ts';
@@ -57,7 +57,7 @@ const posts: Routes = [
   ['/session', postSession],
   ['/session/end', endSession],
 ];
-const postsOfChaos: Routes = [
+const chaosPosts: Routes = [
   ['/kill', killNode],
   ['/metrics/reset', resetMetrics],
   ['/chaos/pause', pause],
@@ -73,7 +73,7 @@ export interface Handlers {
 }
 
 export function createHandlers(edge: Edge): Handlers {
-  const care = careFor(edge);
+  const care = createRequestWrapper(edge);
   const answerByKoa = createApp(edge, care).callback();
   const route = (): string => '/';
   const needs = rightsFor('POST', '/');
@@ -91,11 +91,11 @@ export function createHandlers(edge: Edge): Handlers {
   return { handle, post };
 }
 
-export function createApp(edge: Edge, care = careFor(edge)): Koa {
+export function createApp(edge: Edge, care = createRequestWrapper(edge)): Koa {
   const app = new Koa();
   app.context.logId = () => edge.node.logId();
   const router = new Router();
-  for (const [path, handler] of edge.kill ? [...posts, ...postsOfChaos] : posts)
+  for (const [path, handler] of edge.kill ? [...posts, ...chaosPosts] : posts)
     router.post(path, routeRights(edge, 'POST', path), (ctx) => handler(edge, ctx));
   router.patch('/cluster', routeRights(edge, 'PATCH', '/cluster'), (ctx) => patchCluster(edge, ctx));
   for (const [path, handler] of gets) router.get(path, routeRights(edge, 'GET', path), (ctx) => handler(edge, ctx));
@@ -122,9 +122,9 @@ export function createApp(edge: Edge, care = careFor(edge)): Koa {
 }
 
 /** Wraps the handling of one request. `routeOf` gives its metrics label, which is only known after routing. */
-type Care = (exchange: Exchange, answer: (exchange: Exchange) => Promise<void>, routeOf: () => string) => Promise<void>;
+type RequestWrapper = (exchange: Exchange, answer: (exchange: Exchange) => Promise<void>, routeOf: () => string) => Promise<void>;
 
-function careFor(edge: Edge): Care {
+function createRequestWrapper(edge: Edge): RequestWrapper {
   const { limits, metrics, eventLoop, diary } = edge;
   const failures = new FailureLog(edge.log);
   const guard = createGuard({ ...edge, ...limits });
@@ -156,7 +156,7 @@ function careFor(edge: Edge): Care {
 }
 
 /** The incident history tracks waits for the calls that matter when the cluster is slow: writes and linearizable reads. */
-function waitsFor({ waits }: Diary, { method, url = '' }: IncomingMessage): ClientWaits | undefined {
+function waitsFor({ waits }: IncidentHistory, { method, url = '' }: IncomingMessage): ClientWaits | undefined {
   if (method === 'POST') return /^\/(?:messages)?(?:\?|$)/.test(url) ? waits.writes : undefined;
   return method === 'GET' && url.includes('consistency=linearizable') ? waits.reads : undefined;
 }

@@ -11,7 +11,7 @@ import { abandon, refuse, sendJson } from './answer/answer.ts';
 import { Refusal } from './answer/errors.ts';
 import { type ChaosOrder, orderOf } from './chaos.ts';
 import { hasBody } from './door/body.ts';
-import { tellDeed } from './door/deeds.ts';
+import { writeAuditLog } from './door/deeds.ts';
 import { isLocal } from './door/guards.ts';
 import { objectIn } from './door/objectBody.ts';
 import type { Edge } from './edge.ts';
@@ -36,7 +36,7 @@ async function giveOrder(edge: Edge, ctx: Context, what: ChaosOrder['what']): Pr
   log.write('warn', 'chaos_ordered', `chaos request: ${what}`, { ...order });
   const { what: _, ...asked } = order;
   ctx.state.asked = JSON.stringify(asked);
-  if (what === 'kill') tellDeed(edge, ctx, 'begun');
+  if (what === 'kill') writeAuditLog(edge, ctx, 'begun');
   const why = chaos ? await chaos.order(order) : 'this node can only kill itself';
   if (why === undefined) sendJson(ctx, 200, { active: chaos?.active() ?? [] });
   else refuse(ctx, new Refusal('CHAOS_REFUSED', why));
@@ -52,7 +52,7 @@ export const heal: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'heal');
 export async function killNode(edge: Edge, ctx: Context): Promise<void> {
   if (hasBody(ctx.req)) return giveOrder(edge, ctx, 'kill');
   if (!isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
-  tellDeed(edge, ctx, 'begun');
+  writeAuditLog(edge, ctx, 'begun');
   edge.kill?.(); // This only returns in tests.
   sendJson(ctx, 200, { killed: true });
 }

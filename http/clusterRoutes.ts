@@ -4,7 +4,7 @@
  * The leader decides which changes are allowed, and when (actors/protocol/changes.ts).
  */
 import type { Context } from 'koa';
-import type { OrderOutcome, Trouble } from '../actors/facade.ts';
+import type { OrderOutcome, RequestError } from '../actors/facade.ts';
 import { changeIn } from '../actors/protocol/changes.ts';
 import { maxVoters } from '../actors/protocol/configuration.ts';
 import { abandon, refuse, sendJson } from './answer/answer.ts';
@@ -60,7 +60,7 @@ function revisionIn(header: string | undefined): number | null | Refusal {
   return revision ?? new Refusal('HEADER_INVALID', 'If-Match must be the ETag of GET /cluster, such as "7"');
 }
 
-function refusalIn(outcome: Exclude<OrderOutcome | Trouble, { kind: 'done' }>): Refusal {
+function refusalIn(outcome: Exclude<OrderOutcome | RequestError, { kind: 'done' }>): Refusal {
   if (outcome.kind === 'trouble') return refusalOf(outcome);
   if (outcome.kind === 'refused') return new Refusal(outcome.code, outcome.reason);
   const hint =

@@ -3,13 +3,13 @@ import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
 import type { Chaos } from './chaos.ts';
 import type { Access } from './door/access.ts';
-import type { BodyRoom } from './door/body.ts';
+import type { BodyBudget } from './door/body.ts';
 import type { Validity } from './door/certificate.ts';
 import type { Turns } from './door/turns.ts';
 import type { WebSockets } from './door/upgrades.ts';
 import type { EventLoop } from './figures/eventLoop.ts';
 import type { HttpMetrics } from './figures/httpMetrics.ts';
-import type { Diary } from './incidents/diary.ts';
+import type { IncidentHistory } from './incidents/diary.ts';
 import type { Feed } from './live/feed.ts';
 import type { Inspector } from './live/inspector.ts';
 import type { LongReads } from './messages/longReads.ts';
@@ -92,7 +92,7 @@ export interface Edge {
   readonly limits: HttpLimits;
   readonly metrics: HttpMetrics;
   readonly eventLoop: EventLoop;
-  readonly diary: Diary;
+  readonly diary: IncidentHistory;
   /** Authenticates callers and checks their rights. */
   readonly access: Access;
   /** Origins (`https://log.example`) whose pages may call this API, and whose host names this node answers to. */
@@ -102,7 +102,7 @@ export interface Edge {
   /** Injects the other faults. Set only if `kill` is. */
   readonly chaos: Chaos | undefined;
   readonly tailBlocks: TailBlocks;
-  readonly bodyRoom: BodyRoom;
+  readonly bodyRoom: BodyBudget;
   readonly turns: Turns;
   /** A separate queue for long responses, so that short ones don't wait behind them. */
   readonly longTurns: Turns;

@@ -14,25 +14,25 @@ import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } 
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
-import { askAgain, eventStreamType, jsonType } from './answer/answer.ts';
+import { retryEventOf, eventStreamType, jsonType } from './answer/answer.ts';
 import { type ErrorCode, Refusal } from './answer/errors.ts';
 import { createHandlers } from './app.ts';
 import type { Chaos } from './chaos.ts';
 import { version } from './docs/openapi/document.ts';
 import { isEventSource } from './door/accept.ts';
 import { Access, type AccessOptions, type NamedToken } from './door/access.ts';
-import { BodyRoom } from './door/body.ts';
+import { BodyBudget } from './door/body.ts';
 import type { Certificate } from './door/certificate.ts';
 import { answerDue, ClientResponse, Connections } from './door/connections.ts';
-import { Intake, isHealth } from './door/intake.ts';
+import { AdmissionControl, isHealth } from './door/intake.ts';
 import { PlainPosts } from './door/plainPosts.ts';
-import { Door, plainSocketOf } from './door/tls.ts';
+import { Listener, plainSocketOf } from './door/tls.ts';
 import { Turns } from './door/turns.ts';
 import { ClientRequest, createWebSockets, serveUpgrades } from './door/upgrades.ts';
 import { defaultLimits, type Edge, type HttpLimits } from './edge.ts';
 import { EventLoop } from './figures/eventLoop.ts';
 import { HttpMetrics } from './figures/httpMetrics.ts';
-import { Diary } from './incidents/diary.ts';
+import { IncidentHistory } from './incidents/diary.ts';
 import { Feed } from './live/feed.ts';
 import { type Inspect, Inspector } from './live/inspector.ts';
 import { maxWantBytes } from './live/want.ts';
@@ -67,7 +67,7 @@ export interface HttpOptions extends AccessOptions {
   /** The peers that recently failed the handshake because their secret differs. /health reports them. */
   readonly wrongSecretWith?: () => readonly number[];
   /** The node's incident history. The default is kept in memory only, and is not fed by log lines. */
-  readonly diary?: Diary;
+  readonly diary?: IncidentHistory;
   readonly dashboardFolder?: string;
   readonly limits?: Partial<HttpLimits>;
 }
@@ -90,7 +90,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const limits: HttpLimits = { ...defaultLimits, ...options.limits };
   const connections = new Connections();
   const chaos = options.kill && options.chaos;
-  const diary = options.diary ?? new Diary({ nodeId: options.node.status().nodeId, release: version, file: null });
+  const diary = options.diary ?? new IncidentHistory({ nodeId: options.node.status().nodeId, release: version, file: null });
   const access = new Access(options);
   const longTurns = new Turns();
   const longReads = new LongReads(longTurns);
@@ -106,7 +106,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     kill: options.kill,
     chaos,
     tailBlocks: new TailBlocks(options.node, longReads),
-    bodyRoom: new BodyRoom(limits.maxBodyBytes),
+    bodyRoom: new BodyBudget(limits.maxBodyBytes),
     turns: new Turns(),
     longTurns,
     longReads,
@@ -127,7 +127,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     inspector: options.inspect && new Inspector(options.inspect),
     dashboardFolder: options.dashboardFolder,
     openConnections: () => connections.size,
-    certificateValidity: () => door.validity,
+    certificateValidity: () => listener.validity,
     wrongSecretWith: options.wrongSecretWith ?? (() => []),
   };
   edge.webSockets.on('headers', (headers) => {
@@ -146,21 +146,21 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     keepAliveTimeout: limits.keepAliveMs,
     requireHostHeader: true,
   };
-  const door: Door = new Door(serverOptions, options.certificate);
-  const { server } = door;
+  const listener: Listener = new Listener(serverOptions, options.certificate);
+  const { server } = listener;
   server.maxConnections = limits.maxConnections + limits.maxSurplus;
   const surplus = new WeakSet<Socket>();
 
-  const takeOver = door.onEnter((socket) => {
+  const takeOver = listener.onEnter((socket) => {
     const heard = connections.enter(socket);
     // Node accepts one connection per iteration of the event loop, and more may be waiting.
-    edge.longTurns.giveWay();
+    edge.longTurns.postponeNextTurn();
     if (connections.size <= limits.maxConnections) return plainPosts.enter(socket, heard);
     takeOver(socket);
     surplus.add(socket);
     setTimeout(() => socket.destroy(), 1000).unref();
   });
-  const intake = new Intake({
+  const admission = new AdmissionControl({
     limits,
     withClients: () => edge.bodyRoom.coming + edge.tails.size,
     turnAway: (socket, isBrowser) => {
@@ -173,23 +173,23 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     keepAliveMs: limits.keepAliveMs,
     silentMs: limits.headersTimeoutMs,
     maxHeaderBytes: limits.maxHeaderBytes,
-    take: () => !connections.isLeaving && intake.enter(),
+    take: () => !connections.isLeaving && admission.enter(),
     serve: (request, answer, body) => {
       void edge.turns.run(() => post(request, answer, body));
     },
-    served: () => intake.leave(),
+    served: () => admission.leave(),
     handOver: (socket) => connections.handOver(socket, takeOver),
     silent: (socket) => answerRaw(socket, 'REQUEST_TIMEOUT'),
   });
   const onRequest = (req: IncomingMessage, res: ServerResponse): void => {
     if (surplus.has(req.socket)) {
-      if (isEventSource(req.headers)) return refuseUnheard(res, new Refusal('TOO_MANY_CONNECTIONS'), true);
+      if (isEventSource(req.headers)) return refuseUnprocessed(res, new Refusal('TOO_MANY_CONNECTIONS'), true);
       // Health checks are still answered, or a load balancer would remove a node that is merely full.
       if (!isHealth(req)) return answerRaw(req.socket, 'TOO_MANY_CONNECTIONS');
       res.shouldKeepAlive = false;
     }
     if (!connections.hear(req, res)) return;
-    const why = intake.take(req, res, () => {
+    const why = admission.take(req, res, () => {
       void edge.turns.run(() => {
         // Skip requests whose client has disconnected in the meantime.
         if (!req.socket.destroyed) handle(req, res);
@@ -197,7 +197,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     });
     if (why === null) return;
     edge.metrics.observe('surplus', 503, 0, false);
-    refuseUnheard(res, new Refusal('OVERLOADED', why.detail), why.closes);
+    refuseUnprocessed(res, new Refusal('OVERLOADED', why.detail), why.closes);
   };
   server.on('request', onRequest);
   serveUpgrades(server, onRequest);
@@ -211,7 +211,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     broken.add(given);
     const socket = given as Socket;
     const isPlain = error.code === 'ERR_SSL_HTTP_REQUEST';
-    answerBehind((isPlain && plainSocketOf(socket)) || socket, codeOf(error));
+    answerAfterPending((isPlain && plainSocketOf(socket)) || socket, codeOf(error));
   });
 
   const listen = (): Promise<AddressInfo> =>
@@ -230,12 +230,12 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     access.replace(tokens);
     return connections.closeWhere((req) => req.needs !== undefined && access.refusalOf(req, req.needs) !== undefined);
   };
-  const endWhatLasts = (): void => {
+  const endLongLivedRequests = (): void => {
     for (const end of edge.tails) end();
     for (const stream of edge.streams) stream.end();
     edge.feed.stop();
     edge.inspector?.stop();
-    intake.release();
+    admission.release();
   };
   const leave = async (): Promise<void> => {
     // `server.close()` would close idle connections at once, and lose requests that are in flight on them.
@@ -243,7 +243,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     connections.leave();
     const endsAt = performance.now() + limits.leaveMs;
     while (connections.size > 0 && performance.now() < endsAt) {
-      endWhatLasts(); // A connection's last request may have opened another tail or stream.
+      endLongLivedRequests(); // A connection's last request may have opened another tail or stream.
       connections.closeQuiet(limits.quietMs);
       await new Promise((resolve) => setTimeout(resolve, sweepMs));
     }
@@ -253,9 +253,9 @@ export function createHttpServer(options: HttpOptions): HttpServer {
       edge.eventLoop.stop();
       diary.stop();
       connections.leave();
-      endWhatLasts();
+      endLongLivedRequests();
       connections.closeSilent();
-      door.endGreetings();
+      listener.closeHandshakes();
       edge.bodyRoom.refuseAll(new Refusal('STOPPING'));
       for (const stream of edge.streams) stream.endWithin(0.8 * limits.stopGraceMs);
       // A connection becomes idle when its response ends, so we check repeatedly.
@@ -274,13 +274,13 @@ export function createHttpServer(options: HttpOptions): HttpServer {
       });
     });
 
-  return { server, listen, useCertificate: (certificate) => door.use(certificate), useTokens, leave, stop };
+  return { server, listen, useCertificate: (certificate) => listener.use(certificate), useTokens, leave, stop };
 }
 
 /** Refuses a request without processing it. The response follows any that are pending on the connection. */
-function refuseUnheard(res: ServerResponse, refusal: Refusal, closes: boolean): void {
+function refuseUnprocessed(res: ServerResponse, refusal: Refusal, closes: boolean): void {
   const isTail = isEventSource(res.req.headers);
-  const body = isTail ? askAgain(refusal) : `${refusal.toJson(true)}\n`;
+  const body = isTail ? retryEventOf(refusal) : `${refusal.toJson(true)}\n`;
   res.writeHead(isTail ? 200 : refusal.status, {
     'Content-Type': isTail ? eventStreamType : jsonType,
     'Content-Length': Buffer.byteLength(body),
@@ -302,9 +302,9 @@ function codeOf(error: NodeJS.ErrnoException): ErrorCode {
 }
 
 /** Sends the error after the responses to earlier complete requests. Those may have succeeded, so it must not pass for theirs. */
-function answerBehind(socket: Socket, code: ErrorCode): void {
+function answerAfterPending(socket: Socket, code: ErrorCode): void {
   const answer = answerDue(socket);
-  if (answer?.req.complete) answer.once('close', () => answerBehind(socket, code));
+  if (answer?.req.complete) answer.once('close', () => answerAfterPending(socket, code));
   else answerRaw(socket, code);
 }
 

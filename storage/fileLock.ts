@@ -13,7 +13,7 @@ import { closeSync, constants, openSync, readFileSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 
 /** The exclusive-open flag of each platform, from the system headers. Node passes these through but has no names for them. */
-const alone: Partial<Record<NodeJS.Platform, number>> = {
+const exclusiveFlags: Partial<Record<NodeJS.Platform, number>> = {
   win32: 0x10000000,
   darwin: 0x20,
   freebsd: 0x20,
@@ -28,15 +28,15 @@ export type FileLock =
 
 export function lockFile(folder: string, introduction: string): FileLock {
   const holderFile = join(folder, '.lock-holder');
-  const fd = openAlone(join(folder, '.lock'));
+  const fd = openExclusive(join(folder, '.lock'));
   if (fd === null) return { kind: 'refused', holder: textOf(holderFile) };
   writeFileSync(holderFile, introduction);
   return { kind: 'held', release: () => closeSync(fd) };
 }
 
 /** Returns null if another process holds the lock. */
-function openAlone(path: string): number | null {
-  const flag = alone[process.platform];
+function openExclusive(path: string): number | null {
+  const flag = exclusiveFlags[process.platform];
   let fd: number;
   try {
     fd = openSync(path, constants.O_RDWR | constants.O_CREAT | (constants.O_NONBLOCK ?? 0) | (flag ?? 0));

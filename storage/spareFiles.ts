@@ -40,7 +40,7 @@ export class SpareFiles {
     const spares = names.filter((name) => name.startsWith(prefix));
     this.#number = spares.reduce((highest, name) => Math.max(highest, Number(name.slice(prefix.length)) || 0), 0);
     this.#paths = spares.map((name) => join(this.#folder, name));
-    this.#giveBack();
+    this.#freeSurplus();
   }
 
   /** Tries to keep the file at `path` as a spare. Reports whether it was moved away. */
@@ -53,7 +53,7 @@ export class SpareFiles {
         rename(path, spare, (error) => {
           if (!error) this.#paths.push(spare);
           done(!error);
-          this.#giveBack();
+          this.#freeSurplus();
         });
       });
     });
@@ -72,14 +72,14 @@ export class SpareFiles {
   }
 
   /** Frees the surplus spares, one at a time. If the process exits first, the next one continues. */
-  #giveBack(): void {
+  #freeSurplus(): void {
     if (this.#isGivingBack || this.#paths.length <= sparesMax) return;
     this.#isGivingBack = true;
     const path = this.#paths.shift() as string;
     const remove = (): void =>
       unlink(path, () => {
         this.#isGivingBack = false;
-        this.#giveBack();
+        this.#freeSurplus();
       });
     this.#hasRoom((hasRoom) => (hasRoom ? this.#shorten(path, remove) : remove()));
   }

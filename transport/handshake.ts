@@ -79,7 +79,7 @@ export interface Welcome {
 }
 
 /** The handshake values that both sides must agree on. */
-export interface Greeting {
+export interface HandshakeTranscript {
   readonly version: number;
   readonly dialler: NodeId;
   readonly listener: NodeId;
@@ -127,7 +127,7 @@ function readerOf(bytes: Buffer, kind: number): ByteReader {
   return reader;
 }
 
-export function proofOf(secret: string, role: Role, greeting: Greeting): Buffer {
+export function proofOf(secret: string, role: Role, greeting: HandshakeTranscript): Buffer {
   const covered = new ByteWriter()
     .text(label)
     .u8(greeting.version)
@@ -140,7 +140,7 @@ export function proofOf(secret: string, role: Role, greeting: Greeting): Buffer 
   return createHmac('sha256', secret).update(covered.finish()).digest();
 }
 
-const isProof = (secret: string, role: Role, greeting: Greeting, proof: Buffer): boolean =>
+const isProof = (secret: string, role: Role, greeting: HandshakeTranscript, proof: Buffer): boolean =>
   proof.length === proofBytes && timingSafeEqual(proofOf(secret, role, greeting), proof);
 
 /** This node's identity, and the nonce that it generated for this handshake. */
@@ -173,7 +173,7 @@ export function answerChallenge(
   self: Self,
   listener: NodeId,
   bytes: Buffer,
-): Verdict<{ readonly answer: Buffer; readonly greeting: Greeting }> {
+): Verdict<{ readonly answer: Buffer; readonly greeting: HandshakeTranscript }> {
   const challenge = decodeChallenge(bytes);
   if (challenge === 'malformed') return refuse('malformed challenge: is this address a peer port?');
   const { version } = challenge;
@@ -192,7 +192,7 @@ export function answerChallenge(
 }
 
 /** Verifies the dialler's answer on the listener's side. `version` is the one that the challenge named. */
-export function judgeAnswer(
+export function verifyAnswer(
   self: Self,
   isPeer: (id: NodeId) => boolean,
   bytes: Buffer,
@@ -201,12 +201,12 @@ export function judgeAnswer(
   const answer = decodeAnswer(bytes);
   if (answer === 'malformed') return refuse('malformed answer');
   const { dialler: claimed } = answer;
-  const verdict = judge(self, version, isPeer, answer);
+  const verdict = verifyDecodedAnswer(self, version, isPeer, answer);
   if (verdict.ok) return { ...verdict, process: processIn(answer.nonce) };
   return isPeer(claimed) ? { ...verdict, claimed } : verdict;
 }
 
-function judge(
+function verifyDecodedAnswer(
   self: Self,
   agreed: number,
   isPeer: (id: NodeId) => boolean,
@@ -226,7 +226,7 @@ function judge(
 }
 
 /** Verifies the listener's welcome on the dialler's side. */
-export function judgeWelcome(self: Self, greeting: Greeting, bytes: Buffer): Verdict<object> {
+export function verifyWelcome(self: Self, greeting: HandshakeTranscript, bytes: Buffer): Verdict<object> {
   const welcome = decodeWelcome(bytes);
   if (welcome === 'malformed') return refuse('malformed welcome');
   if (!isProof(self.secret, 'listener', greeting, welcome.proof)) return refuse(wrongSecret);

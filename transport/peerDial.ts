@@ -18,7 +18,7 @@ import type { CloseReason } from '../actors/ports.ts';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import {
   answerChallenge,
-  judgeWelcome,
+  verifyWelcome,
   nonceBytes,
   nonceOf,
   type ProcessName,
@@ -52,7 +52,7 @@ export interface PeerDialHandlers {
   closed(reason: CloseReason): void;
 }
 
-interface Trial {
+interface DialAttempt {
   readonly isEncrypted: boolean;
   /** The index of the secret to try. */
   readonly n: number;
@@ -79,7 +79,7 @@ export class PeerDial {
     this.#webSocket?.terminate();
   }
 
-  #try(trial: Trial): void {
+  #try(trial: DialAttempt): void {
     const { self, address, secrets, webSocket: options } = this.#options;
     const inTurn = [...secrets.slice(trial.n), ...secrets.slice(0, trial.n)];
     const url = `${trial.isEncrypted ? 'wss' : 'ws'}://${address}${peerPath}`;
@@ -121,7 +121,7 @@ export class PeerDial {
       if (!answered.ok) return this.#giveUp(answered.refusal);
       webSocket.send(answered.answer);
       webSocket.once('message', (welcome: RawData) => {
-        const verdict = judgeWelcome(self, answered.greeting, welcome as Buffer);
+        const verdict = verifyWelcome(self, answered.greeting, welcome as Buffer);
         if (!verdict.ok) return this.#giveUp(verdict.refusal);
         this.#end();
         releaseLimit();
@@ -131,7 +131,7 @@ export class PeerDial {
   }
 
   /** Handles a try that the other side or the network ended: falls back to the next option, or reports the failure. */
-  #failed({ isEncrypted, n }: Trial, words: string, error: Error | undefined): void {
+  #failed({ isEncrypted, n }: DialAttempt, words: string, error: Error | undefined): void {
     const { peer, secrets, tls } = this.#options;
     const failure = isEncrypted ? tlsFailureOf(error) : words === refused ? 'other secret' : null;
     if (!this.#isStopped) {

@@ -14,12 +14,12 @@ import { createServer as createTlsServer, TLSSocket, type Server as TlsServer } 
 import { type ServerOptions, type WebSocket, WebSocketServer } from 'ws';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import { wrongSecret } from './handshake.ts';
-import { identified, isTls, type Secret, tlsGreetingIn, tlsOptions, unknownKey } from './peerTls.ts';
+import { identified, isTls, type Secret, clientHelloIn, tlsOptions, unknownKey } from './peerTls.ts';
 import { WaitingRoom, type WaitingRoomOptions } from './waitingRoom.ts';
 
 export const peerPath = '/peer';
 /** The most bytes accepted during the peer handshake, with or without TLS. Its frames total less than 200 bytes. */
-const greetingBytesMax = 1_024;
+const handshakeBytesMax = 1_024;
 
 /** A caller that has opened a WebSocket but is not authenticated yet. */
 export interface Call {
@@ -101,7 +101,7 @@ export class PeerPort {
       for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) heard = Buffer.concat([heard, chunk]);
       if (heard.length === 0) return;
       const tls = isTls(heard) ? this.#tls : undefined;
-      const greeting = tls ? tlsGreetingIn(heard) : '';
+      const greeting = tls ? clientHelloIn(heard) : '';
       if (greeting === null) return;
       socket.off('readable', listen);
       if (tls && !this.#knows(socket, greeting)) {
@@ -147,7 +147,7 @@ export class PeerPort {
 
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     if (pathOf(request) !== peerPath) refuseUpgrade(socket);
-    else if (head.length > greetingBytesMax) socket.destroy();
+    else if (head.length > handshakeBytesMax) socket.destroy();
     else
       this.#upgrades.handleUpgrade(request, socket, head, (webSocket) => {
         const releaseLimit = limitBytes(socket);
@@ -176,7 +176,7 @@ export function limitBytes(socket: Socket): () => void {
   let lifted = false;
   const count = (chunk: Buffer): void => {
     bytes += chunk.length;
-    if (bytes > greetingBytesMax && !lifted) socket.destroy();
+    if (bytes > handshakeBytesMax && !lifted) socket.destroy();
   };
   socket.on('data', count);
   return () => {

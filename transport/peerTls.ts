@@ -71,17 +71,17 @@ export function identified(text: string, secrets: readonly Secret[]): Identified
 }
 
 /** The size limit for the first record of a TLS connection. Ours are under 400 bytes. */
-const greetingBytesMax = 2_048;
+const clientHelloBytesMax = 2_048;
 const recordHeadBytes = 5;
 
 /** TLS starts with byte 22 (a handshake record). No HTTP request does. */
 export const isTls = (bytes: Buffer): boolean => bytes[0] === 0x16;
 
 /** Returns the first TLS record (the ClientHello) as text, which contains the identity verbatim. Null while it is incomplete. */
-export function tlsGreetingIn(bytes: Buffer): string | 'too long' | null {
+export function clientHelloIn(bytes: Buffer): string | 'too long' | null {
   if (bytes.length < recordHeadBytes) return null;
   const end = recordHeadBytes + bytes.readUInt16BE(3);
-  if (end > greetingBytesMax) return 'too long';
+  if (end > clientHelloBytesMax) return 'too long';
   return bytes.length < end ? null : bytes.toString('latin1', recordHeadBytes, end);
 }
 

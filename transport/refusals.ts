@@ -1,7 +1,7 @@
 /**
  * Refusals: tracks failed handshakes, for the listener's log and for /health.
  *
- * - Reports are rate-limited, so unauthenticated callers cannot flood the log. Within `againMs`, each pair of address and
+ * - Reports are rate-limited, so unauthenticated callers cannot flood the log. Within `reportIntervalMs`, each pair of address and
  *   claimed id is reported once, and the total number of reports is capped.
  * - A report contains only ids, addresses and our own text, never received bytes, so no proof ends up in a log.
  * - The caller is not authenticated: its claimed id is only a hint for operators.
@@ -9,7 +9,7 @@
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import { wrongSecret } from './handshake.ts';
 
-export interface RefusedGreeting {
+export interface RefusedHandshake {
   readonly address: string;
   /** The id that the caller claimed. Null if it gave none, or if the id is not a peer's. */
   readonly claimed: NodeId | null;
@@ -17,34 +17,34 @@ export interface RefusedGreeting {
 }
 
 /** How long a repeated refusal stays unreported. A node that keeps trying dials about once a second. */
-const againMs = 60_000;
+const reportIntervalMs = 60_000;
 const recentMs = 15_000;
-const mostTold = 32;
+const maxReports = 32;
 
 export class Refusals {
   readonly #now: () => number;
-  readonly #tell: (refused: RefusedGreeting) => void;
+  readonly #tell: (refused: RefusedHandshake) => void;
   /** When each refusal was reported, oldest first. */
   readonly #told = new Map<string, number>();
   /** When each peer last had the wrong secret. Bounded by the number of peers. */
   readonly #wrongSecret = new Map<NodeId, number>();
 
-  constructor(now: () => number, tell: (refused: RefusedGreeting) => void) {
+  constructor(now: () => number, tell: (refused: RefusedHandshake) => void) {
     this.#now = now;
     this.#tell = tell;
   }
 
   /** Records a refused incoming connection. */
-  called(refused: RefusedGreeting): void {
+  called(refused: RefusedHandshake): void {
     const { address, claimed, refusal } = refused;
     if (claimed !== null) this.#note(claimed, refusal);
     const now = this.#now();
     for (const [key, at] of this.#told) {
-      if (now - at < againMs) break;
+      if (now - at < reportIntervalMs) break;
       this.#told.delete(key);
     }
     const key = `${address} ${claimed}`;
-    if (this.#told.has(key) || this.#told.size >= mostTold) return;
+    if (this.#told.has(key) || this.#told.size >= maxReports) return;
     this.#told.set(key, now);
     this.#tell(refused);
   }

@@ -17,7 +17,7 @@ import {
   agreedVersion,
   encodeChallenge,
   highestVersion,
-  judgeAnswer,
+  verifyAnswer,
   nonceBytes,
   nonceSpeakingTls,
   type ProcessName,
@@ -28,7 +28,7 @@ import { closeTimeoutMs, PeerConnection, refuse } from './peerConnection.ts';
 import { PeerDial } from './peerDial.ts';
 import { type Call, PeerPort } from './peerPort.ts';
 import { channelOf, type PeerTls, type Secret, secretsIn } from './peerTls.ts';
-import { Refusals, type RefusedGreeting } from './refusals.ts';
+import { Refusals, type RefusedHandshake } from './refusals.ts';
 
 export interface PeerAddress {
   readonly host: string;
@@ -53,7 +53,7 @@ export interface WebSocketLinksOptions {
   readonly maxPendingGreetings?: number;
   readonly maxPendingGreetingsPerAddress?: number;
   /** Called for refused incoming connections. Rate-limited (refusals.ts). */
-  readonly onRefused?: (refused: RefusedGreeting) => void;
+  readonly onRefused?: (refused: RefusedHandshake) => void;
   /** The limit on authenticated connections per peer; above it, the oldest is closed. A node normally keeps one. */
   readonly maxConnectionsPerPeer?: number;
 }
@@ -73,7 +73,7 @@ const defaults = {
   maxPendingGreetings: 64,
   maxPendingGreetingsPerAddress: 32,
   maxConnectionsPerPeer: 8,
-  onRefused: (_: RefusedGreeting): void => {},
+  onRefused: (_: RefusedHandshake): void => {},
   tls: 'preferred' as PeerTls,
 };
 
@@ -196,7 +196,7 @@ export class WebSocketLinks implements Links {
     webSocket.on('error', ignore);
     webSocket.send(encodeChallenge({ version, listener: self.id, nonce: self.nonce }));
     webSocket.once('message', (answer: RawData) => {
-      const verdict = judgeAnswer(self, (id) => this.#isPeer(id), answer as Buffer, version);
+      const verdict = verifyAnswer(self, (id) => this.#isPeer(id), answer as Buffer, version);
       if (!verdict.ok) {
         const { refusal, claimed = null } = verdict;
         this.#refused(socket, claimed, refusal);

@@ -5,7 +5,7 @@ import { basePath } from './basePath.ts';
 import { isObject } from './json.ts';
 
 /** True while the node requires a token before it shows anything. */
-export const isShut = signal(false);
+export const needsSignIn = signal(false);
 
 /** The name of the signed-in token, if it lacks the right to read. */
 export const mayNotRead = signal<string | null>(null);
@@ -14,7 +14,7 @@ export const mayNotRead = signal<string | null>(null);
 let opened = 0;
 
 /** Checks whether the page must sign in, since a refused WebSocket gives no reason. If the check fails, nothing changes. */
-export async function lookForLock(): Promise<void> {
+export async function checkSession(): Promise<void> {
   const before = opened;
   try {
     const said: unknown = await (await fetch(`${basePath}/session`)).json();
@@ -23,14 +23,14 @@ export async function lookForLock(): Promise<void> {
     // Older releases do not list rights, because their token may do everything.
     const lacksRight = tokenFor === 'all' && isKnown === true && Array.isArray(may) && !may.includes('read');
     mayNotRead.value = lacksRight ? String(name) : null;
-    isShut.value = lacksRight || (tokenFor === 'all' && isKnown === false);
+    needsSignIn.value = lacksRight || (tokenFor === 'all' && isKnown === false);
   } catch {
     // The node is unreachable, which the header already shows.
   }
 }
 
 /** Sends the token once, in exchange for an HttpOnly session cookie. */
-export async function showToken(token: string): Promise<'in' | 'wrong' | 'silent'> {
+export async function signInWith(token: string): Promise<'in' | 'wrong' | 'silent'> {
   try {
     const { ok } = await fetch(`${basePath}/session`, {
       method: 'POST',
@@ -38,7 +38,7 @@ export async function showToken(token: string): Promise<'in' | 'wrong' | 'silent
     });
     if (ok) {
       opened++;
-      isShut.value = false;
+      needsSignIn.value = false;
     }
     return ok ? 'in' : 'wrong';
   } catch {

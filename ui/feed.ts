@@ -43,7 +43,7 @@ export interface FeedPorts {
   open(listener: SocketListener): FeedSocket;
   now(): number;
   /** A random number from 0 to 1. */
-  dice(): number;
+  random(): number;
   /** Returns a function that cancels the task. */
   later(delayMs: number, task: () => void): () => void;
 }
@@ -157,7 +157,7 @@ export class Feed {
     this.#abandon();
     this.#cancelWatch?.();
     const longest = Math.min(lastRetryMs, firstRetryMs * 2 ** this.#attempt);
-    const delayMs = longest * (0.5 + 0.5 * this.#ports.dice()); // Jitter.
+    const delayMs = longest * (0.5 + 0.5 * this.#ports.random()); // Jitter.
     this.#attempt++;
     this.#become({ kind: 'reconnecting', attempt: this.#attempt, nextAtMs: this.#ports.now() + delayMs });
     this.#cancelRetry = this.#ports.later(delayMs, () => this.#dial());

@@ -7,7 +7,7 @@
 import { batch, computed, effect, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { ToClient, Want } from '../http/live/protocol.ts';
-import { lookForLock } from './access.ts';
+import { checkSession } from './access.ts';
 import { route } from './address.ts';
 import { announcements, type Picture, pictureOf } from './announce.ts';
 import { backlogAfter, readBacklog } from './backlog.ts';
@@ -21,8 +21,8 @@ export const state = new LiveState();
 
 type Wish = Omit<Want, 'type' | 'messages'>;
 /** The default subscription, for the overview and for pages that are still loading. */
-const calm: Wish = { trace: false, actors: false, oneOf: 1, everyMs: 200 };
-const wish = signal(calm);
+const defaultSubscription: Wish = { trace: false, actors: false, oneOf: 1, everyMs: 200 };
+const wish = signal(defaultSubscription);
 const isHidden = signal(document.hidden);
 const showsMessages = computed(() => route.value === 'overview');
 
@@ -74,19 +74,19 @@ export const leaderlessMs = computed(() => {
 });
 const splitSinceMs = sinceWhen(() => disagreement(members.value).length > 0);
 /** Views lag slightly, so an ordinary leader change looks like a disagreement for up to this long. */
-const quarrelMs = 1000;
+const disagreementMs = 1000;
 export const split = computed(() => {
   const since = splitSinceMs.value;
-  return since !== null && asOfMs.value - since >= quarrelMs ? disagreement(members.value) : [];
+  return since !== null && asOfMs.value - since >= disagreementMs ? disagreement(members.value) : [];
 });
 
 /** Sets the feed's subscription while the component is mounted, and restores the default afterwards. */
-export function useWish(wanted: Partial<Wish>): void {
+export function useSubscription(wanted: Partial<Wish>): void {
   const { trace = false, actors = false, oneOf = 1, everyMs = 100 } = wanted;
   useEffect(() => {
     wish.value = { trace, actors, oneOf, everyMs };
     return () => {
-      wish.value = calm;
+      wish.value = defaultSubscription;
     };
   }, [trace, actors, oneOf, everyMs]);
 }
@@ -141,7 +141,7 @@ export const feed = new Feed(
   {
     open: openSocket,
     now: () => Date.now(),
-    dice: () => Math.random(),
+    random: () => Math.random(),
     later: (delayMs, task) => {
       const timer = setTimeout(task, delayMs);
       return () => clearTimeout(timer);
@@ -151,7 +151,7 @@ export const feed = new Feed(
     changed: (connection) => {
       state.connection.value = connection;
       if (connection.kind === 'reconnecting' && (state.hello.value === null || connection.attempt > 1))
-        void lookForLock();
+        void checkSession();
     },
     received: (message) => {
       if (document.hidden) {

@@ -1,6 +1,6 @@
 /** The shell around every page: the header, warning banners, the page itself, and the ARIA live region. */
 import type { NodeId } from '../actors/protocol/epoch.ts';
-import { isShut } from './access.ts';
+import { needsSignIn } from './access.ts';
 import { route } from './address.ts';
 import { type Member, roundOf } from './cluster.ts';
 import { understoodVersion } from './feed.ts';
@@ -111,13 +111,13 @@ export function Shell() {
         {w.skip}
       </button>
       <Header />
-      <main id="main" tabIndex={-1} class={state.connection.value.kind === 'live' || isShut.value ? '' : 'old'}>
+      <main id="main" tabIndex={-1} class={state.connection.value.kind === 'live' || needsSignIn.value ? '' : 'old'}>
         <h2 class="unseen">{w[route.value]}</h2>
         <Mismatch />
         <Old />
         <Split />
         <Troubles />
-        {isShut.value ? <SignIn /> : <CurrentPage />}
+        {needsSignIn.value ? <SignIn /> : <CurrentPage />}
       </main>
       <p class="unseen" role="status" aria-live="polite">
         {spoken.value}

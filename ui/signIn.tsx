@@ -1,6 +1,6 @@
 /** The sign-in form. It replaces every page while the node requires a token. */
 import { useSignal } from '@preact/signals';
-import { mayNotRead, showToken } from './access.ts';
+import { mayNotRead, signInWith } from './access.ts';
 import { feed } from './live.ts';
 import { words } from './preferences.ts';
 
@@ -9,7 +9,7 @@ export function SignIn() {
   const token = useSignal('');
   const trouble = useSignal<'wrong' | 'silent' | null>(null);
   const enter = async (): Promise<void> => {
-    const outcome = await showToken(token.value);
+    const outcome = await signInWith(token.value);
     token.value = '';
     trouble.value = outcome === 'in' ? null : outcome;
     if (outcome === 'in') feed.retryNow();

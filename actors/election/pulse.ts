@@ -20,7 +20,7 @@ function isCalm(context: ElectionContext, leads: boolean): boolean {
 }
 
 /** Returns true if the statechart must handle the event. Otherwise handles it here and returns false. */
-function isNews(
+function needsStatechart(
   { context, value }: AnyMachineSnapshot,
   event: Events,
   scope: { self: unknown; system: unknown },
@@ -43,8 +43,8 @@ function isNews(
   return false;
 }
 
-export function withPulse<Chart extends AnyStateMachine>(chart: Chart): Chart {
+export function withHeartbeatFastPath<Chart extends AnyStateMachine>(chart: Chart): Chart {
   const transition: AnyStateMachine['transition'] = (snapshot, event, scope) =>
-    isNews(snapshot, event as Events, scope) ? chart.transition(snapshot, event, scope) : snapshot;
+    needsStatechart(snapshot, event as Events, scope) ? chart.transition(snapshot, event, scope) : snapshot;
   return Object.create(chart, { transition: { value: transition } }) as Chart;
 }

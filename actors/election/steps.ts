@@ -6,7 +6,7 @@
 import type { ActorRef, AnyMachineSnapshot } from 'xstate';
 import type { ElectionEvent, FrameReceived } from '../events.ts';
 import type { Loss } from '../observation.ts';
-import type { Clock, Dice, Failpoints, LogLines } from '../ports.ts';
+import type { Clock, RandomSource, Failpoints, LogLines } from '../ports.ts';
 import { send } from '../post.ts';
 import type { Ballot, BallotInput, Standing } from '../protocol/ballot.ts';
 import { type Epoch, type NodeId, ownerOf } from '../protocol/epoch.ts';
@@ -17,7 +17,7 @@ import { type End, electionFields, sayEnd, sayLoss, type Vacancy } from './vacan
 
 export interface ElectionInput extends Omit<BallotInput, 'now'> {
   readonly clock: Clock;
-  readonly dice: Dice;
+  readonly random: RandomSource;
   readonly failpoints: Failpoints;
   readonly log: LogLines;
 }
@@ -143,7 +143,7 @@ export function campaign(args: Args, token: HandoverToken | null): void {
   log.write('info', 'election_started', `campaigns in epoch ${epoch}`, { epoch, handover: token !== null });
 }
 
-export function endOffice(args: Args, why: End, reason = sayEnd[why]): void {
+export function endLeadership(args: Args, why: End, reason = sayEnd[why]): void {
   const { ballot, log } = args.context;
   const level = why === 'handed over' ? 'info' : 'warn';
   log.write(level, 'leader_stepped_down', reason, { epoch: ballot.promised, why });
@@ -174,7 +174,7 @@ export function follow({ context, self, system }: Args, epoch: Epoch): void {
  * leader with a full disk transfers leadership, and refuses forwarded writes only if no other leader could do better. The
  * writer keeps a reserve (R38) for what it appends in the meantime (writer.ts).
  */
-export function tellRoom({ context, self, system }: Args): void {
+export function announceDiskSpace({ context, self, system }: Args): void {
   const { ballot, full } = context;
   const lacksRoom = ballot.lacksRoom(now({ context }));
   const isFull = { pipeline: lacksRoom, gateway: lacksRoom || ballot.diskFull };
@@ -188,7 +188,7 @@ export function tellRoom({ context, self, system }: Args): void {
 export function ping({ context, self, system }: Acting, leading: boolean): void {
   const { ballot } = context;
   const at = now({ context });
-  tellRoom({ context, self, system });
+  announceDiskSpace({ context, self, system });
   if (leading) ballot.leaderHeardAt = at;
   tell({ self, system }, 'pipeline', {
     type: 'ping.fill',

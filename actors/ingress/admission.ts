@@ -5,7 +5,7 @@
  * The backlog is bounded in bytes and in count, whatever the gateway says. Writes beyond that are refused as not done.
  */
 import type { Gate } from '../events.ts';
-import type { Trouble } from '../facade.ts';
+import type { RequestError } from '../facade.ts';
 import { notDone, shortRetryAfterMs } from './troubles.ts';
 
 export type Flow = 'low' | 'high' | 'full';
@@ -30,7 +30,7 @@ export class Admission {
   }
 
   /** Returns why a write of this size is refused while `waiting` other writes are pending, or null if it is admitted. */
-  refusal(bytes: number, waiting: number): Trouble | null {
+  refusal(bytes: number, waiting: number): RequestError | null {
     if (this.gate === 'diskFull')
       return notDone('DISK_FULL', 'the disk of this node is full, or too many others are: /health says which');
     // The gate can be open despite a large backlog, because the gateway forgets the flow level when the disk fills up.

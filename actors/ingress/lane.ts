@@ -6,10 +6,10 @@
  * - After a write fails, no later write is sent.
  */
 import type { ConnectionKey } from '../events.ts';
-import type { Trouble } from '../facade.ts';
+import type { RequestError } from '../facade.ts';
 import type { Epoch, NodeId } from '../protocol/epoch.ts';
 
-export interface Way {
+export interface Route {
   readonly epoch: Epoch;
   readonly to: NodeId;
   readonly connection: ConnectionKey;
@@ -17,15 +17,15 @@ export interface Way {
 
 export class Lane {
   #unresolved = 0;
-  #way: Way | null = null;
-  #trouble: Trouble | null = null;
+  #way: Route | null = null;
+  #trouble: RequestError | null = null;
 
-  isFree(way: Way): boolean {
+  isFree(way: Route): boolean {
     const taken = this.#way;
     if (this.#unresolved === 0 || taken === null) return true;
     return taken.connection === way.connection && taken.epoch === way.epoch && taken.to === way.to;
   }
-  sent(way: Way): void {
+  sent(way: Route): void {
     this.#way = way;
     this.#unresolved++;
   }
@@ -33,11 +33,11 @@ export class Lane {
     this.#unresolved--;
   }
 
-  failed(trouble: Trouble): void {
+  failed(trouble: RequestError): void {
     this.#trouble ??= trouble;
   }
   /** The error for all writes after the one that failed. */
-  get trouble(): Trouble | null {
+  get trouble(): RequestError | null {
     const first = this.#trouble;
     return first && { ...first, outcome: 'not_done', detail: `an earlier write of its stream failed: ${first.detail}` };
   }

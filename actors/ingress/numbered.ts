@@ -4,7 +4,7 @@
  * We avoid `Map` here. With high turnover it keeps allocating new tables, and V8 links each old table to the next, so
  * everything they held survives young-generation garbage collection.
  */
-export class Numbered<Thing extends object> {
+export class SortedNumberMap<Thing extends object> {
   #numbers: number[] = [];
   /** A deleted entry leaves `undefined`. */
   #things: (Thing | undefined)[] = [];

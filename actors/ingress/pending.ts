@@ -1,11 +1,11 @@
 /** A client write that has not been answered yet, together with its unresolved send, if it has one. */
-import type { Appended, AppendRequest, RunOutcomes, Trouble } from '../facade.ts';
+import type { Appended, AppendRequest, RunOutcomes, RequestError } from '../facade.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
 import type { FirstTry } from '../protocol/frames.ts';
 import { bodyHashOf, type KeyRun, keyIn } from '../protocol/keys.ts';
-import type { Lane, Way } from './lane.ts';
+import type { Lane, Route } from './lane.ts';
 
-export interface Send extends Way {
+export interface Send extends Route {
   readonly n: number;
   readonly bytes: number;
   /** The leader's last index when it reconnected. If we commit up to it without finding the write, the send failed (R10a). */
@@ -25,7 +25,7 @@ export interface Pending {
   readonly lane: Lane | null;
   /** The write's sequence number in order of arrival. */
   readonly arrival: number;
-  readonly settle: (outcome: Appended | Trouble) => void;
+  readonly settle: (outcome: Appended | RequestError) => void;
   readonly deadlineAt: number;
   /** The size of its content. */
   readonly bytes: number;
@@ -47,7 +47,7 @@ export const numbersFor = ({ run }: Pick<Pending, 'run'>): number => 1 + (run?.k
 /** Splits a run into its single writes (R10e), without sends. The client is answered when the last one is settled. */
 export function partsOf(whole: Pending, { keys, settleParts }: PendingRun): readonly Pending[] {
   const { contents: all, timeoutMs } = whole.request;
-  const outcomes: (Appended | Trouble)[] = Array(keys.count);
+  const outcomes: (Appended | RequestError)[] = Array(keys.count);
   let open = keys.count;
   return all.map((content, i) => {
     const contents = [content];

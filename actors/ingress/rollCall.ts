@@ -23,7 +23,7 @@ export interface Answered {
   readonly tookMs: number;
 }
 
-interface Call {
+interface LingerRound {
   readonly expected: number;
   readonly isForAll: boolean;
   /** The linger is cancelled if no write has arrived by this time. */
@@ -37,25 +37,25 @@ interface Call {
 /** If a commit takes longer than this, we do not linger: several batches are in flight at once and none waits for another. */
 const farMs = 10;
 /** The lowest rate at which we expect clients to write again, in writes per millisecond. */
-const writesInMs = 16;
+const minWritesPerMs = 16;
 /** With more clients than this, waiting for all of them leaves the node idle. */
-const crowd = 128;
-const partOfCrowd = 2 / 3;
+const maxAwaitedClients = 128;
+const awaitedShare = 2 / 3;
 /** A wasted linger costs this much credit, and one that pays off earns 1. */
-const vainCosts = 4;
-const creditAtFirst = 2 * vainCosts;
-const creditMost = 8 * vainCosts;
+const wastedLingerCost = 4;
+const creditAtFirst = 2 * wastedLingerCost;
+const creditMost = 8 * wastedLingerCost;
 /** The shortest and longest suspension, counted in answers. */
-const restLeast = 16;
-const restMost = 1024;
+const minSuspension = 16;
+const maxSuspension = 1024;
 
-export class RollCall {
-  #call: Call | null = null;
+export class Linger {
+  #call: LingerRound | null = null;
   /** How many writes we sent in the belief that they were all the clients. The next answer shows whether that was right. */
   #sentAsAll: number | null = null;
   #credit = creditAtFirst;
-  #rest = restLeast;
-  #nextRest = restLeast;
+  #rest = minSuspension;
+  #nextRest = minSuspension;
 
   /** Starts a linger if one is likely to pay off. `underWay` and `held` count the other writes, in flight and unsent. */
   answered({ count, bytes, tookMs }: Answered, underWay: number, held: number, now: number): void {
@@ -67,11 +67,11 @@ export class RollCall {
       this.#rest--;
       return;
     }
-    const most = Math.min(crowd, (gatheredBytes * count) / bytes);
+    const most = Math.min(maxAwaitedClients, (gatheredBytes * count) / bytes);
     const isForAll = present <= most;
-    const expected = isForAll ? present : Math.min(most, present * partOfCrowd);
+    const expected = isForAll ? present : Math.min(most, present * awaitedShare);
     if (expected < 2 || tookMs > farMs) return;
-    const waitMs = 1 + expected / writesInMs + (count + held < expected ? tookMs : 0);
+    const waitMs = 1 + expected / minWritesPerMs + (count + held < expected ? tookMs : 0);
     this.#call = { expected, isForAll, openUntil: now + 2 * waitMs, firstAt: null, waitMs, paysMs: 2 * tookMs };
   }
 
@@ -93,18 +93,18 @@ export class RollCall {
     else this.#judge(false);
   }
 
-  #callAt(now: number): Call | null {
+  #callAt(now: number): LingerRound | null {
     if (this.#call?.firstAt === null && now > this.#call.openUntil) this.#call = null;
     return this.#call;
   }
 
   /** Updates the credit, and suspends lingering when it runs out. */
   #judge(hasPaid: boolean): void {
-    this.#credit = Math.min(creditMost, this.#credit + (hasPaid ? 1 : -vainCosts));
-    if (this.#credit === creditMost) this.#nextRest = restLeast;
+    this.#credit = Math.min(creditMost, this.#credit + (hasPaid ? 1 : -wastedLingerCost));
+    if (this.#credit === creditMost) this.#nextRest = minSuspension;
     if (this.#credit >= 0) return;
     this.#credit = creditAtFirst;
     this.#rest = this.#nextRest;
-    this.#nextRest = Math.min(restMost, 2 * this.#nextRest);
+    this.#nextRest = Math.min(maxSuspension, 2 * this.#nextRest);
   }
 }

@@ -9,13 +9,13 @@ import type { ConnectionKey } from '../events.ts';
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
 import type { Greeted } from '../protocol/frames.ts';
 import { gatheredBytes, Window } from '../protocol/window.ts';
-import type { Way } from './lane.ts';
-import { Numbered } from './numbered.ts';
+import type { Route } from './lane.ts';
+import { SortedNumberMap } from './numbered.ts';
 import { numbersFor, type Pending, type Send } from './pending.ts';
 
 export class Sends {
   readonly #self: NodeId;
-  readonly #byN = new Numbered<Pending>();
+  readonly #byN = new SortedNumberMap<Pending>();
   /** The sends that will be proven to have failed once the commit index reaches their `provenAt`. */
   readonly #provable = new Set<Pending>();
   #n = 0;
@@ -47,7 +47,7 @@ export class Sends {
     this.#n += count;
     return n;
   }
-  add(pending: Pending, way: Way, n: number, bytes: number): void {
+  add(pending: Pending, way: Route, n: number, bytes: number): void {
     const { epoch, to, connection } = way;
     this.#add(pending, { epoch, to, connection, n, bytes, provenAt: null, isMissed: false });
   }
@@ -104,17 +104,17 @@ export class Sends {
    */
   unknownTo(peer: NodeId, key: ConnectionKey, { epoch, appended, last }: Greeted, commit: Index): readonly Pending[] {
     if (epoch === 0) return [];
-    const inVain: Pending[] = [];
+    const failed: Pending[] = [];
     for (const pending of this.#byN.inOrder()) {
       const { send } = pending;
       if (send?.to !== peer || send.connection >= key || send.epoch !== epoch) continue;
-      if (send.n > appended || (commit >= last && !send.isMissed)) inVain.push(pending);
+      if (send.n > appended || (commit >= last && !send.isMissed)) failed.push(pending);
       else if (!send.isMissed) {
         send.provenAt = last;
         this.#provable.add(pending);
       }
     }
-    return inVain;
+    return failed;
   }
   /** After this node's log was replaced, only the leader can say what happened to the send (R36). */
   noteMissed(pending: Pending): void {

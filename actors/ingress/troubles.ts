@@ -1,5 +1,5 @@
 /** The errors that a client gets when its write failed or has an unknown outcome. */
-import type { Trouble, TroubleCode } from '../facade.ts';
+import type { RequestError, TroubleCode } from '../facade.ts';
 import type { Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Refusal } from '../protocol/frames.ts';
 import { notCaughtUp } from '../token.ts';
@@ -7,22 +7,22 @@ import type { Pending } from './pending.ts';
 
 export const shortRetryAfterMs = 1000;
 
-const trouble = (code: TroubleCode, outcome: Trouble['outcome'], detail: string, retryAfterMs?: number): Trouble => ({
+const trouble = (code: TroubleCode, outcome: RequestError['outcome'], detail: string, retryAfterMs?: number): RequestError => ({
   kind: 'trouble',
   code,
   outcome,
   detail,
   ...(retryAfterMs !== undefined && { retryAfterMs }),
 });
-export const notDone = (code: TroubleCode, detail: string, retryAfterMs?: number): Trouble =>
+export const notDone = (code: TroubleCode, detail: string, retryAfterMs?: number): RequestError =>
   trouble(code, 'not_done', detail, retryAfterMs);
 
-export const stopping: Trouble = notDone('STOPPING', 'this node is stopping');
-export const stopped = ({ send }: Pending): Trouble =>
+export const stopping: RequestError = notDone('STOPPING', 'this node is stopping');
+export const stopped = ({ send }: Pending): RequestError =>
   trouble('STOPPING', send ? 'unknown' : 'not_done', 'this node has stopped');
 
 /** The error for a write that the leader refused. Unless the leader is `certain`, an earlier attempt may be in the log. */
-export function refused(reason: Exclude<Refusal, 'notLeader'>, certain: boolean): Trouble {
+export function refused(reason: Exclude<Refusal, 'notLeader'>, certain: boolean): RequestError {
   const outcome = certain ? 'not_done' : 'unknown';
   switch (reason) {
     case 'overloaded':
@@ -44,7 +44,7 @@ export function refused(reason: Exclude<Refusal, 'notLeader'>, certain: boolean)
 }
 
 /** The error for a write that has reached its deadline. */
-export function tooLate({ send, waitsFor }: Pending, leader: NodeId | null, commitLamport: Lamport): Trouble {
+export function tooLate({ send, waitsFor }: Pending, leader: NodeId | null, commitLamport: Lamport): RequestError {
   if (send)
     return trouble('OUTCOME_UNKNOWN', 'unknown', `node ${send.to} was asked to append it and did not answer in time`);
   if (waitsFor > commitLamport) return notCaughtUp(waitsFor, commitLamport);

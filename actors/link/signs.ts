@@ -15,7 +15,7 @@ const timesUsual = 5;
 /** Within this time, further lines about a slow peer are logged at debug level. */
 const againMs = 60_000;
 
-export class Signs {
+export class PeerHealthLog {
   readonly #peer: NodeId;
   readonly #clock: Clock;
   readonly #log: LogLines;

@@ -1,11 +1,11 @@
 /** The link's context, guards and actions. The statechart that uses them is in link.ts. */
 import { assign, setup } from 'xstate';
 import type { ConnectionKey, LinkEvent } from '../events.ts';
-import type { Connection, ConnectionHandlers, Dice, Links, LogLines } from '../ports.ts';
+import type { Connection, ConnectionHandlers, RandomSource, Links, LogLines } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { encodeFrame } from '../protocol/frameCodec.ts';
 import type { Greeted, Hello } from '../protocol/frames.ts';
-import type { Double } from '../status.ts';
+import type { DuplicateNode } from '../status.ts';
 import { type Scope, tell, tellLink, tellWire } from '../system.ts';
 
 export interface LinkInput {
@@ -16,7 +16,7 @@ export interface LinkInput {
   readonly links: Links;
   /** Returns the address to dial after this many failures. It is empty if only PEERS can supply one. */
   readonly addressOf: (peer: NodeId, failures: number) => string;
-  readonly dice: Dice;
+  readonly random: RandomSource;
   readonly log: LogLines;
   /** Returns the next connection key of this boot. */
   readonly nextKey: () => ConnectionKey;
@@ -42,7 +42,7 @@ export interface LinkContext extends LinkInput {
   readonly connection: Connection | null;
   readonly rival: Rival | null;
   /** The most recently detected duplicates, by process id. */
-  readonly copies: ReadonlyMap<string, Double>;
+  readonly copies: ReadonlyMap<string, DuplicateNode>;
   readonly hello: Hello | null;
   /** The number of consecutive failed connections. */
   readonly failures: number;
@@ -63,7 +63,7 @@ export function handlersFor(scope: Scope, peer: NodeId, key: ConnectionKey): Con
 
 const maxCopies = 8;
 const placeOf = (connection: Connection | undefined | null): string => connection?.caller?.place ?? 'an unknown place';
-const doubleOf = ({ peer, connection, rival }: LinkContext): Double => ({
+const doubleOf = ({ peer, connection, rival }: LinkContext): DuplicateNode => ({
   node: peer,
   first: placeOf(connection),
   second: placeOf(rival?.connection),
@@ -79,10 +79,10 @@ export const base = setup({
   types: { input: {} as LinkInput, context: {} as LinkContext, events: {} as LinkEvent },
   delays: {
     greeting: ({ context }) => context.greetingMs,
-    patience: ({ context }) => patienceMs * (1 + context.dice.next()),
+    patience: ({ context }) => patienceMs * (1 + context.random.next()),
     // The jitter keeps two nodes that lost their connection from redialling in lockstep.
     backoff: ({ context }) =>
-      (0.5 + context.dice.next()) * Math.min(backoffMsMax, backoffMsMin * 2 ** Math.min(10, context.failures)),
+      (0.5 + context.random.next()) * Math.min(backoffMsMax, backoffMsMin * 2 ** Math.min(10, context.failures)),
   },
   guards: {
     dials: ({ context }) => context.self > context.peer || context.callsFirst,

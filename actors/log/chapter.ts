@@ -11,7 +11,7 @@ const entries: Column = 0;
 const messages: Column = 1;
 const offset: Column = 2;
 
-export class Chapter {
+export class SparseIndex {
   readonly segment: number;
   /** The entry before the segment's first live entry. */
   readonly before: Position;

@@ -15,27 +15,27 @@ import { frameBytes } from '../protocol/record.ts';
 import type { IdentityFile } from './identityFile.ts';
 import type { LogItem, SegmentedLog } from './segments.ts';
 
-type Order =
+type QueuedWrite =
   | { readonly kind: 'batch'; readonly ticket: number; readonly item: LogItem }
   | { readonly kind: 'promise'; readonly epoch: Epoch; readonly to: Incarnation | null; readonly orderedAt: number }
   | { readonly kind: 'roster'; readonly clusterId: string; readonly roster: Roster }
   | { readonly kind: 'damage' }
   | { readonly kind: 'format'; readonly format: number }
   | { readonly kind: 'heal' };
-export type SaveOrder = Exclude<Order, { kind: 'batch' }>;
+export type IdentityUpdate = Exclude<QueuedWrite, { kind: 'batch' }>;
 
 /** The format needed to delete the first segment. Older releases would take such a log for a damaged one. */
 export const beginningFormat = 3;
 const maxGroupBytes = 4 * 1024 * 1024;
 
-export class Desk {
+export class WriteQueue {
   readonly segments: SegmentedLog;
   readonly identityFile: IdentityFile;
   identity: Identity;
   /** `commit` is the latest known commit index. `markedCommit` is the latest one recorded in a frame or marker on disk. */
   commit: Index;
   markedCommit: Index;
-  readonly #orders: Order[] = [];
+  readonly #queue: QueuedWrite[] = [];
   #promised: Epoch;
   #format: number;
 
@@ -49,11 +49,11 @@ export class Desk {
     this.#format = identity.format ?? 1;
   }
 
-  get next(): Order['kind'] | null {
-    return this.#orders[0]?.kind ?? null;
+  get next(): QueuedWrite['kind'] | null {
+    return this.#queue[0]?.kind ?? null;
   }
   get length(): number {
-    return this.#orders.length;
+    return this.#queue.length;
   }
 
   addBatch(ticket: number, epoch: Epoch, item: LogItem): void {
@@ -61,13 +61,13 @@ export class Desk {
     const format = item.begins ? Math.max(beginningFormat, item.batch.format) : item.batch.format;
     if (format > this.#format) {
       this.#format = format;
-      this.#orders.push({ kind: 'format', format });
+      this.#queue.push({ kind: 'format', format });
     }
-    this.#orders.push({ kind: 'batch', ticket, item });
+    this.#queue.push({ kind: 'batch', ticket, item });
   }
-  addSave(order: SaveOrder): void {
+  addSave(order: IdentityUpdate): void {
     if (order.kind === 'promise') this.#promised = Math.max(this.#promised, order.epoch);
-    this.#orders.push(order);
+    this.#queue.push(order);
   }
 
   /** Raises the identity's format. Returns whether it changed and must be saved (R41). */
@@ -82,7 +82,7 @@ export class Desk {
     const items: LogItem[] = [];
     let bytes = 0;
     let ticket = 0;
-    for (const order of this.#orders) {
+    for (const order of this.#queue) {
       if (order.kind !== 'batch') break;
       bytes += frameBytes(order.item.batch.bytes.length);
       if (items.length > 0 && bytes > Math.min(maxGroupBytes, this.segments.maxGroupBytes)) break;
@@ -91,8 +91,8 @@ export class Desk {
     }
     return { items, ticket };
   }
-  firstSave(): SaveOrder {
-    const order = this.#orders[0];
+  firstSave(): IdentityUpdate {
+    const order = this.#queue[0];
     invariant(order !== undefined && order.kind !== 'batch', 'write queue', 'nothing to save');
     return order;
   }
@@ -100,7 +100,7 @@ export class Desk {
   /** The highest of the promises at the front of the queue. Saving it covers the others too. */
   newestPromise(): { readonly epoch: Epoch; readonly to: Incarnation | null } {
     let newest: { readonly epoch: Epoch; readonly to: Incarnation | null } = { epoch: 0, to: null };
-    for (const order of this.#orders) {
+    for (const order of this.#queue) {
       if (order.kind !== 'promise') break;
       if (order.epoch > newest.epoch) newest = order;
     }
@@ -108,6 +108,6 @@ export class Desk {
   }
 
   done(count: number): void {
-    this.#orders.splice(0, count);
+    this.#queue.splice(0, count);
   }
 }

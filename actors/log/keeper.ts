@@ -16,14 +16,14 @@ const lookEveryMs = 1000;
 const restMs = 5;
 const restShare = 9;
 
-export class Keeper implements Pace {
+export class Scrubber implements Pace {
   readonly #segments: SegmentedLog;
   readonly #keys: KeyTable;
   readonly #clock: Clock;
   readonly #log: LogLines;
   #timer: unknown;
   /** What to run when the current pause ends. */
-  #next = (): void => this.#look();
+  #next = (): void => this.#scrubNext();
   #since = 0;
   isStopped = false;
 
@@ -57,10 +57,10 @@ export class Keeper implements Pace {
     }, ms);
   }
 
-  #look(): void {
+  #scrubNext(): void {
     if (this.isStopped) return;
     const next = this.#segments.nextToSurvey();
-    if (!next) return this.#after(lookEveryMs, () => this.#look());
+    if (!next) return this.#after(lookEveryMs, () => this.#scrubNext());
     this.#segments.survey(next, this.#keys, this, (why) => {
       if (why !== null)
         this.#log.write(
@@ -71,7 +71,7 @@ export class Keeper implements Pace {
             segment: next.segment,
           },
         );
-      this.rest(() => this.#look());
+      this.rest(() => this.#scrubNext());
     });
   }
 }

@@ -12,7 +12,7 @@ import type { Batch } from '../protocol/batch.ts';
 import { type Index, type Position, samePosition, start } from '../protocol/epoch.ts';
 import { invariant } from '../protocol/logicalLog.ts';
 import { isBefore, type Place } from '../protocol/record.ts';
-import { Chapter } from './chapter.ts';
+import { SparseIndex } from './chapter.ts';
 
 const markEveryBytes = 64 * 1024;
 
@@ -29,7 +29,7 @@ interface Recent {
 
 export class Locations {
   /** One sparse index for each segment that has a live batch, in ascending order. */
-  #chapters: Chapter[] = [];
+  #sparseIndexes: SparseIndex[] = [];
   /** The uncommitted batches. Those before `#recentFrom` have been committed since. */
   readonly #recent: Recent[] = [];
   #recentFrom = 0;
@@ -50,7 +50,7 @@ export class Locations {
   }
   /** The id of the first stored message, or 1 if the log is empty. */
   get lowestId(): number {
-    return this.#chapters[0]?.firstId ?? 1;
+    return this.#sparseIndexes[0]?.firstId ?? 1;
   }
   get last(): Position {
     return this.#last;
@@ -69,19 +69,19 @@ export class Locations {
     if (!samePosition(previous, this.#last)) this.#cut(previous, place);
     this.#recent.push({ previous, place });
     this.#last = batch.end;
-    let chapter = this.#chapters.at(-1);
+    let chapter = this.#sparseIndexes.at(-1);
     if (chapter?.segment === place.segment && place.offset - chapter.newestOffset < markEveryBytes) return;
     if (chapter?.segment !== place.segment) {
-      chapter = new Chapter(place.segment, previous, batch.firstId);
-      this.#chapters.push(chapter);
+      chapter = new SparseIndex(place.segment, previous, batch.firstId);
+      this.#sparseIndexes.push(chapter);
     }
     chapter.add(previous.index, batch.firstId, place.offset);
   }
 
   /** Appends a whole segment that is committed up to `end`. `jumps` holds pairs of from and to offsets within the segment. */
-  adopt(chapter: Chapter, jumps: readonly number[], end: Position): void {
+  adopt(chapter: SparseIndex, jumps: readonly number[], end: Position): void {
     const { segment } = chapter;
-    this.#chapters.push(chapter);
+    this.#sparseIndexes.push(chapter);
     for (let i = 0; i < jumps.length; i += 2) {
       const [from, to] = jumps.slice(i, i + 2) as [number, number];
       this.#jumps.push({ from: { segment, offset: from }, to: { segment, offset: to } });
@@ -92,7 +92,7 @@ export class Locations {
 
   /** Clears everything, because the batch that follows `previous` replaces the whole log (R34). */
   beginAnew(previous: Position): void {
-    this.#chapters = [];
+    this.#sparseIndexes = [];
     this.#jumps = [];
     this.#recent.length = 0;
     this.#recentFrom = 0;
@@ -102,11 +102,11 @@ export class Locations {
   }
 
   /** The newest segment at which the log could start and still contain the entry `first`, or null if there is none. */
-  beginningBefore(first: Index): Chapter | null {
-    return this.#chapters.findLast((each) => each.before.index < first && !this.#isCrossed(each)) ?? null;
+  beginningBefore(first: Index): SparseIndex | null {
+    return this.#sparseIndexes.findLast((each) => each.before.index < first && !this.#isCrossed(each)) ?? null;
   }
   /** Whether a batch in or after this segment replaces batches in an earlier segment. */
-  #isCrossed({ segment }: Chapter): boolean {
+  #isCrossed({ segment }: SparseIndex): boolean {
     return this.#jumps.some(({ from, to }) => from.segment < segment && to.segment >= segment);
   }
 
@@ -114,14 +114,14 @@ export class Locations {
   firstSettled(
     isWanted: (segment: number) => boolean,
   ): { readonly segment: number; readonly isCrossed: boolean } | null {
-    const at = this.#chapters.findIndex(({ segment }) => isWanted(segment));
-    const [own, next] = this.#chapters.slice(at, at + 2);
+    const at = this.#sparseIndexes.findIndex(({ segment }) => isWanted(segment));
+    const [own, next] = this.#sparseIndexes.slice(at, at + 2);
     if (at < 0 || !own || !next || next.before.index > this.#commit) return null;
     return { segment: own.segment, isCrossed: this.#isCrossed(own) || this.#isCrossed(next) };
   }
   /** The sparse index and the jumps of a log that consists of one segment, for that segment's summary. */
-  get onlyChapter(): { readonly marks: Uint32Array; readonly jumps: readonly number[] } | null {
-    const [chapter] = this.#chapters;
+  get onlySparseIndex(): { readonly marks: Uint32Array; readonly jumps: readonly number[] } | null {
+    const [chapter] = this.#sparseIndexes;
     const jumps = this.#jumps.flatMap(({ from, to }) => [from.offset, to.offset]);
     return chapter ? { marks: chapter.marks, jumps } : null;
   }
@@ -129,7 +129,7 @@ export class Locations {
   firstWithin(bytes: number, bytesOf: (segment: number) => number): Index {
     let left = bytes;
     let first = this.#last.index + 1;
-    for (const { segment, before } of this.#chapters.toReversed()) {
+    for (const { segment, before } of this.#sparseIndexes.toReversed()) {
       left -= bytesOf(segment);
       if (left < 0 && first <= this.#last.index) break;
       first = before.index + 1;
@@ -137,8 +137,8 @@ export class Locations {
     return first;
   }
   /** Forgets the segments before this one. */
-  beginWith({ segment, before }: Chapter): void {
-    this.#chapters = this.#chapters.filter((each) => each.segment >= segment);
+  beginWith({ segment, before }: SparseIndex): void {
+    this.#sparseIndexes = this.#sparseIndexes.filter((each) => each.segment >= segment);
     this.#jumps = this.#jumps.filter(({ from }) => from.segment >= segment);
     this.#beginning = before;
   }
@@ -157,13 +157,13 @@ export class Locations {
 
   /** Where to start reading to find the batch that holds `after + 1`: at that batch, or less than `markEveryBytes` before it. */
   placeFor(after: Index): Place | null {
-    const chapter = this.#chapterFor((each) => each.before.index <= after);
+    const chapter = this.#sparseIndexFor((each) => each.before.index <= after);
     return chapter && { segment: chapter.segment, offset: chapter.offsetFor(after) };
   }
 
   /** An index shortly before the batch that holds the message `messageId`. */
   indexFor(messageId: number): Index {
-    return this.#chapterFor((each) => each.firstId <= messageId)?.indexFor(messageId) ?? this.#beginning.index;
+    return this.#sparseIndexFor((each) => each.firstId <= messageId)?.indexFor(messageId) ?? this.#beginning.index;
   }
 
   /** The first jump at or after `place`. */
@@ -188,7 +188,7 @@ export class Locations {
     invariant(at >= 0, 'batch boundary', `no batch ends at ${previous.index} in epoch ${previous.epoch}`);
     const { place: from } = this.#recent[at] as Recent;
     this.#recent.length = at;
-    while (this.#chapters.at(-1)?.cutFrom(previous.index)) this.#chapters.pop();
+    while (this.#sparseIndexes.at(-1)?.cutFrom(previous.index)) this.#sparseIndexes.pop();
     for (let last = this.#jumps.at(-1); last && !isBefore(last.from, from); last = this.#jumps.at(-1))
       this.#jumps.pop();
     this.#jumps.push({ from, to });
@@ -208,14 +208,14 @@ export class Locations {
   }
 
   /** Binary search for the last sparse index that satisfies `isEarly`, which must be monotonic along the log. */
-  #chapterFor(isEarly: (chapter: Chapter) => boolean): Chapter | null {
+  #sparseIndexFor(isEarly: (chapter: SparseIndex) => boolean): SparseIndex | null {
     let low = 0;
-    let high = this.#chapters.length;
+    let high = this.#sparseIndexes.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (isEarly(this.#chapters[middle] as Chapter)) low = middle + 1;
+      if (isEarly(this.#sparseIndexes[middle] as SparseIndex)) low = middle + 1;
       else high = middle;
     }
-    return this.#chapters[low - 1] ?? null;
+    return this.#sparseIndexes[low - 1] ?? null;
   }
 }

@@ -88,7 +88,7 @@ export class OpenSegments {
     this.open(segment, (file) => endOfData(file, offset, this.or(note)));
   }
   /** Reads the file from `place` to its end. The result is empty if that part is all zeros. */
-  dataBehind(place: Place, then: (data: Buffer) => void): void {
+  dataAfter(place: Place, then: (data: Buffer) => void): void {
     const { segment, offset } = place;
     this.endOfData(place, (end) => {
       if (end === offset) then(Buffer.alloc(0));
@@ -97,7 +97,7 @@ export class OpenSegments {
   }
 
   /** Quarantines everything after `at`: renames the later segments and copies the one that is cut. Nothing is deleted. */
-  putAside(at: Place, then: () => void): void {
+  quarantineAfter(at: Place, then: () => void): void {
     const aside = freeQuarantine(this.names);
     const isMoved = (segment: number): boolean => segment > at.segment || (segment === at.segment && at.offset === 0);
     const moved = this.numbers.filter(isMoved);

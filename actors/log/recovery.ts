@@ -230,7 +230,7 @@ export class Recovery {
 
   /** Decides between clean, torn and damaged when the chain continues neither at `bad` nor in the next segment. */
   #judge(bad: Place): void {
-    this.#segments.dataBehind(bad, (data) => {
+    this.#segments.dataAfter(bad, (data) => {
       for (const frame of findFrames(data, bad)) {
         this.#highestWrite = Math.max(this.#highestWrite, frame.write);
         if (frame.writeStart > bad.offset) return this.#damaged(bad, `write ${frame.write} follows it`);
@@ -253,7 +253,7 @@ export class Recovery {
    */
   #judgeNext(bad: Place): void {
     const next = { segment: bad.segment + 1, offset: 0 };
-    this.#segments.dataBehind(next, (data) => {
+    this.#segments.dataAfter(next, (data) => {
       const first = decodeFrameHeader(data, segmentHeaderBytes, { ...next, offset: segmentHeaderBytes });
       const followsOther = typeof first === 'object' && first.previousCrc !== this.#chain;
       if (followsOther) this.#damaged(bad, 'the next segment continues from entries that are missing');
@@ -267,7 +267,7 @@ export class Recovery {
       then(false, hadData);
       return;
     }
-    this.#segments.dataBehind({ segment, offset: 0 }, (data) => {
+    this.#segments.dataAfter({ segment, offset: 0 }, (data) => {
       let isProof = decodeSegmentHeader(data, segment) !== 'malformed';
       for (const frame of findFrames(data, { segment, offset: 0 })) {
         this.#highestWrite = Math.max(this.#highestWrite, frame.write);
@@ -325,7 +325,7 @@ export class Recovery {
       this.#findBeginning(segment - 1, lowest, then);
     };
     if (!this.#segments.has(segment)) return note(0);
-    this.#segments.dataBehind({ segment, offset: 0 }, (data) => {
+    this.#segments.dataAfter({ segment, offset: 0 }, (data) => {
       const frames = [...findFrames(data, { segment, offset: 0 })].filter(({ begins }) => begins);
       note(Math.max(0, ...frames.map(({ previous }) => previous.index)));
     });
@@ -341,7 +341,7 @@ export class Recovery {
       this.#lowest = 1;
       this.#adopted.length = 0;
     }
-    this.#segments.putAside(at, () => this.#settle(isAll ? { segment: 1, offset: 0 } : end, verdict));
+    this.#segments.quarantineAfter(at, () => this.#settle(isAll ? { segment: 1, offset: 0 } : end, verdict));
   }
 
   #unsupported({ segment, offset }: Place): void {

@@ -5,7 +5,7 @@
  * - The commit index is the highest one recorded in any frame, and is the end of a batch. No committed entry is replaced (R7).
  * - Everything before the start of the log was committed.
  */
-import { type Batch, firstIdBehind } from '../protocol/batch.ts';
+import { type Batch, expectedFirstId } from '../protocol/batch.ts';
 import type { Index, Lamport, Position } from '../protocol/epoch.ts';
 import type { LogPlace } from '../protocol/keyedWrites.ts';
 import {
@@ -17,7 +17,7 @@ import {
   runsFrom,
 } from '../protocol/logicalLog.ts';
 import type { Place } from '../protocol/record.ts';
-import { Chapter } from './chapter.ts';
+import { SparseIndex } from './chapter.ts';
 import { Locations } from './locations.ts';
 import type { Summary } from './summary.ts';
 
@@ -108,7 +108,7 @@ export class Replay {
   /** Applies the summary of a fully committed segment that ends at `end`. */
   adopt(segment: number, summary: Summary, end: LogMark, keys: Uint32Array | null): void {
     const { position, nextId } = this.#end;
-    this.locations.adopt(new Chapter(segment, position, nextId, summary.marks), summary.jumps, end.position);
+    this.locations.adopt(new SparseIndex(segment, position, nextId, summary.marks), summary.jumps, end.position);
     this.#runs.push(...summary.runs);
     this.#configurations.push(...summary.configurations);
     this.#messageLamport = summary.messageLamport || this.#newestMessage();
@@ -135,7 +135,7 @@ export class Replay {
     if (batch.baseIndex !== previous.index + 1) return `begins at ${batch.baseIndex}, after ${previous.index}`;
     if (batch.epoch < previous.epoch) return `epoch ${batch.epoch} follows epoch ${previous.epoch}`;
     if (previous.index < this.#end.position.index) this.#cut(previous.index);
-    const firstId = firstIdBehind(this.#end.nextId, batch);
+    const firstId = expectedFirstId(this.#end.nextId, batch);
     if (batch.firstId !== firstId) return `first id ${batch.firstId}, expected ${firstId}`;
     locations.append(previous, batch, place);
     this.reader.onBatch?.(batch, this.#end.lamport);

@@ -1,13 +1,13 @@
 /** The disk side of a rescue (R42): saves the new identity, and appends the rescue's entry to the log at the next startup. */
 import type { Recovered as RecoveredNode } from '../events.ts';
-import type { Dice, LogLines } from '../ports.ts';
+import type { RandomSource, LogLines } from '../ports.ts';
 import { Configurations } from '../protocol/configurations.ts';
 import { drawId, type Identity } from '../protocol/identityRecord.ts';
 import { LogicalLog } from '../protocol/logicalLog.ts';
 import { entryOfRescue, leapFrom, rescued } from '../protocol/rescue.ts';
-import type { Desk } from './desk.ts';
+import type { WriteQueue } from './desk.ts';
 import type { SaveOutcome } from './identityFile.ts';
-import type { Recovered, RecoverOutcome, SegmentedLog, Trouble } from './segments.ts';
+import type { Recovered, RecoverOutcome, SegmentedLog, RequestError } from './segments.ts';
 
 /** Completes a pending rescue and calls back with the resulting log. Calls back immediately if no rescue is pending. */
 export function endRescue(
@@ -20,7 +20,7 @@ export function endRescue(
   const { rescue } = identity;
   const { newest } = new Configurations(identity.roster, recovered.log.configurations);
   if (!rescue || newest.gap.nextId === rescue.nextId) return done(recovered);
-  const fail = ({ error }: Trouble): void => done({ kind: 'failed', error });
+  const fail = ({ error }: RequestError): void => done({ kind: 'failed', error });
   const write = (): void => {
     const entry = entryOfRescue(identity, rescue, newest, recovered);
     segments.write([{ previous: recovered.last, batch: entry }], entry.endIndex, (outcome) => {
@@ -54,22 +54,22 @@ export function endRescue(
   segments.quarantine((outcome) => (outcome.kind === 'written' ? write() : fail(outcome)));
 }
 
-export interface RescueWish {
+export interface RescueOptions {
   /** The id of the next message. Null picks the next multiple of a billion that is far enough ahead. */
   readonly nextId: number | null;
   /** In seconds. */
   readonly wallTime: number;
-  readonly dice: Dice;
+  readonly random: RandomSource;
 }
 /** Turns a stopped node's data directory into the start of a new cluster. Takes the results of `recoverNode`. */
 export function beginRescue(
-  desk: Desk,
+  queue: WriteQueue,
   { log }: Pick<RecoveredNode, 'log'>,
-  { nextId, wallTime, dice }: RescueWish,
+  { nextId, wallTime, random }: RescueOptions,
   done: (outcome: SaveOutcome) => void,
 ): void {
   const { last, nextId: firstId } = new LogicalLog(log, 0);
   const gap = { firstId, nextId: nextId ?? leapFrom(firstId), wallTime };
-  const [disk, drawn] = [drawId(() => dice.next()), drawId(() => dice.next())];
-  desk.identityFile.save(rescued(desk.identity, { gap, last, disk, suffix: drawn.slice(0, 8) }), done);
+  const [disk, drawn] = [drawId(() => random.next()), drawId(() => random.next())];
+  queue.identityFile.save(rescued(queue.identity, { gap, last, disk, suffix: drawn.slice(0, 8) }), done);
 }

@@ -71,8 +71,8 @@ export interface Recovered {
   readonly fresh: boolean;
 }
 export type RecoverOutcome = Recovered | { readonly kind: 'failed'; readonly error: DiskError };
-export type WriteOutcome = { readonly kind: 'written' } | Trouble;
-export type Trouble = { readonly kind: 'full' | 'failed'; readonly error: DiskError };
+export type WriteOutcome = { readonly kind: 'written' } | RequestError;
+export type RequestError = { readonly kind: 'full' | 'failed'; readonly error: DiskError };
 
 /** The space at the end of a segment that is reserved for markers while the disk is full. */
 const roomForMarkers = 16 * frameBytes(0);

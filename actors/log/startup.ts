@@ -12,7 +12,7 @@
 
 import { crc32 } from 'node:zlib';
 import type { Recovered, Violation } from '../events.ts';
-import type { Dice, Disk, DiskError, Failpoints, LogLines } from '../ports.ts';
+import type { RandomSource, Disk, DiskError, Failpoints, LogLines } from '../ports.ts';
 import { Configurations } from '../protocol/configurations.ts';
 import type { Index, NodeId } from '../protocol/epoch.ts';
 import { drawId, hasJoined, type Identity } from '../protocol/identityRecord.ts';
@@ -20,7 +20,7 @@ import type { HashSeed } from '../protocol/keyHash.ts';
 import { type KeyMemory, KeyTable } from '../protocol/keyTable.ts';
 import type { RecoveredLog } from '../protocol/logicalLog.ts';
 import type { BatchMarks } from '../protocol/packedMarks.ts';
-import { Desk } from './desk.ts';
+import { WriteQueue } from './desk.ts';
 import { IdentityFile } from './identityFile.ts';
 import { endRescue } from './rescue.ts';
 import { type Recovered as RecoveredSegments, SegmentedLog } from './segments.ts';
@@ -29,7 +29,7 @@ export interface RecoveryInput {
   readonly nodeId: NodeId;
   readonly voters: readonly NodeId[];
   readonly disk: Disk;
-  readonly dice: Dice;
+  readonly random: RandomSource;
   readonly log: LogLines;
   readonly failpoints: Failpoints;
   readonly segmentBytes: number;
@@ -41,10 +41,10 @@ export interface RecoveryInput {
 
 const firstBoots = 2 ** 40;
 /** Log the progress every this many segments. Those without a summary are read in full, which can take minutes. */
-const toldEvery = 50;
+const logProgressEvery = 50;
 
 export type StartOutcome =
-  | { readonly kind: 'recovered'; readonly desk: Desk; readonly recovered: Recovered }
+  | { readonly kind: 'recovered'; readonly queue: WriteQueue; readonly recovered: Recovered }
   | { readonly kind: 'failed'; readonly reason: string };
 
 export function recoverNode(input: RecoveryInput, done: (outcome: StartOutcome) => void): void {
@@ -65,13 +65,13 @@ export function recoverNode(input: RecoveryInput, done: (outcome: StartOutcome) 
     const identity: Identity = {
       clusterId: null,
       nodeId: input.nodeId,
-      incarnation: drawId(() => input.dice.next()),
+      incarnation: drawId(() => input.random.next()),
       roster: null,
       membership: input.voters,
       promised: 0,
       promisedTo: null,
       // Start at a random boot number: an earlier disk may have used this id, and its write tags must not repeat (R10a, R31).
-      boot: Math.floor(input.dice.next() * firstBoots),
+      boot: Math.floor(input.random.next() * firstBoots),
       damaged: false,
     };
     file.save(identity, (saved) =>
@@ -144,7 +144,7 @@ function recoverLog(
       },
       onCommit: commitKeys,
       onSegment: (segment, last) => {
-        if (++segmentsRead % toldEvery === 0)
+        if (++segmentsRead % logProgressEvery === 0)
           log.write('info', 'log_reading', `reading the log: file ${segment} of ${last}`, { segment, last });
       },
       onKeys: (packed) => keys.addPacked(packed),
@@ -173,7 +173,7 @@ function recoverLog(
     if (wrong) return fail(wrong);
     commitKeys(outcome.commit);
     const lost = outcome.fresh && identity.clusterId !== null;
-    tellVerdict(log, outcome, lost && input.memory);
+    logVerdict(log, outcome, lost && input.memory);
     const { rescue, ...kept } = identity;
     const saved: Identity = {
       ...kept,
@@ -185,7 +185,7 @@ function recoverLog(
     const finish = (): void =>
       done({
         kind: 'recovered',
-        desk: new Desk(segments, file, saved, outcome.commit),
+        queue: new WriteQueue(segments, file, saved, outcome.commit),
         recovered: { identity: saved, log: outcome.log, keys, violations, memoryLost: lost && input.memory },
       });
     file.save(saved, (save) => {
@@ -209,7 +209,7 @@ const seedOf = ({ incarnation }: Identity): HashSeed => [
 const stampOf = (seed: HashSeed, { volumes, marks }: KeyMemory): number =>
   crc32(Buffer.from([...seed, volumes, marks].join()));
 
-function tellVerdict(log: LogLines, { verdict, last, commit }: RecoveredSegments, memoryLost: boolean): void {
+function logVerdict(log: LogLines, { verdict, last, commit }: RecoveredSegments, memoryLost: boolean): void {
   const facts = { last_index: last.index, commit_index: commit };
   if (memoryLost)
     log.write(

@@ -126,7 +126,7 @@ function surveyFrames(
       if (found.kind !== 'end' || found.at.offset !== end || found.chain !== next.previousCrc)
         return done({ kind: 'damaged', why: `the record at ${found.at.offset} is corrupt` });
       if (isPlain) replay.commitTo(next.begin.position.index);
-      const chapter = replay.locations.onlyChapter;
+      const chapter = replay.locations.onlySparseIndex;
       if (!isPlain || !chapter || !samePosition(replay.end.position, next.begin.position))
         return done({ kind: 'whole', summary: null });
       const { runs, configurations, messageLamport } = replay.finish();

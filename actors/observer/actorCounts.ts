@@ -4,7 +4,7 @@
  * - It counts only while a watcher wants it, and starts from zero each time.
  * - It keeps only the names of events, never their payloads.
  */
-import { changeBetween, eventWords } from '../chart.ts';
+import { changeBetween, eventLabel } from '../chart.ts';
 import type { ActorView } from '../observation.ts';
 import type { WallClock } from '../ports.ts';
 import type { Delivery, Tap } from '../system.ts';
@@ -48,11 +48,11 @@ export class ActorCounts implements Tap {
     this.#counts.set(to, count);
     const wallMs = this.#wallClock.now();
     count.events++;
-    count.last.add(`${type} ${from}`, wallMs, () => ({ event: eventWords(type), from }));
+    count.last.add(`${type} ${from}`, wallMs, () => ({ event: eventLabel(type), from }));
     const change = changeBetween(before, after);
     if (change) {
       const { from: left, to: entered } = change;
-      count.changes.add(`${left} ${entered} ${type}`, wallMs, () => ({ event: eventWords(type), ...change }));
+      count.changes.add(`${left} ${entered} ${type}`, wallMs, () => ({ event: eventLabel(type), ...change }));
     }
     if (waiting > (this.#waiting[0] ?? 0)) this.#waiting[0] = waiting;
   }

@@ -1,6 +1,6 @@
 /** Describes each running actor for the dashboard: its active states and a few key values. */
 import { activeStates } from '../chart.ts';
-import type { Look } from '../look.ts';
+import type { StateReader } from '../look.ts';
 import type { ActorView } from '../observation.ts';
 import { roundOf } from '../protocol/epoch.ts';
 import type { ActorCounts } from './actorCounts.ts';
@@ -8,7 +8,7 @@ import type { ActorCounts } from './actorCounts.ts';
 type Figures = ActorView['figures'];
 const none: Figures = {};
 
-const byActor: Readonly<Record<string, (look: Look, peer: number, counts: ActorCounts) => Figures>> = {
+const byActor: Readonly<Record<string, (look: StateReader, peer: number, counts: ActorCounts) => Figures>> = {
   node: (look, _, counts) => ({ boot: look.boot, queue: counts.waiting }),
   clock: (look) => ({ time: look.standing.lamport }),
   writer: (look) => look.inside('writer')?.figures ?? none,
@@ -46,7 +46,7 @@ const byActor: Readonly<Record<string, (look: Look, peer: number, counts: ActorC
   },
 };
 
-export const actorViews = (look: Look, counts: ActorCounts): readonly ActorView[] =>
+export const actorViews = (look: StateReader, counts: ActorCounts): readonly ActorView[] =>
   look.running.map(({ id, parent, snapshot }) => {
     const [kind = '', peer] = id.split(':'); // For example, `election` or `link:2`.
     const states = activeStates(snapshot);

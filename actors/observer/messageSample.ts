@@ -6,11 +6,11 @@
 import { type MessageView, maxShownBytes, maxShownMessages, type NodeView } from '../observation.ts';
 import type { Batch } from '../protocol/batch.ts';
 import type { Lamport } from '../protocol/epoch.ts';
-import { Thinned } from './thinned.ts';
+import { HashSample } from './thinned.ts';
 
 export class MessageSample {
   #count = 0;
-  #sample = new Thinned<MessageView>(maxShownMessages);
+  #sample = new HashSample<MessageView>(maxShownMessages);
   #violations: MessageView[] = [];
   /** The Lamport time of the newest committed entry, whether or not it is a message. */
   #lamport: Lamport = 0;

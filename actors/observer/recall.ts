@@ -8,7 +8,7 @@
  * - The caller (http/incidents/) defines the content. Here it is just a bounded number of bytes.
  */
 import type { PastOfPeer } from '../facade.ts';
-import type { Look } from '../look.ts';
+import type { StateReader } from '../look.ts';
 import type { Clock, Past, WallClock } from '../ports.ts';
 import { send } from '../post.ts';
 import type { NodeId } from '../protocol/epoch.ts';
@@ -45,14 +45,14 @@ interface Asked {
 export class Recall {
   readonly #input: RecallInput;
   readonly #scope: Scope;
-  readonly #look: Look;
+  readonly #look: StateReader;
   readonly #wake: Wake;
   readonly #asked = new Map<number, Asked>();
   #nonce = 0;
   /** The answer that is currently being sent to each peer. */
-  readonly #telling = new Map<NodeId, { readonly nonce: number; readonly bytes: Buffer }>();
+  readonly #outgoing = new Map<NodeId, { readonly nonce: number; readonly bytes: Buffer }>();
 
-  constructor(input: RecallInput, scope: Scope, look: Look) {
+  constructor(input: RecallInput, scope: Scope, look: StateReader) {
     this.#input = input;
     this.#scope = scope;
     this.#look = look;
@@ -122,7 +122,7 @@ export class Recall {
 
   asked(peer: NodeId, { nonce, part, question }: FrameOf<'recall'>): void {
     const heardAt = this.#input.wallClock.now();
-    const telling = this.#telling.get(peer);
+    const telling = this.#outgoing.get(peer);
     if (part > 0) {
       if (telling?.nonce === nonce) this.#tellPart(peer, nonce, part, heardAt);
       return;
@@ -134,16 +134,16 @@ export class Recall {
   }
 
   found(peer: NodeId, nonce: number, heardAt: number, bytes: Buffer): void {
-    this.#telling.set(peer, { nonce, bytes: bytes.length > maxPastBytes ? Buffer.alloc(0) : bytes });
+    this.#outgoing.set(peer, { nonce, bytes: bytes.length > maxPastBytes ? Buffer.alloc(0) : bytes });
     this.#tellPart(peer, nonce, 0, heardAt);
   }
 
   #tellPart(peer: NodeId, nonce: number, part: number, heardAt: number): void {
-    const { bytes = Buffer.alloc(0) } = this.#telling.get(peer) ?? {};
+    const { bytes = Buffer.alloc(0) } = this.#outgoing.get(peer) ?? {};
     const parts = Math.max(1, Math.ceil(bytes.length / maxPartBytes));
     if (part >= parts) return;
     const piece = bytes.subarray(part * maxPartBytes, (part + 1) * maxPartBytes);
-    if (part === parts - 1) this.#telling.delete(peer);
+    if (part === parts - 1) this.#outgoing.delete(peer);
     const saidAt = this.#input.wallClock.now();
     send(this.#scope, peer, { kind: 'recalled', nonce, part, parts, heardAt, saidAt, bytes: piece });
   }

@@ -63,7 +63,7 @@ const electionIn = ({ promisedBy, lost, why, leaderlessMs }: LogFields): Electio
     leaderlessMs: leaderlessMs ?? null,
   }) as ElectionView;
 
-export class StoryBook implements LogLines {
+export class EventHistory implements LogLines {
   readonly #self: NodeId;
   readonly #lines: LogLines;
   readonly #wallClock: WallClock;

@@ -4,7 +4,7 @@
  *
  * It keeps at most `max` items. Whenever there are more, the sampling rate is halved.
  */
-export class Thinned<Item> {
+export class HashSample<Item> {
   readonly #max: number;
   #kept: { readonly number: number; readonly item: Item }[] = [];
   /** An item is kept if its hash is divisible by this power of two. */

@@ -14,7 +14,7 @@ import type { Batch } from '../protocol/batch.ts';
 import type { Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Frame, FrameKind } from '../protocol/frames.ts';
 import type { Standing } from './storyBook.ts';
-import { Thinned } from './thinned.ts';
+import { HashSample } from './thinned.ts';
 
 type Group = TraceEvent['group'];
 /** Each frame kind's group, and whether it is sampled. Sampled kinds are as frequent as client requests. */
@@ -62,7 +62,7 @@ export class Trace {
   #oneOf = 1;
   #seq = 0;
   #dropped = 0;
-  #frequent = new Thinned<TraceEvent>(maxTraceEvents);
+  #frequent = new HashSample<TraceEvent>(maxTraceEvents);
   #offered = 0;
   /** Events that are never sampled, such as elections, faults and catch-up. */
   #rare: TraceEvent[] = [];

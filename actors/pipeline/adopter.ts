@@ -9,9 +9,9 @@
 import type { FrameReceived } from '../events.ts';
 import { type Epoch, type NodeId, type Position, samePosition } from '../protocol/epoch.ts';
 import { tell } from '../system.ts';
-import type { Core, Office } from './core.ts';
+import type { Core, PipelineRole } from './core.ts';
 
-export class Adopter implements Office {
+export class Adopter implements PipelineRole {
   readonly kind = 'adopting';
   readonly epoch: Epoch;
   readonly donor: NodeId;

@@ -8,14 +8,14 @@
  * - A new cluster agrees on the newest log format that all its founders support before it takes its first message (R40).
  * - Requests are handled one at a time. Each is validated only when its turn comes.
  */
-import { type Candidate, formatOfTrims, judgeBeginning, judgeOrder, type Order, settled } from '../protocol/changes.ts';
+import { type Candidate, formatOfTrims, judgeInitialFormat, judgeAdminRequest, type Order, settled } from '../protocol/changes.ts';
 import { Configuration } from '../protocol/configuration.ts';
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
 import type { Told } from '../protocol/frames.ts';
 import { tell } from '../system.ts';
 import type { Core } from './core.ts';
-import { Limits } from './limits.ts';
-import { type OwnEntry, Trimmer, type Wish } from './trimmer.ts';
+import { Retention } from './limits.ts';
+import { type InternalEntry, Trimmer, type TrimTarget } from './trimmer.ts';
 
 /** Admin requests come from operators, so a longer queue would be pointless. */
 const asksMax = 64;
@@ -30,13 +30,13 @@ export class Changes {
   readonly #core: Core;
   readonly #connected: () => readonly Candidate[];
   readonly trimmer: Trimmer;
-  readonly limits: Limits;
+  readonly retention: Retention;
   #asks: readonly Ask[] = [];
 
   constructor(core: Core, epoch: Epoch, connected: () => readonly Candidate[]) {
     this.#core = core;
     this.trimmer = new Trimmer(core, epoch);
-    this.limits = new Limits(core);
+    this.retention = new Retention(core);
     this.#connected = connected;
   }
 
@@ -49,7 +49,7 @@ export class Changes {
 
   /** Whether a retention check is due. */
   isDue(now: number): boolean {
-    return this.limits.isDue(now);
+    return this.retention.isDue(now);
   }
 
   /** Whether a new cluster is still agreeing on its format. Messages wait for that, which takes a round trip or two. */
@@ -59,21 +59,21 @@ export class Changes {
   }
 
   /** Returns the next entry that a change needs, if any. Call this only after the barrier is committed. */
-  next(): OwnEntry | null {
+  next(): InternalEntry | null {
     const { log, self, disk, foundersFormat } = this.#core;
     const { newest, newestIndex } = log.configurations;
     if (newestIndex > log.commit) return null;
     if (!newest.isSettled) return newest.isNow(self, disk) ? this.#entry(() => settled(newest)) : null;
-    const beginning = log.nextId === 1 ? judgeBeginning(newest, this.#connected(), foundersFormat) : null;
+    const beginning = log.nextId === 1 ? judgeInitialFormat(newest, this.#connected(), foundersFormat) : null;
     if (beginning?.kind === 'append') return this.#entry(beginning.configuration);
     for (const ask of this.#asks) {
-      const verdict = judgeOrder(ask.order, newest, this.#connected(), log.lastCommittedId, log.nextId);
+      const verdict = judgeAdminRequest(ask.order, newest, this.#connected(), log.lastCommittedId, log.nextId);
       if (verdict.kind === 'append') return this.#entry(verdict.configuration);
       if (verdict.kind === 'trim') return this.#trim({ id: verdict.firstId }, (index) => index);
       this.#asks = this.#asks.slice(1);
       this.#answer(ask, verdict.kind === 'done' ? { kind: 'done', revision: newest.revision } : verdict);
     }
-    const due = this.limits.next();
+    const due = this.retention.next();
     if (due === null || 'type' in due) {
       this.trimmer.abandon();
       return this.#dated(due);
@@ -81,17 +81,17 @@ export class Changes {
     return this.#trim(due, () => newest.revision);
   }
 
-  #trim(wish: Wish, revision: (index: Index) => Index): OwnEntry | null {
+  #trim(wish: TrimTarget, revision: (index: Index) => Index): InternalEntry | null {
     const entry = this.trimmer.next(wish, revision);
-    if (entry === 'vain' || entry?.type === 'config') this.limits.fulfilled();
+    if (entry === 'vain' || entry?.type === 'config') this.retention.fulfilled();
     return entry === 'vain' ? null : this.#dated(entry);
   }
 
-  #entry(content: (index: Index) => Configuration | null): OwnEntry | null {
+  #entry(content: (index: Index) => Configuration | null): InternalEntry | null {
     return this.#dated({ type: 'config', content });
   }
   /** Stamps a configuration entry with the total time for which the cluster has had a leader. Retention by age uses it (R37). */
-  #dated(entry: OwnEntry | null): OwnEntry | null {
+  #dated(entry: InternalEntry | null): InternalEntry | null {
     const { log, time } = this.#core;
     if (entry?.type !== 'config' || log.configurations.newest.format < formatOfTrims) return entry;
     const { content } = entry;

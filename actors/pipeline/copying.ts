@@ -25,7 +25,7 @@ interface Turn {
   restsUntil: number | null;
 }
 
-export class Copying {
+export class LearnerPacing {
   readonly #pieceBytes: number;
   readonly #turns = new Map<NodeId, Turn>();
   /** The total bytes that clients have written. */

@@ -15,7 +15,7 @@ import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.
 import { type About, type DiskSpace, type Frame, formatOf, type Hello } from '../protocol/frames.ts';
 import type { Identity } from '../protocol/identityRecord.ts';
 import { KeyAge } from '../protocol/keyAge.ts';
-import { KeyRoom } from '../protocol/keyRoom.ts';
+import { KeyRateLimiter } from '../protocol/keyRoom.ts';
 import type { KeyTable } from '../protocol/keyTable.ts';
 import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
 import { type Scope, tell } from '../system.ts';
@@ -38,7 +38,7 @@ export class Core {
   readonly failpoints: Failpoints;
   readonly log: LogicalLog;
   readonly keys: KeyTable;
-  readonly keyRoom: KeyRoom;
+  readonly keyRoom: KeyRateLimiter;
   readonly keyAge: KeyAge;
   readonly scope: Scope;
   /** What each peer said in its latest HELLO. */
@@ -78,7 +78,7 @@ export class Core {
     this.failpoints = input.failpoints;
     this.log = log;
     this.keys = keys;
-    this.keyRoom = new KeyRoom(keys.memory, keys.count, this.clock.now());
+    this.keyRoom = new KeyRateLimiter(keys.memory, keys.count, this.clock.now());
     this.keyAge = new KeyAge(keys.memory);
     this.keyAge.note({ index: log.commit, lamport: log.commitLamport }, this.clock.now());
     this.#datedAt = this.clock.now();
@@ -165,7 +165,7 @@ export class Core {
    */
   beginAnew(epoch: Epoch, previous: Position, batch: Batch): boolean {
     if (!this.storeIdle || batch.baseIndex !== previous.index + 1) return false;
-    this.log.beginAnew(previous, batch);
+    this.log.replaceLog(previous, batch);
     this.keys.beginAnew(batch.baseIndex);
     this.#appended(batch, batch.baseLamport - 1); // There is no predecessor to compare with.
     this.persist(epoch, previous, batch, 'begins');
@@ -286,7 +286,7 @@ export class Core {
 }
 
 /** What all roles of the pipeline have in common. */
-export interface Office {
+export interface PipelineRole {
   readonly kind: 'halted' | 'following' | 'adopting' | 'leading';
   persisted(): void;
 }

@@ -10,7 +10,7 @@ import type { Incarnation } from '../protocol/configuration.ts';
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
 import type { Append, Ping } from '../protocol/frames.ts';
 import { tell, tellLink } from '../system.ts';
-import type { Core, Office } from './core.ts';
+import type { Core, PipelineRole } from './core.ts';
 
 interface WaitingAck {
   readonly ticket: number;
@@ -18,7 +18,7 @@ interface WaitingAck {
   readonly readRound: number;
 }
 
-export class Follower implements Office {
+export class Follower implements PipelineRole {
   readonly kind = 'following';
   readonly epoch: Epoch;
   readonly leader: NodeId;

@@ -17,15 +17,15 @@ import type { Ack, Reject } from '../protocol/frames.ts';
 import { Progress, windowBytes } from '../protocol/progress.ts';
 import { tell } from '../system.ts';
 import { Wake } from '../wake.ts';
-import { Copying } from './copying.ts';
+import { LearnerPacing } from './copying.ts';
 import type { Core } from './core.ts';
 import { FollowerLag } from './followerLag.ts';
-import { Haste } from './haste.ts';
+import { Pacing } from './haste.ts';
 import type { ReadRounds } from './readRounds.ts';
 
 /** How soon after a commit a batch must follow to count as load, and how long a commit notice waits for the next batch. */
-const newsWaitMs = 1;
-const newsInStreamMs = 3;
+const noticeWaitMs = 1;
+const noticeWaitInStreamMs = 3;
 /** The most commit notices that are sent immediately after a wasted wait. */
 const atOnceMax = 64;
 
@@ -35,28 +35,28 @@ export class Followers {
   readonly #epoch: Epoch;
   readonly #reads: ReadRounds;
   readonly #progress = new Map<NodeId, Progress>();
-  readonly #copying = new Copying(windowBytes);
-  readonly haste: Haste;
+  readonly #learnerPacing = new LearnerPacing(windowBytes);
+  readonly pacing: Pacing;
   /** The highest commit index that was sent to the followers. */
   #toldCommit: Index = 0;
   /** The last index on the leader's own disk. */
   #durable: Index = 0;
   /** The highest index that any follower may have exposed as committed. A read index must cover it (R6a). */
-  toldAhead: Index = 0;
+  highestEarlyCommit: Index = 0;
   /** Whether the last batch closely followed a commit. */
   #isBusy = false;
   /** The number of consecutive wasted waits, and how many commit notices are still to be sent immediately as a result. */
-  #inVain = 0;
+  #wastedWaits = 0;
   #atOnce = 0;
   #committedAt = Number.NEGATIVE_INFINITY;
-  readonly #news: Wake;
+  readonly #noticeTimer: Wake;
 
   constructor(core: Core, epoch: Epoch, reads: ReadRounds) {
     this.#core = core;
     this.#epoch = epoch;
     this.#reads = reads;
-    this.haste = new Haste(core, this.#progress);
-    this.#news = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'commit.untold' }));
+    this.pacing = new Pacing(core, this.#progress);
+    this.#noticeTimer = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'commit.untold' }));
   }
 
   /** The progress of each connected follower. */
@@ -82,11 +82,11 @@ export class Followers {
   }
   disconnected(peer: NodeId): void {
     this.#progress.delete(peer);
-    this.#copying.disconnected(peer);
+    this.#learnerPacing.disconnected(peer);
   }
   /** Called when leadership ends. */
   end(): void {
-    this.#news.cancel();
+    this.#noticeTimer.cancel();
   }
 
   // -------------------------------------------------------------------------------------------------- sending
@@ -95,12 +95,12 @@ export class Followers {
   feedAll({ bytes, baseIndex }: Batch, origins: readonly NodeId[], writes: number): void {
     const { log, clock } = this.#core;
     const now = clock.now();
-    this.#copying.appended(bytes.length, now);
+    this.#learnerPacing.appended(bytes.length, now);
     this.lag.appended(log.last.index, now);
-    this.#isBusy = now - this.#committedAt < newsWaitMs + this.haste.slackMs;
-    this.haste.appended(now, this.#isBusy || log.commit < baseIndex - 1, writes);
-    for (const peer of this.#progress.keys()) this.feed(peer, this.haste.holdMsFor(peer, origins));
-    if (log.commit > this.#toldCommit) this.#inVain = 0;
+    this.#isBusy = now - this.#committedAt < noticeWaitMs + this.pacing.slackMs;
+    this.pacing.appended(now, this.#isBusy || log.commit < baseIndex - 1, writes);
+    for (const peer of this.#progress.keys()) this.feed(peer, this.pacing.holdMsFor(peer, origins));
+    if (log.commit > this.#toldCommit) this.#wastedWaits = 0;
     this.#toldCommit = log.commit;
   }
 
@@ -127,7 +127,7 @@ export class Followers {
   probe(peer: NodeId): void {
     const progress = this.#progress.get(peer);
     const { log } = this.#core;
-    if (!progress?.canHear) return;
+    if (!progress?.canNotify) return;
     // While probing, `next` is only a guess and may not be on a batch boundary.
     if (progress.probing && progress.next <= log.last.index) return this.feed(peer);
     this.#append(peer, progress, progress.next - 1, null);
@@ -174,7 +174,7 @@ export class Followers {
     );
     const ahead = Math.min(reached, this.#durable);
     if (ahead <= log.commit) return log.commit;
-    this.toldAhead = Math.max(this.toldAhead, ahead);
+    this.highestEarlyCommit = Math.max(this.highestEarlyCommit, ahead);
     return ahead;
   }
 
@@ -185,21 +185,21 @@ export class Followers {
   /** Whether the follower has this index on disk and will learn of its commit. Then it finds its writes in its own log. */
   needsNoAnswer(peer: NodeId, index: Index): boolean {
     const progress = this.#progress.get(peer);
-    return progress !== undefined && progress.match >= index && (progress.told >= index || progress.canHear);
+    return progress !== undefined && progress.match >= index && (progress.told >= index || progress.canNotify);
   }
   /**
    * After the leader's fsync, sends the early commit index (R8a) to all followers, for the sake of their readers. If the next
    * batch is about to carry it, only the followers with waiting writers get a separate notice.
    */
   tellDurable(writers: ReadonlySet<NodeId>): void {
-    const isSoon = this.haste.isStreaming || (this.#isBusy && this.#atOnce === 0 && this.haste.isNear);
+    const isSoon = this.pacing.isStreaming || (this.#isBusy && this.#atOnce === 0 && this.pacing.isNear);
     this.tellAhead(isSoon ? writers : this.#progress.keys());
   }
   /** Sends the early commit index (R8a) to each of these followers that does not have it yet. */
   tellAhead(peers: Iterable<NodeId>): void {
     for (const peer of peers) {
       const progress = this.#progress.get(peer);
-      if (!progress?.canHear) continue;
+      if (!progress?.canNotify) continue;
       const isNews = this.#commitFor(peer, progress) > progress.told;
       if (isNews) this.#append(peer, progress, progress.next - 1, null, true);
     }
@@ -214,7 +214,7 @@ export class Followers {
 
   #readBack(peer: NodeId, progress: Progress): void {
     const { scope, clock } = this.#core;
-    if (!this.#core.votes(peer) && !this.#copying.begins(peer, progress, clock.now())) return;
+    if (!this.#core.votes(peer) && !this.#learnerPacing.begins(peer, progress, clock.now())) return;
     progress.reading = true;
     const after = progress.next - 1;
     progress.readingAfter = after;
@@ -243,21 +243,21 @@ export class Followers {
   }
   /** Sends the commit index now or, under load, gives the next batch a moment to carry it. */
   tellCommit(): void {
-    const waits = this.haste.isStreaming || (this.#isBusy && this.#atOnce === 0);
+    const waits = this.pacing.isStreaming || (this.#isBusy && this.#atOnce === 0);
     if (this.#atOnce > 0) this.#atOnce--;
-    if (waits) this.#news.by(this.#newsDueAt);
+    if (waits) this.#noticeTimer.by(this.#newsDueAt);
     else this.#tellCommit();
   }
   get #newsDueAt(): number {
-    return this.#committedAt + (this.haste.isStreaming ? newsInStreamMs : newsWaitMs) + this.haste.slackMs;
+    return this.#committedAt + (this.pacing.isStreaming ? noticeWaitInStreamMs : noticeWaitMs) + this.pacing.slackMs;
   }
   /** Called by the timer. Sends the commit index unless a batch has carried it, or a newer commit has extended the wait. */
   commitUntold(): void {
     if (this.#toldCommit >= this.#core.log.commit) return;
     const dueAt = this.#newsDueAt;
-    if (this.#core.clock.now() < dueAt) return this.#news.by(dueAt);
-    this.haste.paused();
-    this.#atOnce = Math.min(atOnceMax, 2 ** ++this.#inVain);
+    if (this.#core.clock.now() < dueAt) return this.#noticeTimer.by(dueAt);
+    this.pacing.paused();
+    this.#atOnce = Math.min(atOnceMax, 2 ** ++this.#wastedWaits);
     this.#tellCommit();
   }
   /** Sends the commit index to the followers that have been sent the whole log. They do not acknowledge it (R8). */
@@ -266,7 +266,7 @@ export class Followers {
     if (this.#toldCommit >= commit) return;
     this.#toldCommit = commit;
     for (const [peer, progress] of this.#progress)
-      if (progress.told < commit && !progress.probing && progress.canHear && progress.next > last.index)
+      if (progress.told < commit && !progress.probing && progress.canNotify && progress.next > last.index)
         this.#append(peer, progress, last.index, null, true);
   }
 

@@ -23,7 +23,7 @@ const streakMost = 4 * streakLeast;
 
 type Known = Pick<Progress, 'match' | 'movedAt' | 'learner' | 'isNear'>;
 
-export class Haste {
+export class Pacing {
   readonly #core: Pick<Core, 'self' | 'configuration' | 'isVoter'>;
   readonly #followers: ReadonlyMap<NodeId, Known>;
   #streak = 0;

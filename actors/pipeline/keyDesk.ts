@@ -38,7 +38,7 @@ interface KeyedBatch {
 
 const nobody: readonly Submission[] = [];
 
-export class KeyDesk {
+export class Deduplicator {
   readonly #core: Pick<Core, 'keys' | 'keyRoom' | 'clock'>;
   /** The claims by key stem, oldest first. */
   readonly #claims = new Map<string, Claim[]>();

@@ -17,7 +17,7 @@ type Finder = ReturnType<typeof finderIn>;
 /** The cache size: enough for this many sessions that resume at once, each from a different batch. */
 const rememberedBatches = 16;
 
-export class KeyRecall {
+export class DuplicateLookup {
   readonly #core: Core;
   readonly #epoch: Epoch;
   readonly #found: (submission: Submission, earlier: KeyedWrite | undefined) => void;

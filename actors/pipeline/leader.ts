@@ -23,16 +23,16 @@ import { tell } from '../system.ts';
 import { Wake } from '../wake.ts';
 import { Answers } from './answers.ts';
 import { Changes } from './changes.ts';
-import type { Core, Office } from './core.ts';
+import type { Core, PipelineRole } from './core.ts';
 import { Followers } from './followers.ts';
-import { KeyDesk, type KeyJudgement } from './keyDesk.ts';
-import { KeyRecall } from './keyRecall.ts';
+import { Deduplicator, type KeyJudgement } from './keyDesk.ts';
+import { DuplicateLookup } from './keyRecall.ts';
 import { type ConfirmedRead, ReadRounds } from './readRounds.ts';
 import { countOf, originsOf, type Submission, Submissions } from './submissions.ts';
-import type { OwnEntry } from './trimmer.ts';
+import type { InternalEntry } from './trimmer.ts';
 
 /** The limits of one batch. Appending, committing and answering it each block the event loop, which must not starve the peers. */
-const room = { maxBytes: 1024 * 1024, maxMessages: 10_000, maxWrites: 1_000 };
+const batchLimits = { maxBytes: 1024 * 1024, maxMessages: 10_000, maxWrites: 1_000 };
 /** The limit on uncommitted data. A leader that has lost its majority stops appending here. */
 const maxUncommittedBytes = 16 * 1024 * 1024;
 /** Beyond this, writes accumulate into larger batches, because a distant follower can take only so many frames per round trip. */
@@ -44,10 +44,10 @@ interface Forming {
   readonly writes: readonly Submission[];
   readonly count: number;
   /** Set for an internal entry, which has no client writes. */
-  readonly entry: 'barrier' | OwnEntry | null;
+  readonly entry: 'barrier' | InternalEntry | null;
 }
 /** An appended batch that is not committed yet, with the replies to send when it is. */
-interface Led {
+interface UncommittedBatch {
   readonly end: Index;
   readonly ticket: number;
   readonly bytes: number;
@@ -58,7 +58,7 @@ interface Led {
   readonly answers: readonly { readonly origin: NodeId; readonly boot: number; readonly result: ForwardResult }[];
 }
 
-export class Leader implements Office {
+export class Leader implements PipelineRole {
   readonly kind = 'leading';
   readonly epoch: Epoch;
   readonly #core: Core;
@@ -68,7 +68,7 @@ export class Leader implements Office {
   readonly #answers: Answers;
   /** Resumes batching on the next turn of the event loop after a run was split. */
   readonly #nextTurn: Wake;
-  readonly #led: Led[] = [];
+  readonly #uncommittedBatches: UncommittedBatch[] = [];
   #uncommittedBytes = 0;
   #durable: Index = 0;
   #forming: Forming | null = null;
@@ -76,12 +76,12 @@ export class Leader implements Office {
   established = false;
   #drainingFor: NodeId | null = null;
   #drained = false;
-  readonly #keys: KeyDesk;
-  readonly #recall: KeyRecall;
+  readonly #keys: Deduplicator;
+  readonly #recall: DuplicateLookup;
   /**
    * The uncommitted log holds a key checkpoint. The key table may lack those keys until it is committed, so writes wait (R33).
    */
-  readonly #hearsOfKeys: boolean;
+  readonly #hasUncommittedCheckpoint: boolean;
   readonly changes: Changes;
   /** The highest send number appended in this epoch, for each origin and its boot (R24). */
   readonly #appended = new Map<NodeId, { readonly boot: number; readonly n: number }>();
@@ -98,15 +98,15 @@ export class Leader implements Office {
     this.movedAt = core.clock.now();
     for (const peer of connected) this.followers.connected(peer);
     const uncommitted = core.log.batchesAfter(core.log.commit, Number.POSITIVE_INFINITY);
-    this.#keys = new KeyDesk(core, uncommitted === 'cold' ? [] : uncommitted);
-    this.#hearsOfKeys = uncommitted !== 'cold' && uncommitted.some(({ type }) => type === 'keys');
-    this.#recall = new KeyRecall(core, epoch, (submission, earlier) => this.#answers.repeated(submission, earlier));
+    this.#keys = new Deduplicator(core, uncommitted === 'cold' ? [] : uncommitted);
+    this.#hasUncommittedCheckpoint = uncommitted !== 'cold' && uncommitted.some(({ type }) => type === 'keys');
+    this.#recall = new DuplicateLookup(core, epoch, (submission, earlier) => this.#answers.repeated(submission, earlier));
     this.changes = new Changes(core, epoch, () => core.candidates(this.followers.progress.keys(), near));
     this.#form({ writes: [], count: 1, entry: 'barrier' });
   }
 
   get uncommitted(): boolean {
-    return this.#led.length > 0;
+    return this.#uncommittedBatches.length > 0;
   }
 
   // ---------------------------------------------------------------------------------------- accepting writes
@@ -133,18 +133,18 @@ export class Leader implements Office {
     if (this.changes.isBeginning) return;
     while (!this.#submissions.isEmpty) {
       if (isHeld() || this.#nextTurn.isSet || this.changes.trimmer.isClosing) return;
-      if (this.#hearsOfKeys && !this.established) return;
+      if (this.#hasUncommittedCheckpoint && !this.established) return;
       if (this.#barrierIndex === 0 || this.#uncommittedBytes > maxUncommittedBytes) return;
-      if (this.#led.length >= maxUncommittedBatches || this.#isGathering) return;
-      const writes = this.#newOf(this.#submissions.take(room));
+      if (this.#uncommittedBatches.length >= maxUncommittedBatches || this.#isGathering) return;
+      const writes = this.#newOf(this.#submissions.take(batchLimits));
       if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null });
     }
   }
 
   /** Whether small writes should wait for the previous batch of local writes to commit. Followers do the same in ingress.ts. */
   get #isGathering(): boolean {
-    const { haste } = this.followers;
-    const isBehindOwn = this.#led.at(-1)?.origins.includes(this.#core.self) === true;
+    const { pacing: haste } = this.followers;
+    const isBehindOwn = this.#uncommittedBatches.at(-1)?.origins.includes(this.#core.self) === true;
     return isBehindOwn && this.#submissions.bytes < gatheredBytes && haste.isStreaming && haste.isNear;
   }
 
@@ -239,8 +239,8 @@ export class Leader implements Office {
     this.#keys.appended(batch);
     this.#uncommittedBytes += batch.bytes.length;
     // An idle leader is not stuck, so the progress timeout starts now (R23).
-    if (this.#led.length === 0) this.movedAt = this.#core.clock.now();
-    this.#led.push({
+    if (this.#uncommittedBatches.length === 0) this.movedAt = this.#core.clock.now();
+    this.#uncommittedBatches.push({
       end: batch.endIndex,
       ticket: this.#core.lastTicket,
       bytes: batch.bytes.length,
@@ -301,7 +301,7 @@ export class Leader implements Office {
   persisted(): void {
     const { durableTicket, self } = this.#core;
     const writers = new Set<NodeId>();
-    for (const { ticket, end, origins } of this.#led) {
+    for (const { ticket, end, origins } of this.#uncommittedBatches) {
       if (ticket > durableTicket) break;
       if (end <= this.#durable) continue;
       this.#durable = end;
@@ -346,7 +346,7 @@ export class Leader implements Office {
     const results = new Map<NodeId, ForwardResult[]>();
     const writers = new Set<NodeId>();
     let settled = 0;
-    for (const led of this.#led) {
+    for (const led of this.#uncommittedBatches) {
       if (led.end > commit) break;
       settled++;
       this.#uncommittedBytes -= led.bytes;
@@ -360,7 +360,7 @@ export class Leader implements Office {
       }
       tell(this.#core.scope, 'metrics', { type: 'batch.led', messages: led.messages, ms: now - led.at });
     }
-    this.#led.splice(0, settled);
+    this.#uncommittedBatches.splice(0, settled);
     for (const [origin, list] of results) this.#answers.done(origin, list);
     for (const { submission, batch } of this.#keys.committedTo(commit)) this.#recall.ask(submission, batch);
     return writers;
@@ -374,8 +374,8 @@ export class Leader implements Office {
    */
   readIndex(peer: NodeId, { nonce, epoch }: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
     if (!this.established) return this.#noRead(peer, nonce);
-    if (this.followers.haste.isStreaming) this.followers.tellAhead([peer]); // Pacing would delay the read.
-    const index = Math.max(this.#core.log.commit, this.followers.toldAhead);
+    if (this.followers.pacing.isStreaming) this.followers.tellAhead([peer]); // Pacing would delay the read.
+    const index = Math.max(this.#core.log.commit, this.followers.highestEarlyCommit);
     if (epoch === this.epoch && this.#isMajorityWith(peer)) return this.#serve([{ peer, nonce, index }]);
     this.reads.ask(peer, nonce, index);
     this.#beginRound();

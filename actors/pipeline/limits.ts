@@ -10,18 +10,18 @@ import { Configuration } from '../protocol/configuration.ts';
 import type { Index } from '../protocol/epoch.ts';
 import { tell } from '../system.ts';
 import type { Core } from './core.ts';
-import type { OwnEntry } from './trimmer.ts';
+import type { InternalEntry } from './trimmer.ts';
 
-const lookEveryMs = 10_000;
-const lookAgainMs = 250;
+const checkEveryMs = 10_000;
+const checkAfterGrowthMs = 250;
 /** With a size limit, the leader checks early once the log has grown by 1/16 of the retained entries. */
-const looksInBytes = 16;
+const checksPerRetainedSize = 16;
 /** The number of checkpoints within the retention period. It sets how exact the age limit is. */
 const checkpointsPerPeriod = 64;
 /** A new leader writes checkpoints more often, so that a restart never forgets more than this share of its term. */
 const forgettableShareOfTerm = 1 / 8;
 
-export class Limits {
+export class Retention {
   readonly #core: Core;
   readonly #ledSince: number;
   #lookedAt: number;
@@ -37,11 +37,11 @@ export class Limits {
 
   isDue(now: number): boolean {
     const hasGrown = this.#core.log.commit >= this.#grownAt;
-    return now >= this.#lookedAt + (hasGrown ? lookAgainMs : lookEveryMs);
+    return now >= this.#lookedAt + (hasGrown ? checkAfterGrowthMs : checkEveryMs);
   }
 
   /** Returns a time checkpoint to append, an index to trim to, or null. The newest configuration must be committed. */
-  next(): OwnEntry | { readonly index: Index } | null {
+  next(): InternalEntry | { readonly index: Index } | null {
     const { log, clock, time, scope } = this.#core;
     const { newest } = log.configurations;
     if (this.#wish) return this.#wish;
@@ -73,7 +73,7 @@ export class Limits {
   /** Receives the writer's measurement: `first` is the oldest entry that still fits within the size limit. */
   measured(first: Index): void {
     const { commit } = this.#core.log;
-    this.#grownAt = commit + (commit - first) / looksInBytes;
+    this.#grownAt = commit + (commit - first) / checksPerRetainedSize;
     this.want(first);
   }
 

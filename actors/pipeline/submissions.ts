@@ -17,7 +17,7 @@ export interface Submission {
 }
 
 /** The size limits of one batch. */
-export interface Room {
+export interface BatchLimits {
   readonly maxBytes: number;
   readonly maxMessages: number;
   readonly maxWrites: number;
@@ -41,7 +41,7 @@ export class Submissions {
   }
 
   /** Removes and returns as many writes as fit, in order. The first write is taken even if it is too large. */
-  take({ maxBytes, maxMessages, maxWrites }: Room): readonly Submission[] {
+  take({ maxBytes, maxMessages, maxWrites }: BatchLimits): readonly Submission[] {
     const taken: Submission[] = [];
     let bytes = 0;
     let messages = 0;

@@ -14,28 +14,28 @@
 import type { Batch } from '../protocol/batch.ts';
 import { Configuration } from '../protocol/configuration.ts';
 import type { Epoch, Index } from '../protocol/epoch.ts';
-import type { ToldKeys } from '../protocol/keyedWrites.ts';
+import type { CheckpointEntry } from '../protocol/keyedWrites.ts';
 import { windowBytes } from '../protocol/progress.ts';
-import { Telling } from '../protocol/telling.ts';
+import { KeyCheckpoint } from '../protocol/telling.ts';
 import { tell } from '../system.ts';
 import type { Core } from './core.ts';
 
 /** An internal entry. Its content is computed once its index is known. */
-export type OwnEntry =
+export type InternalEntry =
   | { readonly type: 'config'; readonly content: (index: Index) => Configuration | null }
-  | { readonly type: 'keys'; readonly content: (index: Index) => ToldKeys };
+  | { readonly type: 'keys'; readonly content: (index: Index) => CheckpointEntry };
 
 /** The requested start of the log: a message id, or the first index of a batch. */
-export type Wish = { readonly id: number } | { readonly index: Index };
-const isSame = (a: Wish, b: Wish): boolean =>
+export type TrimTarget = { readonly id: number } | { readonly index: Index };
+const isSame = (a: TrimTarget, b: TrimTarget): boolean =>
   'id' in a ? 'id' in b && a.id === b.id : 'index' in b && a.index === b.index;
 
 /** The most keyed messages to process in one turn. Messages in runs are hashed only now, and a read can hold very many. */
 const keyedInOneGo = 10_000;
 
-interface Way {
-  readonly wish: Wish;
-  readonly telling: Telling;
+interface TrimProgress {
+  readonly wish: TrimTarget;
+  readonly checkpoint: KeyCheckpoint;
   /** Null until the batch is found. */
   start: Configuration['start'] | null;
   /** The entries to be removed have been read up to this index. */
@@ -49,7 +49,7 @@ interface Way {
 export class Trimmer {
   readonly #core: Core;
   readonly #epoch: Epoch;
-  #way: Way | null = null;
+  #progress: TrimProgress | null = null;
   /** No other trim starts during a read: it would take the reply for its own, and remove the wrong messages. */
   #isReading = false;
 
@@ -60,37 +60,37 @@ export class Trimmer {
 
   /** Whether client writes must wait, because the last key checkpoint needs a fully committed log. */
   get isClosing(): boolean {
-    return this.#way !== null && this.#isAllRead(this.#way) && !this.#way.isTold;
+    return this.#progress !== null && this.#isAllRead(this.#progress) && !this.#progress.isTold;
   }
 
   /**
    * Returns the next entry of the trim, null if something else must happen first, or 'vain' if no message would be removed. The
    * newest configuration must be committed.
    */
-  next(wish: Wish, revision: (index: Index) => Index): OwnEntry | null | 'vain' {
+  next(wish: TrimTarget, revision: (index: Index) => Index): InternalEntry | null | 'vain' {
     const { log, keys, keyAge, clock, diskFull } = this.#core;
     if (this.#isReading) return null;
-    if (!this.#way || !isSame(this.#way.wish, wish)) {
-      const telling = new Telling(keys, keyAge.oldTo(clock.now()), diskFull);
-      this.#way = { wish, telling, start: null, readTo: 0, toldAt: 0, toldFrom: 0, isTold: false };
+    if (!this.#progress || !isSame(this.#progress.wish, wish)) {
+      const checkpoint = new KeyCheckpoint(keys, keyAge.oldTo(clock.now()), diskFull);
+      this.#progress = { wish, checkpoint, start: null, readTo: 0, toldAt: 0, toldFrom: 0, isTold: false };
     }
-    const way = this.#way;
+    const way = this.#progress;
     if (way.toldAt > log.commit) return null;
     if (!way.start) return this.#find(way);
     const { newest } = log.configurations;
     if (way.start.firstId <= newest.start.firstId) {
-      this.#way = null;
+      this.#progress = null;
       return 'vain';
     }
-    const told = way.telling.next();
+    const told = way.checkpoint.next();
     if (told) return this.#tell(way, () => told);
     if (!this.#isAllRead(way)) return this.#read(way);
     if (!way.isTold) {
       if (log.commit < log.last.index) return null;
       way.isTold = true;
-      return this.#tell(way, () => way.telling.remembered(keys.remembered(this.#core.firstEpoch)));
+      return this.#tell(way, () => way.checkpoint.remembered(keys.remembered(this.#core.firstEpoch)));
     }
-    this.#way = null;
+    this.#progress = null;
     const { start, toldFrom: keysFrom } = way;
     return {
       type: 'config',
@@ -100,10 +100,10 @@ export class Trimmer {
 
   /** Cancels the trim, because it is no longer requested. */
   abandon(): void {
-    this.#way = null;
+    this.#progress = null;
   }
 
-  #tell(way: Way, content: () => ToldKeys): OwnEntry {
+  #tell(way: TrimProgress, content: () => CheckpointEntry): InternalEntry {
     return {
       type: 'keys',
       content: (index) => {
@@ -114,13 +114,13 @@ export class Trimmer {
     };
   }
 
-  #isAllRead({ start, readTo, telling }: Way): boolean {
-    return start !== null && readTo + 1 >= start.index && !telling.isReady;
+  #isAllRead({ start, readTo, checkpoint }: TrimProgress): boolean {
+    return start !== null && readTo + 1 >= start.index && !checkpoint.isReady;
   }
 
   // ---------------------------------------------------------------------------------------------------- reading
 
-  #find(way: Way): null {
+  #find(way: TrimProgress): null {
     const { log, scope } = this.#core;
     const { wish } = way;
     if ('index' in wish) return this.#fetch(wish.index - 1, 1);
@@ -132,7 +132,7 @@ export class Trimmer {
     return null;
   }
 
-  #read(way: Way): null {
+  #read(way: TrimProgress): null {
     return this.#fetch(way.readTo, windowBytes);
   }
   #fetch(after: Index, maxBytes: number): null {
@@ -150,19 +150,19 @@ export class Trimmer {
   }
 
   readBack(batches: readonly Batch[]): void {
-    const way = this.#way;
+    const way = this.#progress;
     const [first] = batches;
     this.#isReading = false;
     if (!way) return;
     if (!first) {
-      this.#way = null; // The entries have been removed in the meantime.
+      this.#progress = null; // The entries have been removed in the meantime.
       return;
     }
     if (!way.start) {
       const { log } = this.#core;
       const { start } = log.configurations.newest;
       way.start = { index: first.baseIndex, firstId: 'id' in way.wish ? way.wish.id : first.firstId };
-      const unread = way.telling.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
+      const unread = way.checkpoint.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
       way.readTo = Math.max(start.index - 1, log.beginning.index, unread);
       if (first.baseIndex === start.index) way.isTold = true;
       return;
@@ -171,9 +171,9 @@ export class Trimmer {
     for (const batch of batches) {
       if (batch.baseIndex >= way.start.index || keyed >= keyedInOneGo) break;
       if (batch.hasKeys) keyed += batch.count;
-      way.telling.add(batch);
+      way.checkpoint.add(batch);
       way.readTo = batch.endIndex;
     }
-    if (way.readTo + 1 >= way.start.index) way.telling.finish();
+    if (way.readTo + 1 >= way.start.index) way.checkpoint.finish();
   }
 }

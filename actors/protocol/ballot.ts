@@ -42,7 +42,7 @@ const bulliesMax = 4;
 const greyDoublingsMax = 6;
 const patienceDoublingsMax = 6;
 /** A higher node may preempt the candidate that it voted for (R14), but only until this many votes have produced no leader. */
-const votesInVainMax = 3;
+const fruitlessVotesMax = 3;
 /** A peer that has been silent for less than this many TS may be restarting, so it still counts when we look for disk space. */
 const missedSuspicions = 4;
 /** How long a new cluster's first candidate waits for higher nodes that it has not seen yet, in multiples of TS. */
@@ -80,7 +80,7 @@ export class Ballot {
   #backoffMs = 0;
   #bullied = 0;
   /** The number of consecutive campaigns that produced no leader: our own that timed out, and others that we voted for. */
-  #inVain = 0;
+  #failedCampaigns = 0;
   /** After several fruitless votes, we do not preempt the candidate that we voted for before this time, even if it is lower. */
   #awaitsUntil = Number.NEGATIVE_INFINITY;
   #graceUntil = Number.NEGATIVE_INFINITY;
@@ -243,7 +243,7 @@ export class Ballot {
     this.#hasResigned = false;
     this.#isFirst = false;
     this.#bullied = 0;
-    this.#inVain = 0;
+    this.#failedCampaigns = 0;
     this.#backoffMs = 0;
     if (news) this.handover.noteTerm(ownerOf(epoch), now);
     return news;
@@ -316,7 +316,7 @@ export class Ballot {
     return winnerAmong(this.promises, this.self) !== undefined;
   }
   /** Whether a majority has granted the pre-vote (R13). */
-  get isEncouraged(): boolean {
+  get hasPreVoteMajority(): boolean {
     return this.table.decides((id) => this.oks.has(id));
   }
   notePromise(id: NodeId, position: Position, configuration: Configuration | null): void {
@@ -371,9 +371,9 @@ export class Ballot {
     this.nextTryAt = Math.min(this.nextTryAt, Math.max(now, this.noLeaderSince, this.#awaitsUntil));
   }
   /** Backs off for a random time after a failed round (R15). A node that cannot win waits longer, to let one that can win run. */
-  retryAfterFailure(now: number, dice: number): void {
+  retryAfterFailure(now: number, random: number): void {
     const restMs = this.#isOutvoted ? this.campaignMs : 0;
-    this.nextTryAt = now + restMs + this.timing.staggerMs * (0.5 + 2.5 * dice);
+    this.nextTryAt = now + restMs + this.timing.staggerMs * (0.5 + 2.5 * random);
   }
   /** Whether a more complete log than ours says that this node is no longer a voter (R29). */
   get #isOutvoted(): boolean {
@@ -384,14 +384,14 @@ export class Ballot {
     );
   }
   /** A voter refused because it still hears a leader (R14). Backs off exponentially, up to TS. */
-  retryAfterRefusal(now: number, dice: number): void {
+  retryAfterRefusal(now: number, random: number): void {
     this.#backoffMs = Math.min(this.timing.suspectMs, Math.max(this.timing.staggerMs / 4, this.#backoffMs * 2));
-    this.nextTryAt = now + this.#backoffMs * (0.5 + dice);
+    this.nextTryAt = now + this.#backoffMs * (0.5 + random);
   }
 
   /** Records that a campaign timed out because votes came too late or not at all. */
-  campaignedInVain(): void {
-    this.#inVain++;
+  noteFailedCampaign(): void {
+    this.#failedCampaigns++;
   }
   /**
    * The campaign timeout. It doubles after each failed campaign, because the majority may include disks of unknown slowness.
@@ -402,7 +402,7 @@ export class Ballot {
    */
   get campaignMs(): number {
     const { candidateMs, handoverMs } = this.timing;
-    const patientMs = candidateMs * 2 ** Math.min(patienceDoublingsMax, this.#inVain);
+    const patientMs = candidateMs * 2 ** Math.min(patienceDoublingsMax, this.#failedCampaigns);
     return this.token === null ? patientMs : Math.max(patientMs, 2 * handoverMs);
   }
   /**
@@ -411,9 +411,9 @@ export class Ballot {
    */
   awaitCandidate(now: number, { handover }: Prepare): void {
     const { candidateMs, handoverMs } = this.timing;
-    const patientMs = candidateMs * 2 ** Math.min(patienceDoublingsMax, this.#inVain++);
+    const patientMs = candidateMs * 2 ** Math.min(patienceDoublingsMax, this.#failedCampaigns++);
     const until = now + (handover === null ? patientMs : Math.max(patientMs, handoverMs));
-    if (this.#inVain > votesInVainMax) this.#awaitsUntil = until;
+    if (this.#failedCampaigns > fruitlessVotesMax) this.#awaitsUntil = until;
     this.nextTryAt = Math.max(this.nextTryAt, until);
   }
 

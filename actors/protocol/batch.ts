@@ -18,14 +18,14 @@ import { crc32 } from 'node:zlib';
 import { ByteReader } from './bytes.ts';
 import { Configuration, decodeConfiguration, encodeConfiguration } from './configuration.ts';
 import type { Epoch, Index, Lamport, Position } from './epoch.ts';
-import { encodeToldKeys, hasRuns, readToldKeys, type ToldKeys } from './keyedWrites.ts';
+import { encodeCheckpointEntry, hasRuns, readCheckpointEntry, type CheckpointEntry } from './keyedWrites.ts';
 import { formatOfRuns, type Keys } from './keys.ts';
 import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
 
 const batchVersion = 1;
 const configurationVersion = 2;
 const extentVersion = 3;
-function versionOf(content: Configuration | ToldKeys): number {
+function versionOf(content: Configuration | CheckpointEntry): number {
   if (content instanceof Configuration) return content.hasExtent ? extentVersion : configurationVersion;
   return hasRuns(content) ? formatOfRuns : extentVersion;
 }
@@ -88,10 +88,10 @@ export class Batch implements BatchHeader {
     return read === 'malformed' ? null : read;
   }
   /** The key checkpoint in a `keys` entry, or null for other types. Decodes on every call. */
-  get told(): ToldKeys | null {
+  get told(): CheckpointEntry | null {
     if (this.type !== 'keys') return null;
     const reader = new ByteReader(this.bytes, batchHeaderBytes);
-    const told = readToldKeys(reader);
+    const told = readCheckpointEntry(reader);
     return reader.done ? told : null;
   }
   /** Copies the bytes. Batches from recovery are views of a large block, which they would otherwise keep in memory. */
@@ -153,9 +153,9 @@ export class Batch implements BatchHeader {
 export function encodeBatch(
   header: BatchHeader,
   writes: readonly EncodedWrite[],
-  content: Configuration | ToldKeys | null = null,
+  content: Configuration | CheckpointEntry | null = null,
 ): Batch {
-  const tail = content && (content instanceof Configuration ? encodeConfiguration(content) : encodeToldKeys(content));
+  const tail = content && (content instanceof Configuration ? encodeConfiguration(content) : encodeCheckpointEntry(content));
   let length = batchHeaderBytes + (tail?.length ?? 0);
   let keys = 0;
   let version = content ? versionOf(content) : batchVersion;
@@ -186,7 +186,7 @@ export function encodeBatch(
 }
 
 /** The first id that `batch` must have if the previous batch ended at `nextId`. A configuration may skip ids (R42). */
-export const firstIdBehind = (nextId: number, batch: Batch): number =>
+export const expectedFirstId = (nextId: number, batch: Batch): number =>
   batch.type === 'config' ? (batch.configuration?.nextIdFrom(nextId) ?? nextId) : nextId;
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;

@@ -9,7 +9,7 @@
  *
  * A dangerous request is refused, with the reason and the next step.
  */
-import { Configuration, type Incarnation, leastGap, maxVoters, newestFormat, type Voter } from './configuration.ts';
+import { Configuration, type Incarnation, minIdGap, maxVoters, newestFormat, type Voter } from './configuration.ts';
 import { type Index, isNodeId, type NodeId } from './epoch.ts';
 
 export interface VoterChoice {
@@ -61,7 +61,7 @@ const listed = (ids: readonly NodeId[]): string => ids.join(', ');
  * Decides on an admin request. `configuration` must be settled and committed. `lastId` is the id of the newest message, and
  * `nextId` is the next id after the end of the log.
  */
-export function judgeOrder(
+export function judgeAdminRequest(
   { revision, change }: Order,
   configuration: Configuration,
   connected: readonly Candidate[],
@@ -86,7 +86,7 @@ function judgeChange(
 ): Verdict {
   if ('format' in change) return judgeFormat(change.format, configuration, connected);
   if ('first_id' in change) return judgeStart(change.first_id, configuration, lastId);
-  if ('keep' in change) return judgeKeep(change.keep, configuration);
+  if ('keep' in change) return judgeRetention(change.keep, configuration);
   return judgeVoters(change.voters, configuration, connected);
 }
 
@@ -107,15 +107,15 @@ function judgeStart(firstId: number, { format, start }: Configuration, lastId: n
 }
 
 /** The minimum retention. With less, entries would be trimmed while a learner is still copying them. */
-export const leastKept: Keep = { bytes: 256 * 1024 * 1024, seconds: 10 };
-function judgeKeep({ bytes, seconds }: Keep, configuration: Configuration): Verdict {
+export const minRetention: Keep = { bytes: 256 * 1024 * 1024, seconds: 10 };
+function judgeRetention({ bytes, seconds }: Keep, configuration: Configuration): Verdict {
   const { format, keep } = configuration;
   if (bytes === keep.bytes && seconds === keep.seconds) return { kind: 'done' };
   if (format < formatOfTrims) return tooOld;
-  if (bytes > 0 && bytes < leastKept.bytes)
-    return refuse(`the retention limit must be at least ${leastKept.bytes} bytes`);
-  if (seconds > 0 && seconds < leastKept.seconds)
-    return refuse(`the retention limit must be at least ${leastKept.seconds} seconds`);
+  if (bytes > 0 && bytes < minRetention.bytes)
+    return refuse(`the retention limit must be at least ${minRetention.bytes} bytes`);
+  if (seconds > 0 && seconds < minRetention.seconds)
+    return refuse(`the retention limit must be at least ${minRetention.seconds} seconds`);
   return {
     kind: 'append',
     configuration: (index) => new Configuration({ ...configuration, keep: { bytes, seconds }, revision: index }),
@@ -150,7 +150,7 @@ function judgeNextId(wanted: number, configuration: Configuration, nextId: numbe
   // A configuration holds only one gap, and the record of a rescue must not be overwritten.
   if (configuration.gap.wallTime > 0)
     return refuse('this log was rescued and already has an id gap: restore into a new cluster');
-  const least = nextId === 1 ? 2 : nextId + leastGap;
+  const least = nextId === 1 ? 2 : nextId + minIdGap;
   if (wanted < least)
     return refuse(`the next id is ${nextId}; ids can continue from there, or from ${least} or higher`);
   const gap = { firstId: nextId, nextId: wanted, wallTime: 0 };
@@ -161,7 +161,7 @@ function judgeNextId(wanted: number, configuration: Configuration, nextId: numbe
  * A new cluster agrees by itself on the newest format that all its founders knew (R40), once they are all connected and before its
  * first message. A cluster that an older release helped to form waits for `upgrade`, so that its nodes can still go back.
  */
-export function judgeBeginning(
+export function judgeInitialFormat(
   configuration: Configuration,
   connected: readonly Candidate[],
   foundersFormat: number,

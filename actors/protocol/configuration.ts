@@ -36,7 +36,7 @@ export interface Voter {
 }
 
 /** The minimum width of an id gap, except before the first message, so that lines missing from a backup never pass for a gap. */
-export const leastGap = 1_000_000;
+export const minIdGap = 1_000_000;
 
 /** The fields that require log format 3. */
 interface Extent {
@@ -139,7 +139,7 @@ export class Configuration implements ConfigurationFields, Extent {
   }
 }
 
-export const nobodyVotes = new Configuration({ format: 1, revision: 0, voters: [] });
+export const emptyConfiguration = new Configuration({ format: 1, revision: 0, voters: [] });
 
 /** The initial configuration of a cluster that was formed with this roster. */
 export const formedWith = (roster: Roster): Configuration =>

@@ -6,7 +6,7 @@
  * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue skipped some (R42).
  */
 import type { Batch } from './batch.ts';
-import { Configuration, formedWith, nobodyVotes, type Roster } from './configuration.ts';
+import { Configuration, formedWith, emptyConfiguration, type Roster } from './configuration.ts';
 import type { Index } from './epoch.ts';
 
 /** A range of consecutive message ids in the log. */
@@ -29,7 +29,7 @@ export class Configurations {
 
   /** `batches` are the log's `config` entries, in log order. */
   constructor(roster: Roster | null, batches: readonly Batch[] = []) {
-    this.#first = roster ? formedWith(roster) : nobodyVotes;
+    this.#first = roster ? formedWith(roster) : emptyConfiguration;
     for (const batch of batches) this.append(batch);
   }
 
@@ -65,7 +65,7 @@ export class Configurations {
 
   /** Called when the whole log is replaced (R34). The voters are unknown until the next `config` entry arrives (R26). */
   forget(): void {
-    this.#first = nobodyVotes;
+    this.#first = emptyConfiguration;
     this.#entries.length = 0;
   }
 

@@ -17,7 +17,7 @@ import {
   maxAddressBytes,
   maxMembers,
   maxVoters,
-  nobodyVotes,
+  emptyConfiguration,
   readConfiguration,
 } from './configuration.ts';
 import { isNodeId, type Lamport, type Position } from './epoch.ts';
@@ -126,7 +126,7 @@ const isNobody = ({ voters }: Configuration): boolean => voters.length === 0;
 function readVoters(from: ByteReader): Configuration {
   if (from.left !== nobody.length) return readConfiguration(from);
   if (from.u16() !== 0) from.fail();
-  return nobodyVotes;
+  return emptyConfiguration;
 }
 
 const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {

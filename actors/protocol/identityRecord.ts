@@ -45,10 +45,10 @@ export const sameMembers = (a: readonly NodeId[], b: readonly NodeId[]): boolean
   a.length === b.length && a.every((id, i) => id === b[i]);
 
 /** Returns 16 random hexadecimal digits, enough to make a collision unlikely in any realistic number of clusters. */
-export function drawId(dice: () => number): string {
+export function drawId(random: () => number): string {
   let id = '';
   for (let i = 0; i < 4; i++)
-    id += Math.floor(dice() * 65_536)
+    id += Math.floor(random() * 65_536)
       .toString(16)
       .padStart(4, '0');
   return id;

@@ -23,7 +23,7 @@ const roomy = 0.72;
 export class KeyMarks {
   #slots: Uint32Array;
   #taken = 0;
-  #isRow = true;
+  #isAppendOnly = true;
 
   /** Reserves room for `expected` marks. */
   constructor(expected = 0) {
@@ -33,13 +33,13 @@ export class KeyMarks {
   }
 
   add(a: number, b: number, places: number, batch: Index, floor: Index): void {
-    if (this.#taken + 1 > (this.#slots.length / words) * fullest) this.#layOut(floor, this.#isRow);
+    if (this.#taken + 1 > (this.#slots.length / words) * fullest) this.#rehash(floor, this.#isAppendOnly);
     this.#put(a, b, (Math.floor(batch / halfIndex) << 16) | places, batch % halfIndex);
   }
 
   /** The base index of the newest batch that has this stem with a suffix in `from`..`to`, or 0 if none is above the floor. */
   find(a: number, b: number, from: number, to: number, floor: Index): Index {
-    if (this.#isRow) this.#layOut(floor, false);
+    if (this.#isAppendOnly) this.#rehash(floor, false);
     const slots = this.#slots;
     const mask = slots.length - 1;
     let newest = 0;
@@ -55,7 +55,7 @@ export class KeyMarks {
   #put(a: number, b: number, third: number, low: number): void {
     const slots = this.#slots;
     const mask = slots.length - 1;
-    let at = this.#isRow ? this.#taken * words : (a * words) & mask;
+    let at = this.#isAppendOnly ? this.#taken * words : (a * words) & mask;
     while (slots[at + 3] !== 0 || (slots[at + 2] as number) > 0xffff) at = (at + words) & mask;
     slots[at] = a;
     slots[at + 1] = b;
@@ -64,7 +64,7 @@ export class KeyMarks {
     this.#taken++;
   }
 
-  #layOut(floor: Index, asRow: boolean): void {
+  #rehash(floor: Index, asRow: boolean): void {
     const old = this.#slots;
     const lives = (at: number): boolean =>
       ((old[at + 2] as number) >>> 16) * halfIndex + (old[at + 3] as number) > floor;
@@ -72,7 +72,7 @@ export class KeyMarks {
     for (let at = 0; at < old.length; at += words) if (lives(at)) live++;
     this.#slots = new Uint32Array(live > (old.length / words) * roomy ? old.length * 2 : old.length);
     this.#taken = 0;
-    this.#isRow = asRow;
+    this.#isAppendOnly = asRow;
     for (let at = 0; at < old.length; at += words)
       if (lives(at)) this.#put(old[at] as number, old[at + 1] as number, old[at + 2] as number, old[at + 3] as number);
   }

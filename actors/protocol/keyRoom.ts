@@ -14,7 +14,7 @@ const burstShare = 1 / 8;
 /** A safety margin for a clock that runs too fast. */
 const spareShare = 1 / 64;
 
-export class KeyRoom {
+export class KeyRateLimiter {
   readonly #burst: number;
   readonly #perMs: number;
   #level: number;

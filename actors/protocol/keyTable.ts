@@ -14,11 +14,11 @@
 import type { Batch } from './batch.ts';
 import type { Epoch, Index } from './epoch.ts';
 import { type FirstTry, isTriedBefore } from './frames.ts';
-import { type KeysMemory, keysOf, type LogPlace, type ToldBatch } from './keyedWrites.ts';
+import { type KeysMemory, keysOf, type LogPlace, type CheckpointedBatch } from './keyedWrites.ts';
 import { type HashSeed, KeyHash } from './keyHash.ts';
 import { KeyMarks } from './keyMarks.ts';
 import { type Keys, type Span, spanOf, spansOf } from './keys.ts';
-import { type BatchMarks, toldAt, wholeAt, wordsOfBatch, wordsOfMark } from './packedMarks.ts';
+import { type BatchMarks, checkpointAt, wholeAt, wordsOfBatch, wordsOfMark } from './packedMarks.ts';
 
 /** The size of the deduplication table. It must be the same on all nodes of a cluster. */
 export interface KeyMemory {
@@ -126,7 +126,7 @@ export class KeyTable {
   }
   /** Returns the number of new marks. */
   add(marks: BatchMarks): number {
-    if (marks.told) return this.#hear(marks.baseIndex, marks.told);
+    if (marks.told) return this.#applyCheckpoint(marks.baseIndex, marks.told);
     const { baseIndex, endIndex, endLamport, count, words } = marks;
     if (count > 0) this.#add(baseIndex, { index: endIndex, lamport: endLamport }, words, 0, count);
     return count;
@@ -135,9 +135,9 @@ export class KeyTable {
   addPacked(words: Uint32Array): void {
     for (let from = 0; from < words.length; ) {
       const baseIndex = wholeAt(words, from);
-      const entry = toldAt(words, from);
+      const entry = checkpointAt(words, from);
       if (entry) {
-        this.#hear(baseIndex, entry.told);
+        this.#applyCheckpoint(baseIndex, entry.told);
         from = entry.end;
         continue;
       }
@@ -156,7 +156,7 @@ export class KeyTable {
   }
 
   /** Applies a key checkpoint. Returns the number of marks that the table did not have yet. */
-  #hear(entry: Index, { memory, batches }: NonNullable<BatchMarks['told']>): number {
+  #applyCheckpoint(entry: Index, { memory, batches }: NonNullable<BatchMarks['told']>): number {
     let count = 0;
     const from = batches[0]?.baseIndex ?? 0;
     const to = batches.at(-1)?.baseIndex ?? 0;
@@ -218,7 +218,7 @@ export class KeyTable {
     return marks;
   }
 
-  #wordsToldOf({ baseIndex, writes }: ToldBatch): Pick<BatchMarks, 'baseIndex' | 'words'> {
+  #wordsToldOf({ baseIndex, writes }: CheckpointedBatch): Pick<BatchMarks, 'baseIndex' | 'words'> {
     return { baseIndex, words: this.#wordsOf(keysOf(writes)) };
   }
   #wordsOf(keys: readonly Keys[]): Uint32Array {

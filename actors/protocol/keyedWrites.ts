@@ -67,7 +67,7 @@ export function finderIn(writes: KeyedWrites): (key: string) => KeyedWrite | und
   };
 }
 
-export interface ToldBatch {
+export interface CheckpointedBatch {
   readonly baseIndex: Index;
   readonly writes: KeyedWrites;
 }
@@ -83,14 +83,14 @@ export interface KeysMemory {
   readonly floor: LogPlace;
   readonly volumes: readonly { readonly count: number; readonly end: LogPlace }[];
 }
-export interface ToldKeys {
+export interface CheckpointEntry {
   /** Set only in the checkpoint's last entry, just before the start of the log moves. */
   readonly memory: KeysMemory | null;
   /** In log order. */
-  readonly batches: readonly ToldBatch[];
+  readonly batches: readonly CheckpointedBatch[];
 }
 
-export const hasRuns = ({ batches }: ToldKeys): boolean =>
+export const hasRuns = ({ batches }: CheckpointEntry): boolean =>
   batches.some(({ writes }) => [...writes.values()].some(({ run }) => run));
 
 const maxVolumes = 1000;
@@ -108,7 +108,7 @@ function sharedBytes(a: Buffer, b: Buffer): number {
 
 const nothingBefore = { firstId: 0, firstLamport: 0, count: 0, bodyHash: '', origin: 0, seen: -1, physicalSeconds: 0 };
 
-export function encodeToldKeys({ memory, batches }: ToldKeys): Buffer {
+export function encodeCheckpointEntry({ memory, batches }: CheckpointEntry): Buffer {
   const out = new ByteWriter(4096);
   out.bool(memory !== null);
   if (memory) {
@@ -144,9 +144,9 @@ export function encodeToldKeys({ memory, batches }: ToldKeys): Buffer {
 }
 
 /** Check `from.ok` for errors. */
-export function readToldKeys(from: ByteReader): ToldKeys {
+export function readCheckpointEntry(from: ByteReader): CheckpointEntry {
   const memory = from.bool() ? readMemory(from) : null;
-  const batches: ToldBatch[] = [];
+  const batches: CheckpointedBatch[] = [];
   let begin = 0;
   let before: KeyedWrite = nothingBefore;
   let keyBefore: Buffer = Buffer.alloc(0);

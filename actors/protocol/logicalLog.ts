@@ -7,7 +7,7 @@
  * - Indexes are contiguous. So are ids, except where a configuration declares a gap (R42).
  * - The log may start at any index (R34, R35). Everything before its start was committed, so every leader agrees on it.
  */
-import { type Batch, firstIdBehind } from './batch.ts';
+import { type Batch, expectedFirstId } from './batch.ts';
 import type { Roster } from './configuration.ts';
 import { Configurations, type Ids } from './configurations.ts';
 import { type Epoch, type Index, type Lamport, type Position, samePosition, start } from './epoch.ts';
@@ -201,7 +201,7 @@ export class LogicalLog {
       'log continuity',
       `batch ${batch.baseIndex} does not follow ${this.last.index}`,
     );
-    const firstId = firstIdBehind(this.nextId, batch);
+    const firstId = expectedFirstId(this.nextId, batch);
     invariant(batch.firstId === firstId, 'log continuity', `first id ${batch.firstId}, expected ${firstId}`);
     invariant(batch.epoch >= this.last.epoch, 'L2', `epoch ${batch.epoch} behind ${this.last.epoch}`);
     if (batch.epoch !== this.last.epoch) this.#runs.push({ epoch: batch.epoch, firstIndex: batch.baseIndex });
@@ -212,7 +212,7 @@ export class LogicalLog {
   }
 
   /** Replaces the whole log with `batch` (R34). Everything before the batch counts as committed. */
-  beginAnew(previous: Position, batch: Batch): void {
+  replaceLog(previous: Position, batch: Batch): void {
     invariant(
       this.commit < previous.index,
       'R7',

@@ -3,11 +3,11 @@
  * them without creating an object per batch.
  *
  *   data batch: base index, end Lamport time (two words each) | entries | marks | then the marks
- *   `keys` entry: index | `isTold`, 0 | batches | volumes + 1, or 0 without the table's state | first epoch, floor, volumes |
+ *   `keys` entry: index | `checkpointTag`, 0 | batches | volumes + 1, or 0 without the table's state | first epoch, floor, volumes |
  *   then each batch: base index | marks | then the marks
  */
 import type { Index, Lamport } from './epoch.ts';
-import type { KeysMemory, LogPlace, ToldKeys } from './keyedWrites.ts';
+import type { KeysMemory, LogPlace, CheckpointEntry } from './keyedWrites.ts';
 
 /** The marks of one batch. Each has three words for its digest and one for its range of places. */
 export interface BatchMarks {
@@ -27,7 +27,7 @@ export const wordsOfMark = 4;
 /** The size of the header that precedes the marks of a data batch. */
 export const wordsOfBatch = 6;
 /** Identifies a `keys` entry. The high word of a Lamport time is never this large. */
-const isTold = 0xffff_ffff;
+const checkpointTag = 0xffff_ffff;
 
 const high = (value: number): number => Math.floor(value / 2 ** 32);
 const low = (value: number): number => value % 2 ** 32;
@@ -40,7 +40,7 @@ export function packMarks(batches: readonly BatchMarks[]): Uint32Array {
     const begin = [high(baseIndex), low(baseIndex)];
     if (told) {
       const { memory } = told;
-      all.push([...begin, isTold, 0, told.batches.length, memory ? memory.volumes.length + 1 : 0]);
+      all.push([...begin, checkpointTag, 0, told.batches.length, memory ? memory.volumes.length + 1 : 0]);
       if (memory) {
         const placeOf = ({ index, lamport }: LogPlace) => [high(index), low(index), high(lamport), low(lamport)];
         all.push([high(memory.firstEpoch), low(memory.firstEpoch), ...placeOf(memory.floor)]);
@@ -60,11 +60,11 @@ export function packMarks(batches: readonly BatchMarks[]): Uint32Array {
 }
 
 /** Unpacks the `keys` entry that starts at `from`, and says where it ends. Returns null for a data batch. */
-export function toldAt(
+export function checkpointAt(
   words: Uint32Array,
   from: number,
 ): { readonly told: NonNullable<BatchMarks['told']>; readonly end: number } | null {
-  if (words[from + 2] !== isTold) return null;
+  if (words[from + 2] !== checkpointTag) return null;
   let at = from + wordsOfBatch;
   const whole = (): number => {
     at += 2;
@@ -74,7 +74,7 @@ export function toldAt(
   const word = (): number => words[at++] as number;
   const count = words[from + 4] as number;
   const volumes = words[from + 5] as number;
-  let memory: ToldKeys['memory'] = null;
+  let memory: CheckpointEntry['memory'] = null;
   if (volumes > 0) {
     const [firstEpoch, floor] = [whole(), place()];
     memory = {

@@ -58,7 +58,7 @@ export class Progress {
   }
 
   /** Whether a frame without a batch may be sent now. */
-  get canHear(): boolean {
+  get canNotify(): boolean {
     return !this.reading && this.room > 0;
   }
 

@@ -21,7 +21,7 @@ const leastLeap = 100_000_000;
 export const leapFrom = (value: number): number => Math.ceil((value + leastLeap) / stride) * stride;
 
 /** The original cluster id. A rescue appends a suffix, so that the old voters are rejected but can still be recognized. */
-export const formedAs = (clusterId: string): string => clusterId.split('.', 1)[0] ?? '';
+export const originalClusterId = (clusterId: string): string => clusterId.split('.', 1)[0] ?? '';
 
 export interface Choice {
   readonly gap: Gap;
@@ -35,7 +35,7 @@ export function rescued(identity: Identity, { gap, last, disk, suffix }: Choice)
   const { clusterId, nodeId, promised } = identity;
   return {
     ...identity,
-    clusterId: `${formedAs(clusterId ?? '')}.${suffix}`,
+    clusterId: `${originalClusterId(clusterId ?? '')}.${suffix}`,
     incarnation: disk,
     roster: new Map([[nodeId, disk]]),
     promised: nextEpoch(nodeId, Math.max(promised, last.epoch)),

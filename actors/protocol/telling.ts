@@ -15,8 +15,8 @@ import {
   type KeysMemory,
   type LogPlace,
   shortHashBytes,
-  type ToldBatch,
-  type ToldKeys,
+  type CheckpointedBatch,
+  type CheckpointEntry,
 } from './keyedWrites.ts';
 import { bodyHashOf, keyIn } from './keys.ts';
 import type { KeyTable } from './keyTable.ts';
@@ -44,15 +44,15 @@ const shortHashOf = (content: Buffer): string => bodyHashOf([content]).toString(
 
 const nowhere: LogPlace = { index: 0, lamport: 0 };
 /** The place of the batch's last keyed message. */
-const endOf = ({ baseIndex, writes }: ToldBatch): LogPlace => {
+const endOf = ({ baseIndex, writes }: CheckpointedBatch): LogPlace => {
   const newest = [...writes.values()].at(-1);
   return { index: baseIndex, lamport: newest ? newest.firstLamport + newest.count - 1 : 0 };
 };
 
-export class Telling {
+export class KeyCheckpoint {
   readonly #keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>;
-  readonly #ready: ToldKeys[] = [];
-  #batches: ToldBatch[] = [];
+  readonly #ready: CheckpointEntry[] = [];
+  #batches: CheckpointedBatch[] = [];
   #bytes = 0;
   readonly #isFull: boolean;
   #isFinished = false;
@@ -90,14 +90,14 @@ export class Telling {
     this.#isFinished = true;
   }
   /** The content of the next `keys` entry, if one is ready. */
-  next(): ToldKeys | undefined {
+  next(): CheckpointEntry | undefined {
     return this.isReady ? this.#ready.shift() : undefined;
   }
   get isReady(): boolean {
     return this.#ready.length > 0 && (!this.#isFull || this.#isFinished);
   }
   /** The content of the final entry: the table's state, with the floor raised past the omitted keys. */
-  remembered(memory: KeysMemory): ToldKeys {
+  remembered(memory: KeysMemory): CheckpointEntry {
     const floor = memory.floor.index < this.#forgotten.index ? this.#forgotten : memory.floor;
     return { memory: { ...memory, floor }, batches: [] };
   }
@@ -114,7 +114,7 @@ export class Telling {
     if (place.index > this.#forgotten.index) this.#forgotten = place;
   }
 
-  #take(batch: ToldBatch): void {
+  #take(batch: CheckpointedBatch): void {
     if (batch.baseIndex <= this.#keys.floor.index) return;
     if (batch.baseIndex <= this.#old.index) return this.#forget(endOf(batch));
     this.#batches.push(batch);

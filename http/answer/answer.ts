@@ -66,9 +66,9 @@ export function refuse(ctx: Exchange, refusal: Refusal, retrySafe = refusal.outc
     return;
   }
   state.refusal = refusal;
-  if (willPass(refusal) && isEventSource(ctx.req.headers)) {
+  if (isTransient(refusal) && isEventSource(ctx.req.headers)) {
     state.status = refusal.status; // The log and the metrics still count it as an error.
-    return send(ctx, 200, eventStreamType, askAgain(refusal));
+    return send(ctx, 200, eventStreamType, retryEventOf(refusal));
   }
   const more: string[] = [];
   if (retrySafe && refusal.retryAfterMs !== undefined) {
@@ -85,8 +85,8 @@ export function refuse(ctx: Exchange, refusal: Refusal, retrySafe = refusal.outc
  * An `EventSource` gives up on an error status. So it gets a transient error as a stream that ends immediately, with a `retry`
  * field that says when to reconnect and a comment that tells a human reader why.
  */
-export const willPass = ({ status }: Refusal): boolean => status >= 500;
-export const askAgain = ({ code, retryAfterMs = 5000 }: Refusal): string => `retry: ${retryAfterMs}\n: ${code}\n\n`;
+export const isTransient = ({ status }: Refusal): boolean => status >= 500;
+export const retryEventOf = ({ code, retryAfterMs = 5000 }: Refusal): string => `retry: ${retryAfterMs}\n: ${code}\n\n`;
 
 /** Sends no response, because the client disconnected before its request was complete. */
 export function abandon(ctx: Exchange): void {

@@ -4,7 +4,7 @@
  * - An error is a value, `Refusal`. Parsers and readers return it, and routes send it. Nothing here throws.
  * - A client sees a stable `code`, the `outcome` of its write, and a hint. It never sees a stack trace.
  */
-import type { Trouble, TroubleCode } from '../../actors/facade.ts';
+import type { RequestError, TroubleCode } from '../../actors/facade.ts';
 
 interface ErrorEntry {
   readonly status: number;
@@ -243,7 +243,7 @@ export class Refusal {
     code: ErrorCode,
     detail?: string,
     fields?: ErrorFields,
-    trouble?: Pick<Trouble, 'outcome' | 'retryAfterMs'>,
+    trouble?: Pick<RequestError, 'outcome' | 'retryAfterMs'>,
   ) {
     this.code = code;
     this.detail = detail;
@@ -271,4 +271,4 @@ export class Refusal {
   }
 }
 
-export const refusalOf = (trouble: Trouble): Refusal => new Refusal(trouble.code, trouble.detail, undefined, trouble);
+export const refusalOf = (trouble: RequestError): Refusal => new Refusal(trouble.code, trouble.detail, undefined, trouble);

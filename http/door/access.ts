@@ -44,7 +44,7 @@ const cookieSeconds = 7 * 24 * 3600;
 /** The expiry time and the signature, followed by the token's name if it is a named token. */
 const cookiePattern = /^(\d{1,12})\.([\w-]{43})(?:\.([\w.@-]{1,64}))?$/;
 /** Size of the cache of valid Authorization headers, which saves computing a digest for every request. */
-const knownMax = 256;
+const headerCacheMax = 256;
 
 /** Paths that a load balancer, or a page that has not signed in yet, must reach. They reveal nothing from the log. */
 const openPaths: ReadonlySet<string> = new Set(['/', '/health', '/health/live', '/session', '/dashboard']);
@@ -124,7 +124,7 @@ export class Access {
     if (authorization.slice(0, 7).toLowerCase() !== 'bearer ') return undefined;
     const caller = this.#byDigest.get(digest(authorization.slice(7).trim()).toString('hex'));
     if (caller === undefined) return undefined;
-    if (this.#known.size >= knownMax) this.#known.clear();
+    if (this.#known.size >= headerCacheMax) this.#known.clear();
     this.#known.set(authorization, caller);
     return caller;
   }

@@ -8,7 +8,7 @@
  * - There is no overall timeout, but the rate over each window of `10 * stallMs` must reach `minBytesPerSecond`. That is far
  *   below the slowest real link, and far above a client that trickles bytes to hold on to memory (slowloris). Even the largest
  *   body therefore ends within about an hour.
- * - All incomplete bodies share the memory budget of one `BodyRoom`. A body that does not fit is refused, and so are bodies that
+ * - All incomplete bodies share the memory budget of one `BodyBudget`. A body that does not fit is refused, and so are bodies that
  *   are still incomplete when the server stops.
  */
 import type { IncomingMessage } from 'node:http';
@@ -19,11 +19,11 @@ export interface BodyBounds {
   readonly maxBytes: number;
   /** The longest allowed pause between two chunks. */
   readonly stallMs: number;
-  readonly room: BodyRoom;
+  readonly room: BodyBudget;
 }
 
 /** The memory budget for incomplete bodies. Complete bodies are passed to the node, which has its own limits. */
-export class BodyRoom {
+export class BodyBudget {
   readonly maxBytes: number;
   heldBytes = 0;
   /** One callback for each incomplete body, which refuses that body. */

@@ -15,13 +15,13 @@ import { isWrite } from './access.ts';
 import { ClientRequest, isDeclinedUpgrade } from './upgrades.ts';
 
 /** The activity of a connection, which other modules update. */
-export interface Heard {
+export interface ConnectionActivity {
   heardAt: number;
   /** True while a request is being answered without Node's `ServerResponse` (plainPosts.ts). */
   isAnswering: boolean;
 }
 
-class Connection implements Heard {
+class Connection implements ConnectionActivity {
   readonly #socket: Socket;
   /** The number of requests read so far. */
   requests = 0;
@@ -74,7 +74,7 @@ class Connection implements Heard {
     this.#heardBytes = this.#socket.bytesRead;
   }
 
-  endBehindAnswer(): void {
+  endAfterAnswer(): void {
     this.isOver = true;
     this.#socket.destroySoon = () => void this.#socket.end(); // Half-close, and keep reading until the client closes.
   }
@@ -112,7 +112,7 @@ export class ClientResponse<Request extends IncomingMessage = IncomingMessage> e
     if (isLast) this.shouldKeepAlive = false;
     super.writeHead(...(head as Parameters<ServerResponse['writeHead']>));
     // A response that sets its own Connection header may have kept the connection open.
-    if (isLast && !this.shouldKeepAlive) client.endBehindAnswer();
+    if (isLast && !this.shouldKeepAlive) client.endAfterAnswer();
     return this;
   }
 }
@@ -125,7 +125,7 @@ export class Connections {
     return this.#all.size;
   }
 
-  enter(socket: Socket): Heard {
+  enter(socket: Socket): ConnectionActivity {
     socket.allowHalfOpen = true; // This is already so without TLS.
     const connection = new Connection(socket);
     if (this.isLeaving) connection.leave();

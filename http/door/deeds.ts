@@ -12,7 +12,7 @@ import { pathOf } from './failureLog.ts';
 
 const maxForwardedLength = 200;
 
-export function tellDeed(
+export function writeAuditLog(
   { log, access }: { readonly log: LogLines; readonly access: Access },
   ctx: Context,
   outcome = outcomeOf(ctx),

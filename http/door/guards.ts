@@ -63,7 +63,7 @@ export function createGuard(options: GuardOptions): Guard {
   };
 
   /** Whether the request comes from this server's own pages, from an allowed origin, or from a client that is not a browser. */
-  const isHome = ({ headers }: IncomingMessage): boolean => {
+  const isAllowedOrigin = ({ headers }: IncomingMessage): boolean => {
     const { origin } = headers;
     if (origin === undefined) return headers['sec-fetch-site'] !== 'cross-site';
     const lower = origin.toLowerCase();
@@ -90,7 +90,7 @@ export function createGuard(options: GuardOptions): Guard {
       );
     }
     if (headers.origin !== undefined && origins.has(headers.origin.toLowerCase())) allowPage(res, headers.origin);
-    if ((isWrite(req) || opensReads(req)) && !isHome(req))
+    if ((isWrite(req) || opensReads(req)) && !isAllowedOrigin(req))
       return new Refusal('FOREIGN_ORIGIN', headers.origin?.slice(0, 100));
     return options.access.refusalOf(req) ?? refusePrecondition(req);
   };

@@ -15,13 +15,13 @@
  * - Paused connections resume as soon as there is room. Clients that wait for each response go first, like sparse flows in RFC
  *   8290; otherwise the order is first in, first out. One turn of the event loop resumes enough connections to bring about
  *   `turnRequests` requests. Timers and peer traffic run between turns, so a busy leader is not mistaken for a dead one.
- * - `looks` times per `holdMs`, the longest-paused connections resume regardless of load. This way reads are not stuck behind
+ * - `checksPerHold` times per `holdMs`, the longest-paused connections resume regardless of load. This way reads are not stuck behind
  *   writes that wait for a leader, and clients that pipeline heavily do not starve.
  * - Requests that wait for their client, such as an incomplete body or a live tail, do not count. A connection is paused after a
  *   body, never in the middle of one.
  * - Health checks are still answered, or a load balancer would remove the node just when it is busy. WebSockets do not count as
  *   requests and have their own limits.
- * - One read may bring hundreds of requests. We start `firstBegun` of them, and one more for each response sent, so a client that
+ * - One read may bring hundreds of requests. We start `initialWindow` of them, and one more for each response sent, so a client that
  *   has disconnected costs little however much it sent.
  * - A browser's connection is shed without a response, and the browser resends the unread requests on another connection. An
  *   `EventSource` that received 503 would never reconnect.
@@ -34,9 +34,9 @@ import { ClientRequest } from './upgrades.ts';
 /** Roughly the batch size of a busy node. The last read of a turn may add a few hundred more. */
 const turnRequests = 128;
 /** How many requests of one connection are started before any response has been sent. */
-const firstBegun = 16;
+const initialWindow = 16;
 /** How often per `holdMs` paused connections are checked and resumed. */
-const looks = 20;
+const checksPerHold = 20;
 /** The size of one read in Node. A client that has sent less than this has no backlog. */
 const readBytes = 64 * 1024;
 
@@ -69,7 +69,7 @@ interface Client {
   lately: number;
 }
 
-export interface IntakeOptions {
+export interface AdmissionOptions {
   readonly limits: Pick<HttpLimits, 'maxWaiting' | 'holdMs' | 'maxRequests' | 'maxPipelined'>;
   /** How many admitted requests are waiting for their clients. These do not count towards `maxWaiting`. */
   readonly withClients: () => number;
@@ -77,10 +77,10 @@ export interface IntakeOptions {
   readonly turnAway: (socket: Socket, isBrowser: boolean) => void;
 }
 
-export class Intake {
-  readonly #limits: IntakeOptions['limits'];
+export class AdmissionControl {
+  readonly #limits: AdmissionOptions['limits'];
   readonly #withClients: () => number;
-  readonly #turnAway: IntakeOptions['turnAway'];
+  readonly #turnAway: AdmissionOptions['turnAway'];
   readonly #clients = new WeakMap<Socket, Client>();
   /** The paused connections, longest-paused first. */
   readonly #stopped = new Set<Socket>();
@@ -88,7 +88,7 @@ export class Intake {
   #turn: NodeJS.Immediate | undefined;
   #clock: NodeJS.Timeout | undefined;
 
-  constructor({ limits, withClients, turnAway }: IntakeOptions) {
+  constructor({ limits, withClients, turnAway }: AdmissionOptions) {
     this.#limits = limits;
     this.#withClients = withClients;
     this.#turnAway = turnAway;
@@ -146,7 +146,7 @@ export class Intake {
     const client: Client = {
       waiting: 0,
       begun: 0,
-      mayBegin: firstBegun,
+      mayBegin: initialWindow,
       later: [],
       isStopped: false,
       isPatient: true,
@@ -243,7 +243,7 @@ export class Intake {
     client.wentOnAt = performance.now();
     client.bytesRead = socket.bytesRead;
     client.lately = 0;
-    client.mayBegin = firstBegun;
+    client.mayBegin = initialWindow;
     this.#stopped.delete(socket);
     const handle = handleOf(socket);
     if (handle?.reading) handle.readStart?.();
@@ -254,7 +254,7 @@ export class Intake {
       this.#clock = undefined;
       this.#dismiss();
       this.#takeTurn(this.#stopped); // Regardless of load, so that no connection starves.
-    }, this.#limits.holdMs / looks).unref();
+    }, this.#limits.holdMs / checksPerHold).unref();
   }
 
   /** Sheds connections whose backlog has lasted too long. Pending responses are sent first. */

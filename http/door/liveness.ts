@@ -13,13 +13,13 @@ import type { WebSocket } from 'ws';
 import { minBytesPerSecond } from './body.ts';
 import { bytesUnderWay } from './plainFrames.ts';
 
-export interface Patience {
+export interface LivenessTimeouts {
   readonly heartbeatMs: number;
   readonly stallMs: number;
 }
 
 /** Whether the client's close frame has arrived. ws has no public API for this. */
-const hasSaidLast = (webSocket: WebSocket): boolean =>
+const hasReceivedClose = (webSocket: WebSocket): boolean =>
   (webSocket as unknown as { readonly _closeFrameReceived: boolean })._closeFrameReceived;
 
 /**
@@ -29,7 +29,7 @@ const hasSaidLast = (webSocket: WebSocket): boolean =>
 export function watch(
   webSocket: WebSocket,
   socket: Socket,
-  { heartbeatMs, stallMs }: Patience,
+  { heartbeatMs, stallMs }: LivenessTimeouts,
   { onGone, onStalled }: { onGone(detail: string): void; onStalled(detail: string): void },
 ): () => void {
   let now = performance.now();
@@ -42,7 +42,7 @@ export function watch(
   webSocket.on('message', () => messages++);
 
   const beat = (): void => {
-    if (webSocket.isPaused || hasSaidLast(webSocket)) {
+    if (webSocket.isPaused || hasReceivedClose(webSocket)) {
       heardAtPing = undefined;
       return;
     }

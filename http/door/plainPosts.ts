@@ -12,7 +12,7 @@
 import { IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Answer } from '../answer/exchange.ts';
-import type { Heard } from './connections.ts';
+import type { ConnectionActivity } from './connections.ts';
 import { readQuickly } from './quickReads.ts';
 
 const begin = Buffer.from('POST / HTTP/1.1\r\n');
@@ -62,16 +62,16 @@ export interface PlainPostsOptions {
 
 export class PlainPosts {
   readonly #options: PlainPostsOptions;
-  readonly #all = new Map<Socket, Heard>();
+  readonly #all = new Map<Socket, ConnectionActivity>();
   #sweep: NodeJS.Timeout | undefined;
 
   constructor(options: PlainPostsOptions) {
     this.#options = options;
   }
 
-  enter(socket: Socket, heard: Heard): void {
+  enter(socket: Socket, heard: ConnectionActivity): void {
     this.#all.set(socket, heard);
-    new Line(socket, heard, this.#options, () => this.#all.delete(socket));
+    new PlainConnection(socket, heard, this.#options, () => this.#all.delete(socket));
     this.#sweep ??= setInterval(() => this.#letGo(), Math.min(1000, this.#options.silentMs)).unref();
   }
 
@@ -96,9 +96,9 @@ export class PlainPosts {
 }
 
 /** One connection. */
-class Line {
+class PlainConnection {
   readonly #socket: Socket;
-  readonly #heard: Heard;
+  readonly #heard: ConnectionActivity;
   readonly #options: PlainPostsOptions;
   readonly #left: () => void;
   #head: Head | undefined;
@@ -106,7 +106,7 @@ class Line {
   #rest: Buffer[] = [];
   #hasEnded = false;
 
-  constructor(socket: Socket, heard: Heard, options: PlainPostsOptions, left: () => void) {
+  constructor(socket: Socket, heard: ConnectionActivity, options: PlainPostsOptions, left: () => void) {
     this.#socket = socket;
     this.#heard = heard;
     this.#options = options;

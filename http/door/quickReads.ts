@@ -20,16 +20,16 @@ const bufferOption = options.find(({ description }) => description === 'kBuffer'
 const callbackOption = options.find(({ description }) => description === 'kBufferCb');
 
 /** All sockets share this buffer. Each chunk is copied out before the next read. */
-const landing = Buffer.allocUnsafeSlow(64 * 1024);
+const readBuffer = Buffer.allocUnsafeSlow(64 * 1024);
 
 /** Returns false if the socket is left unchanged, because it uses TLS or Node's internals differ. */
 export function readQuickly(socket: Socket): boolean {
   const inside = socket as unknown as Inside;
   if (!bufferOption || !callbackOption || 'encrypted' in socket || !inside._handle?.useUserBuffer) return false;
-  if (inside[bufferOption] === landing) return true;
-  inside[bufferOption] = landing;
+  if (inside[bufferOption] === readBuffer) return true;
+  inside[bufferOption] = readBuffer;
   inside[callbackOption] = passOn;
-  inside._handle.useUserBuffer(landing);
+  inside._handle.useUserBuffer(readBuffer);
   // With `onread`, the socket's own methods would start and stop reading regardless of what the stream has buffered.
   const { pause, resume, read } = Duplex.prototype;
   Object.assign(socket, { pause, resume, read });
@@ -39,7 +39,7 @@ export function readQuickly(socket: Socket): boolean {
 /** Returning false stops reading until the stream asks for more. */
 function passOn(this: Socket, length: number): boolean {
   const piece = Buffer.allocUnsafe(length);
-  landing.copy(piece, 0, 0, length);
+  readBuffer.copy(piece, 0, 0, length);
   const isTaken = this.readableFlowing === true && this.readableLength === 0 && this.emit('data', piece);
   return isTaken || this.push(ownCopyOf(piece));
 }

@@ -32,4 +32,4 @@ export function rightsFor(method: string, route: string): readonly Right[] {
 }
 
 /** Whether the call changes the cluster or injects a fault. Such calls go to the audit log (deeds.ts). */
-export const isDeed = (method: string, route: string): boolean => rightsFor(method, route) === toChange;
+export const isAudited = (method: string, route: string): boolean => rightsFor(method, route) === toChange;

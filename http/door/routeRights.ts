@@ -2,8 +2,8 @@
 import type { RouterMiddleware } from '@koa/router';
 import { refuse } from '../answer/answer.ts';
 import type { Edge } from '../edge.ts';
-import { tellDeed } from './deeds.ts';
-import { isDeed, rightsFor } from './rights.ts';
+import { writeAuditLog } from './deeds.ts';
+import { isAudited, rightsFor } from './rights.ts';
 import { ClientRequest } from './upgrades.ts';
 
 /** Returns the middleware that runs before the route's handler. It also writes the audit log. */
@@ -13,7 +13,7 @@ export function routeRights(
   path: string,
 ): RouterMiddleware {
   const needs = rightsFor(method, path);
-  const isTold = isDeed(method, path);
+  const isLogged = isAudited(method, path);
   return async (ctx, next) => {
     const refusal = edge.access.refusalOf(ctx.req, needs);
     try {
@@ -21,7 +21,7 @@ export function routeRights(
       if (ctx.req instanceof ClientRequest) ctx.req.needs = needs;
       await next();
     } finally {
-      if (isTold) tellDeed(edge, ctx);
+      if (isLogged) writeAuditLog(edge, ctx);
     }
   };
 }

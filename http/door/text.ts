@@ -10,7 +10,7 @@ import { isUtf8 } from 'node:buffer';
 import { Refusal } from '../answer/errors.ts';
 
 /** Matches a lone surrogate. JSON and UTF-16 can express one, but UTF-8 cannot. */
-export const halfPair = /\p{Surrogate}/u;
+export const loneSurrogate = /\p{Surrogate}/u;
 
 const newline = 0x0a;
 const markBytes = 3;
@@ -37,9 +37,9 @@ function fromUtf16(bytes: Buffer): Buffer | Refusal {
     );
   if (bytes.length >= 4 && bytes.readUInt16LE(2) === 0) return new Refusal('NOT_UTF8', 'it is UTF-32');
   const text = bytes.toString('utf16le', 2);
-  const half = text.search(halfPair);
+  const half = text.search(loneSurrogate);
   if (half < 0) return Buffer.from(text, 'utf8');
-  const { line } = placeBehind(Buffer.from(text.slice(0, half), 'utf8'));
+  const { line } = positionAfter(Buffer.from(text.slice(0, half), 'utf8'));
   return new Refusal('NOT_UTF8', `line ${line} of this UTF-16 text contains an unpaired surrogate`, { line });
 }
 
@@ -71,12 +71,12 @@ function refusedAt(bytes: Buffer): Refusal {
   let at = 0;
   while (bytes[at] === mended[at]) at++;
   while (((mended[at] as number) & 0xc0) === 0x80) at--;
-  const { line, byte } = placeBehind(bytes.subarray(0, at));
+  const { line, byte } = positionAfter(bytes.subarray(0, at));
   return new Refusal('NOT_UTF8', `byte ${byte} of line ${line} is not UTF-8`, { line });
 }
 
 /** The position just after `bytes`. Lines and bytes count from 1. */
-function placeBehind(bytes: Buffer): { readonly line: number; readonly byte: number } {
+function positionAfter(bytes: Buffer): { readonly line: number; readonly byte: number } {
   let [line, start] = [1, 0];
   for (let at = 0; at < bytes.length; at++) {
     if (bytes[at] !== newline) continue;

@@ -10,7 +10,7 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { type Certificate, type Validity, validityOf } from './certificate.ts';
 
-export class Door {
+export class Listener {
   readonly server: Server;
   /** The validity of the certificate in use; null without HTTPS. */
   validity: Validity | null = null;
@@ -57,7 +57,7 @@ export class Door {
   }
 
   /** Closes connections that are still in the TLS handshake, for shutdown. They cannot have sent a request. */
-  endGreetings(): void {
+  closeHandshakes(): void {
     for (const socket of this.#greeting) socket.destroy();
   }
 }

@@ -44,7 +44,7 @@ export class Turns {
   };
 
   /** Yields to other work by postponing the next turn for one iteration of the event loop, up to `roundsMax` in a row. */
-  giveWay(): void {
+  postponeNextTurn(): void {
     this.#givesWay = true;
   }
 

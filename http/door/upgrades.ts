@@ -120,12 +120,12 @@ export class ServerSocket extends WebSocket {
   /** Closes the WebSocket. The reason may quote client input, so it is truncated to fit. */
   end(code: number, reason: string): void {
     this.resume(); // We still have to read the client's own close frame.
-    super.close(code, fitting(reason));
+    super.close(code, truncateReason(reason));
   }
 }
 
 /** Truncates a close reason to the allowed size, at a character boundary. */
-export function fitting(reason: string): Buffer {
+export function truncateReason(reason: string): Buffer {
   const bytes = Buffer.from(reason);
   let length = Math.min(bytes.length, maxReasonBytes);
   while (length < bytes.length && ((bytes[length] as number) & 0xc0) === 0x80) length--;

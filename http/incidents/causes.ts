@@ -41,7 +41,7 @@ export const lasting = (node: NodePast, kind: PastEvent['kind'], during: Span): 
     .sort((a, b) => (b.ms ?? 0) - (a.ms ?? 0))[0];
 
 /** Why the leader `lost` stopped leading at `during.from`, and why there was no leader until `during.to`. */
-export function whyNobodyLed(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, during: Span): Cause {
+export function leaderlessCause(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, during: Span): Cause {
   const cause = whyLost(nodes, lost, next, during);
   if (during.to - during.from < longMs) return cause;
   const voters = votersAt(nodes, during.from);

@@ -1,7 +1,7 @@
 /** Finds what operators did to the cluster: membership changes, upgrades and trims. Pure, so it runs on nodes and in browsers. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { unknown } from './causes.ts';
-import type { Incident, Matter, NodePast } from './view.ts';
+import type { Incident, IncidentDetails, NodePast } from './view.ts';
 
 /**
  * Lists each change once, although every node records it. A node that was down or is new records changes late, so a cluster-wide
@@ -9,7 +9,7 @@ import type { Incident, Matter, NodePast } from './view.ts';
  */
 export function changesIn(heard: readonly NodePast[]): readonly Incident[] {
   const changes = new Map<string, Incident>();
-  const add = (at: number, id: NodeId, matter: Matter, name = JSON.stringify(matter)): void => {
+  const add = (at: number, id: NodeId, matter: IncidentDetails, name = JSON.stringify(matter)): void => {
     const known = changes.get(name);
     const seen_by = [...new Set([...(known?.seen_by ?? []), id])].sort((a, b) => a - b);
     const from = Math.min(known?.from ?? at, at);

@@ -5,18 +5,18 @@
  * - A request that arrived while the process was paused counts from the start of the pause, because its client has waited up to
  *   that long.
  */
-import { classes, classOf, countsOf, type Tally } from './tally.ts';
+import { bucketCount, bucketOf, countsOf, type Tally } from './tally.ts';
 
 /** In-flight requests are counted in a ring of time slots. The ring covers more than a minute, which is the longest wait. */
-const placeMs = 25;
-const places = 4096;
+const slotMs = 25;
+const slotCount = 4096;
 
-const placeOf = (at: number): number => Math.floor(at / placeMs) % places;
+const slotOf = (at: number): number => Math.floor(at / slotMs) % slotCount;
 
 export class ClientWaits {
   /** The number of in-flight requests, by the slot in which they started. */
-  readonly #open = new Uint32Array(places);
-  readonly #ended = new Uint32Array(classes);
+  readonly #open = new Uint32Array(slotCount);
+  readonly #ended = new Uint32Array(bucketCount);
   #openCount = 0;
   #done = 0;
   #failed = 0;
@@ -24,20 +24,20 @@ export class ClientWaits {
 
   /** `at` comes from a monotonic clock. Pass the same value to `end`. */
   begin(at: number): void {
-    const place = placeOf(at);
+    const place = slotOf(at);
     this.#open[place] = (this.#open[place] as number) + 1;
     this.#openCount++;
   }
 
   /** `isDone` is null if the request should not count: it was of another kind, or it failed through the client's fault. */
   end(begunAt: number, now: number, isDone: boolean | null): void {
-    const place = placeOf(begunAt);
+    const place = slotOf(begunAt);
     const open = this.#open[place] as number;
     if (open > 0) this.#open[place] = open - 1;
     this.#openCount--;
     if (isDone === null) return;
     const ms = now - begunAt;
-    const size = classOf(ms);
+    const size = bucketOf(ms);
     this.#ended[size] = (this.#ended[size] as number) + 1;
     if (ms > this.#maxMs) this.#maxMs = ms;
     if (isDone) this.#done++;
@@ -46,13 +46,13 @@ export class ClientWaits {
 
   /** Returns the tally since the previous call, and resets it. */
   take(now: number): Tally {
-    const waiting = new Uint32Array(this.#openCount > 0 ? classes : 0);
+    const waiting = new Uint32Array(this.#openCount > 0 ? bucketCount : 0);
     let longest = 0;
-    for (let back = 0; this.#openCount > 0 && back < places; back++) {
-      const count = this.#open[placeOf(now - back * placeMs + places * placeMs)] as number;
+    for (let back = 0; this.#openCount > 0 && back < slotCount; back++) {
+      const count = this.#open[slotOf(now - back * slotMs + slotCount * slotMs)] as number;
       if (count === 0) continue;
-      longest = back * placeMs;
-      const size = classOf(longest);
+      longest = back * slotMs;
+      const size = bucketOf(longest);
       waiting[size] = (waiting[size] as number) + count;
     }
     const maxMs = Math.max(this.#maxMs, longest);

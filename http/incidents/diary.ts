@@ -12,14 +12,14 @@ import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { pauseMs } from '../figures/eventLoop.ts';
 import { ClientWaits } from './clientWaits.ts';
-import { type Happened, happenedIn, Listening } from './happened.ts';
-import { Happenings } from './happenings.ts';
+import { type Happened, happenedIn, LogTap } from './happened.ts';
+import { EventHistory } from './happenings.ts';
 import { type Entry, entriesIn, headerOf, lineOf } from './pages.ts';
 import { aged, isQuiet, type KeptSlice, keptMs, shownOf } from './slices.ts';
 import type { Absence, NodePast } from './view.ts';
 
 /** The file that stores the history. No call waits for the disk to finish a write. */
-export interface DiaryFile {
+export interface HistoryFile {
   /** Returns null if there is no file that this release can read. */
   read(): string | null;
   append(text: string): void;
@@ -28,11 +28,11 @@ export interface DiaryFile {
   /** True if a write failed, so the whole file has to be written again. */
   readonly hasLost: boolean;
 }
-export interface DiaryOptions {
+export interface IncidentHistoryOptions {
   readonly nodeId: NodeId;
   readonly release: string;
   /** If null, the history is kept in memory only. */
-  readonly file: DiaryFile | null;
+  readonly file: HistoryFile | null;
   /** Returns milliseconds since the Unix epoch. */
   readonly now?: () => number;
 }
@@ -42,16 +42,16 @@ export type Calls = 'writes' | 'reads';
 
 const tickMs = 1000;
 /** How often an idle node writes a liveness marker to the file. */
-const signMs = 10_000;
+const livenessMarkerMs = 10_000;
 const ageMs = 60_000;
 const maxAbsences = 1000;
-const leastGrowth = 512 * 1024;
+const minCompactionBytes = 512 * 1024;
 
-export class Diary {
+export class IncidentHistory {
   readonly waits = { writes: new ClientWaits(), reads: new ClientWaits() } as const;
-  readonly #options: DiaryOptions;
+  readonly #options: IncidentHistoryOptions;
   readonly #now: () => number;
-  readonly #happenings = new Happenings();
+  readonly #happenings = new EventHistory();
   #slices: KeptSlice[] = [];
   #absences: Absence[] = [];
   readonly #since: number;
@@ -67,7 +67,7 @@ export class Diary {
   #grownBytes = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(options: DiaryOptions) {
+  constructor(options: IncidentHistoryOptions) {
     this.#options = options;
     this.#now = options.now ?? Date.now;
     const now = this.#now();
@@ -86,7 +86,7 @@ export class Diary {
 
   /** Wraps the node's logger, so that the history sees every log line. */
   listening(lines: LogLines): LogLines {
-    return new Listening(lines, (event, fields) => this.#heard(event, fields));
+    return new LogTap(lines, (event, fields) => this.#heard(event, fields));
   }
 
   start(): void {
@@ -135,7 +135,7 @@ export class Diary {
       if (this.#options.file?.hasLost) this.#rewrite();
       else this.#age(now);
     }
-    if (this.#unsaved.length > 0 || now - this.#savedAt >= signMs) this.#save();
+    if (this.#unsaved.length > 0 || now - this.#savedAt >= livenessMarkerMs) this.#save();
   }
 
   past(from: number, to: number): KeptPast {
@@ -219,7 +219,7 @@ export class Diary {
     const text = [...this.#unsaved, sign].map(lineOf).join('');
     this.#unsaved = [];
     this.#grownBytes += text.length;
-    if (this.#grownBytes > Math.max(leastGrowth, this.#savedBytes)) this.#rewrite();
+    if (this.#grownBytes > Math.max(minCompactionBytes, this.#savedBytes)) this.#rewrite();
     else this.#options.file?.append(text);
   }
   /** Compacts the file. It shrinks because old slices have been merged. */

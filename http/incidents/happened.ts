@@ -68,7 +68,7 @@ export function happenedIn(self: NodeId, event: string, fields: LogFields = {}):
   };
 }
 
-export class Listening implements LogLines {
+export class LogTap implements LogLines {
   readonly #lines: LogLines;
   readonly #heard: (event: string, fields?: LogFields) => void;
 

@@ -10,13 +10,13 @@ export const maxEvents = 5000;
 /** The most events in one response. */
 const maxShown = 1000;
 /** A condition that is reported again within this time counts as still going on. */
-const oneTimeMs = 2000;
+const mergeWindowMs = 2000;
 const trimsMs = 600_000;
 
-const lasts: Readonly<Record<string, number>> = { link_slow: oneTimeMs, disk_slow: oneTimeMs, trimmed: trimsMs };
+const lasts: Readonly<Record<string, number>> = { link_slow: mergeWindowMs, disk_slow: mergeWindowMs, trimmed: trimsMs };
 
 /** The piece of state that an event describes, if any. The newest event with the same key gives the current value. */
-function standingOf({ kind, peer }: PastEvent): string | null {
+function stateKeyOf({ kind, peer }: PastEvent): string | null {
   if (kind === 'leads' || kind === 'follows') return 'leader';
   if (kind === 'link_up' || kind === 'link_down') return `link ${peer}`;
   if (kind === 'disk_full' || kind === 'disk_has_room') return 'room';
@@ -24,16 +24,16 @@ function standingOf({ kind, peer }: PastEvent): string | null {
 }
 
 /** The newest event for each piece of state. */
-function standings(events: readonly PastEvent[]): readonly PastEvent[] {
+function stateEvents(events: readonly PastEvent[]): readonly PastEvent[] {
   const newest = new Map<string, PastEvent>();
   for (const event of events) {
-    const name = standingOf(event);
+    const name = stateKeyOf(event);
     if (name !== null) newest.set(name, event);
   }
-  return events.filter((event) => newest.get(standingOf(event) ?? '') === event);
+  return events.filter((event) => newest.get(stateKeyOf(event) ?? '') === event);
 }
 
-export class Happenings {
+export class EventHistory {
   #events: PastEvent[] = [];
   /** The list is complete from this time on. Older events may have been dropped. */
   wholeSince = 0;
@@ -84,12 +84,12 @@ export class Happenings {
     this.wholeSince = Math.max(this.wholeSince, tooMany, now - keptMs);
     const old = this.#events.findIndex(({ at }) => at >= this.wholeSince);
     const count = old < 0 ? this.#events.length : old;
-    if (count > 0) this.#events = [...standings(this.#events.slice(0, count)), ...this.#events.slice(count)];
+    if (count > 0) this.#events = [...stateEvents(this.#events.slice(0, count)), ...this.#events.slice(count)];
   }
 
   shown(from: number, to: number): readonly PastEvent[] {
     const before = this.#events.filter(({ at, until = at }) => until < from);
     const within = this.#events.filter(({ at, until = at }) => until >= from && at <= to);
-    return [...standings([...before, ...within.slice(0, -maxShown)]), ...within.slice(-maxShown)];
+    return [...stateEvents([...before, ...within.slice(0, -maxShown)]), ...within.slice(-maxShown)];
   }
 }

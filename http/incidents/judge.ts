@@ -7,36 +7,36 @@
  * We never claim anything that an unreachable node could disprove when it returns. A cause without evidence is `unknown`.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { unknown, whyNobodyLed } from './causes.ts';
+import { unknown, leaderlessCause } from './causes.ts';
 import { changesIn } from './changes.ts';
-import { isHeard, overlap, pastOf, reignsIn, type Span } from './reigns.ts';
-import { troublesIn } from './troubles.ts';
-import type { Cause, Incident, IncidentsView, Judgement, NodePast, Reign, Slice } from './view.ts';
+import { isHeard, overlap, pastOf, leaderTermsIn, type Span } from './reigns.ts';
+import { problemsIn } from './troubles.ts';
+import type { Cause, Incident, IncidentsView, Judgement, NodePast, LeaderTerm, Slice } from './view.ts';
 import { type Calls, type Known, waitsAt, whyWaited } from './waits.ts';
 
 type Vacancy = Extract<Incident, { kind: 'no_leader' }>;
 
 export function judge(nodes: readonly NodePast[], from: number, until: number): Judgement {
-  const leaders = reignsIn(nodes, from, until);
+  const leaders = leaderTermsIn(nodes, from, until);
   const vacancies = leaders.flatMap((reign, i) => vacancyIn(nodes, leaders, reign, i, until));
   const known: Known = { nodes, leaders, vacancies };
   const heard = nodes.filter(isHeard);
   const incidents = [
     ...vacancies,
-    ...troublesIn(nodes, until),
+    ...problemsIn(nodes, until),
     ...changesIn(heard),
     ...heard.flatMap((node) => [...waitsAt(known, node, 'writes', until), ...waitsAt(known, node, 'reads', until)]),
   ];
-  const asked = incidents.filter((one) => one.to >= from && one.from <= until && isFelt(one, incidents));
+  const asked = incidents.filter((one) => one.to >= from && one.from <= until && isSignificant(one, incidents));
   return { known_until: until, leaders, incidents: asked.sort((a, b) => a.from - b.from || a.to - b.to) };
 }
 
 /** Shorter incidents are harmless, and are reported only if they explain another incident. */
-const littleMs = 250;
+const minIncidentMs = 250;
 /** The same threshold for lost links. It is higher because busy processes miss a few of each other's heartbeats. */
 const longCutMs = 1000;
 
-function isFelt(incident: Incident, all: readonly Incident[]): boolean {
+function isSignificant(incident: Incident, all: readonly Incident[]): boolean {
   const explains = (is: (cause: Cause) => boolean): boolean =>
     all.some((one) => {
       const cause = one.cause.kind === 'no_leader' ? one.cause.because : one.cause;
@@ -45,14 +45,14 @@ function isFelt(incident: Incident, all: readonly Incident[]): boolean {
   const { node } = { node: null, ...incident };
   switch (incident.kind) {
     case 'node_paused':
-      return incident.to - incident.from >= littleMs || explains((one) => one.kind === 'paused' && one.node === node);
+      return incident.to - incident.from >= minIncidentMs || explains((one) => one.kind === 'paused' && one.node === node);
     case 'disk_slow':
-      return incident.max_ms >= littleMs || explains((one) => one.kind === 'disk_slow' && one.node === node);
+      return incident.max_ms >= minIncidentMs || explains((one) => one.kind === 'disk_slow' && one.node === node);
     case 'link_slow': {
       const ends = [incident.node, incident.peer];
       const isThis = (one: Cause): boolean =>
         one.kind === 'link_slow' && ends.includes(one.node) && ends.includes(one.peer);
-      return incident.max_ms >= littleMs || explains(isThis);
+      return incident.max_ms >= minIncidentMs || explains(isThis);
     }
     case 'link_lost': {
       const ends = [incident.node, incident.peer];
@@ -81,8 +81,8 @@ export function explain(
 
 function vacancyIn(
   nodes: readonly NodePast[],
-  leaders: readonly Reign[],
-  { from, to, leader }: Reign,
+  leaders: readonly LeaderTerm[],
+  { from, to, leader }: LeaderTerm,
   place: number,
   until: number,
 ): readonly Vacancy[] {
@@ -100,7 +100,7 @@ function vacancyIn(
       next,
       unnoticed_ms: noticed === null ? null : Math.round(noticed - from),
       election_ms: noticed === null || next === null ? null : Math.round(to - noticed),
-      cause: lost === null ? unknown : whyNobodyLed(nodes, lost, next, { from, to }),
+      cause: lost === null ? unknown : leaderlessCause(nodes, lost, next, { from, to }),
       seen_by: nodes.filter((node) => node.id !== lost && isHeard(node)).map(({ id }) => id),
     },
   ];

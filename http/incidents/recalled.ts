@@ -6,7 +6,7 @@ import { deflateRaw, inflateRaw } from 'node:zlib';
 import type { PastOfPeer } from '../../actors/facade.ts';
 import type { Past } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Diary, KeptPast } from './diary.ts';
+import type { IncidentHistory, KeptPast } from './diary.ts';
 import type { NodePast } from './view.ts';
 
 /** The limit that `actors/` puts on a response (watching.ts). */
@@ -14,11 +14,11 @@ const maxPackedBytes = 128 * 1024;
 const maxBytes = 4 * 1024 * 1024;
 const nothing = Buffer.alloc(0);
 
-export const questionFor = (from: number, to: number, now: number): string =>
+export const historyRequest = (from: number, to: number, now: number): string =>
   JSON.stringify([Math.round(now - from), Math.round(now - to)]);
 
 /** Answers the requests of this node's peers. */
-export const toldBy = (diary: Diary, now: () => number = Date.now): Past => ({
+export const historyResponder = (diary: IncidentHistory, now: () => number = Date.now): Past => ({
   recall: (question, done) => {
     const ago = agoIn(question);
     if (!ago) return done(nothing);

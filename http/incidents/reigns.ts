@@ -6,7 +6,7 @@
  * resumes. If the nodes that would know are unreachable, the period is left out.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
-import type { NodePast, PastEvent, Reign } from './view.ts';
+import type { NodePast, PastEvent, LeaderTerm } from './view.ts';
 
 export interface Span {
   readonly from: number;
@@ -34,20 +34,20 @@ export function votersAt(nodes: readonly NodePast[], at: number): readonly NodeI
   return newest?.voters ?? nodes.map(({ id }) => id);
 }
 
-interface Rise {
+interface TermStart {
   readonly epoch: Epoch;
   readonly leader: NodeId;
   readonly at: number;
 }
 
 /** The start of each term, sorted by epoch. Epoch order is the true time order, whatever the clocks say. */
-function risesIn(nodes: readonly NodePast[]): readonly Rise[] {
-  const rises = new Map<Epoch, Rise>();
+function termStartsIn(nodes: readonly NodePast[]): readonly TermStart[] {
+  const rises = new Map<Epoch, TermStart>();
   for (const { events } of nodes)
     for (const { kind, epoch, leader, at } of events)
       if (kind === 'leads' && epoch && leader) rises.set(epoch, { epoch, leader, at });
   // If a leader's own history is missing, its followers' histories show that it led.
-  const followed = new Map<Epoch, Rise>();
+  const followed = new Map<Epoch, TermStart>();
   for (const { events } of nodes)
     for (const { kind, epoch, leader, at } of events) {
       if (kind !== 'follows' || !epoch || !leader || rises.has(epoch)) continue;
@@ -85,8 +85,8 @@ const ownEnd = (own: NodePast | undefined, epoch: Epoch): number =>
   own?.events.find(({ kind, epoch: of }) => of === epoch && (kind === 'steps_down' || kind === 'lost_leader'))?.at ??
   Number.POSITIVE_INFINITY;
 
-export function reignsIn(nodes: readonly NodePast[], from: number, until: number): readonly Reign[] {
-  const rises = risesIn(nodes);
+export function leaderTermsIn(nodes: readonly NodePast[], from: number, until: number): readonly LeaderTerm[] {
+  const rises = termStartsIn(nodes);
   const reigns = rises.flatMap((rise, i) => piecesOf(nodes, rise, Math.min(rises[i + 1]?.at ?? until, until)));
   return joined(reigns)
     .filter(({ from: begins, to }) => to > from && begins < until)
@@ -96,7 +96,7 @@ export function reignsIn(nodes: readonly NodePast[], from: number, until: number
 /**
  * Splits the time until the next term into periods in which a majority heard the leader, and periods in which none could have.
  */
-function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: Rise, next: number): readonly Reign[] {
+function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: TermStart, next: number): readonly LeaderTerm[] {
   if (next <= at) return [];
   const voters = votersAt(nodes, at);
   const needed = Math.floor(voters.length / 2); // Not counting the leader.
@@ -114,7 +114,7 @@ function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: Rise, next:
     ...followers.flatMap(({ since, spans }) => [since, ...spans.flatMap(({ from, to }) => [from, to])]),
   ];
   const within = [at, ...edges.filter((edge) => edge > at && edge < next).sort((a, b) => a - b), next];
-  const pieces = within.slice(1).flatMap((ends, i): readonly Reign[] => {
+  const pieces = within.slice(1).flatMap((ends, i): readonly LeaderTerm[] => {
     const begins = within[i] ?? at;
     const middle = (begins + ends) / 2;
     const hearing = followers.filter(({ spans }) => spans.some(({ from, to }) => from <= middle && middle < to)).length;
@@ -131,7 +131,7 @@ function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: Rise, next:
 }
 
 /** If the leader recorded a pause, the term ends exactly where that pause starts. */
-function exact(pieces: readonly Reign[], own: NodePast | undefined): readonly Reign[] {
+function exact(pieces: readonly LeaderTerm[], own: NodePast | undefined): readonly LeaderTerm[] {
   const edgeAt = (at: number): number => {
     const pause = own?.absences.find(
       ({ kind, from }) => kind === 'paused' && from - at < noticedMs && from - at > -clocksMs,
@@ -145,8 +145,8 @@ function exact(pieces: readonly Reign[], own: NodePast | undefined): readonly Re
   });
 }
 
-function joined(reigns: readonly Reign[]): readonly Reign[] {
-  const all: Reign[] = [];
+function joined(reigns: readonly LeaderTerm[]): readonly LeaderTerm[] {
+  const all: LeaderTerm[] = [];
   for (const reign of reigns) {
     const last = all.at(-1);
     if (last && last.to === reign.from && last.epoch === reign.epoch) all[all.length - 1] = { ...last, to: reign.to };

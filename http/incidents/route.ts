@@ -5,7 +5,7 @@ import { Refusal } from '../answer/errors.ts';
 import { parametersOf } from '../door/query.ts';
 import type { Edge } from '../edge.ts';
 import { judge } from './judge.ts';
-import { pastIn, questionFor } from './recalled.ts';
+import { pastIn, historyRequest } from './recalled.ts';
 import { spanIn } from './span.ts';
 import type { IncidentsView, NodePast } from './view.ts';
 
@@ -22,7 +22,7 @@ export async function getIncidents(edge: Edge, ctx: Context): Promise<void> {
 }
 
 async function incidentsIn({ node, diary }: Edge, from: number, to: number): Promise<IncidentsView> {
-  const told = await node.recall(questionFor(from, to, Date.now()));
+  const told = await node.recall(historyRequest(from, to, Date.now()));
   const { nodeId, peers } = node.status();
   const own: NodePast = { id: nodeId, heard: 'itself', clock: { ahead_ms: 0, within_ms: 0 }, ...diary.past(from, to) };
   const nodes = [own, ...(await Promise.all(told.map(pastIn)))].sort((a, b) => a.id - b.id);

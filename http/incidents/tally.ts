@@ -22,10 +22,10 @@ export const isEmpty = ({ ended, waiting }: Tally): boolean => ended.length + wa
 const shortestMs = 0.1;
 const perDoubling = 4;
 /** Enough buckets for latencies of up to an hour. */
-export const classes = 101;
+export const bucketCount = 101;
 
-export const classOf = (ms: number): number =>
-  ms <= shortestMs ? 0 : Math.min(classes - 1, Math.ceil(Math.log2(ms / shortestMs) * perDoubling));
+export const bucketOf = (ms: number): number =>
+  ms <= shortestMs ? 0 : Math.min(bucketCount - 1, Math.ceil(Math.log2(ms / shortestMs) * perDoubling));
 /** The latency at the middle of a bucket. */
 const lengthOf = (place: number): number => shortestMs * 2 ** ((place - 0.5) / perDoubling);
 
@@ -38,7 +38,7 @@ export function countsOf(all: ArrayLike<number>): Counts {
   return counts.length === 0 ? none : counts.slice(); // The copy drops spare capacity: it is kept for days.
 }
 
-const sums = new Float64Array(classes);
+const sums = new Float64Array(bucketCount);
 function sumOf(all: readonly Counts[]): Counts {
   const [only = [], another] = all.filter(({ length }) => length > 0);
   if (another === undefined) return only;

@@ -5,11 +5,11 @@ import { isHeard, overlap, type Span } from './reigns.ts';
 import type { Incident, NodePast } from './view.ts';
 
 /** Slow responses within this time of each other count as one incident. */
-const oneTimeMs = 2000;
+const mergeWindowMs = 2000;
 /** A connection that is restored within this time is not an incident. */
 const shortMs = 100;
 
-export function troublesIn(nodes: readonly NodePast[], until: number): readonly Incident[] {
+export function problemsIn(nodes: readonly NodePast[], until: number): readonly Incident[] {
   const heard = nodes.filter(isHeard);
   return [
     ...nodes.flatMap((node) => absencesOf(nodes, node, until)),
@@ -86,7 +86,7 @@ function slowDisks({ id, events }: NodePast, until: number): readonly Incident[]
       node: id,
       from: at,
       to,
-      goes_on: until - to < oneTimeMs,
+      goes_on: until - to < mergeWindowMs,
       max_ms: ms,
       cause: unknown,
       seen_by: [id],
@@ -117,7 +117,7 @@ function slowLinks(heard: readonly NodePast[], until: number): readonly Incident
   const found: Extract<Incident, { kind: 'link_slow' }>[] = [];
   for (const { id, from, to, pair, ms } of told.sort((a, b) => a.from - b.from)) {
     const [node = id, peer = id] = pair;
-    const place = found.findLastIndex((one) => one.node === node && one.peer === peer && from - one.to <= oneTimeMs);
+    const place = found.findLastIndex((one) => one.node === node && one.peer === peer && from - one.to <= mergeWindowMs);
     const before = found[place];
     const seen_by = [...new Set([...(before?.seen_by ?? []), id])].sort((a, b) => a - b);
     const ends = Math.max(before?.to ?? to, to);
@@ -127,7 +127,7 @@ function slowLinks(heard: readonly NodePast[], until: number): readonly Incident
       peer,
       from: before?.from ?? from,
       to: ends,
-      goes_on: until - ends < oneTimeMs,
+      goes_on: until - ends < mergeWindowMs,
       max_ms: Math.max(before?.max_ms ?? 0, ms),
       cause: unknown,
       seen_by,

@@ -129,13 +129,13 @@ export interface Judgement {
   /** Later times are not judged yet, because it takes a while to notice a silent leader. */
   readonly known_until: number;
   /** Sorted and non-overlapping. Periods that the reachable nodes know nothing about are left out. */
-  readonly leaders: readonly Reign[];
+  readonly leaders: readonly LeaderTerm[];
   /** Sorted by `from`. */
   readonly incidents: readonly Incident[];
 }
 
 /** A leader term, which lasts while a majority hears the leader. If `leader` is null, it is a period without a leader. */
-export interface Reign {
+export interface LeaderTerm {
   readonly from: number;
   readonly to: number;
   readonly leader: NodeId | null;
@@ -151,8 +151,8 @@ export interface Lasting {
   /** The nodes that observed it, sorted by id. */
   readonly seen_by: readonly NodeId[];
 }
-export type Incident = Lasting & Matter;
-export type Matter =
+export type Incident = Lasting & IncidentDetails;
+export type IncidentDetails =
   | {
       readonly kind: 'no_leader';
       /** The leaders before and after the gap. */

@@ -7,7 +7,7 @@
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { cutsOf, lasting, unknown } from './causes.ts';
 import { overlap, pastOf, type Span, votersAt } from './reigns.ts';
-import type { Cause, Incident, NodePast, Reign, Slice, Waits } from './view.ts';
+import type { Cause, Incident, NodePast, LeaderTerm, Slice, Waits } from './view.ts';
 
 export type Calls = 'writes' | 'reads';
 
@@ -44,7 +44,7 @@ const isUnusual = ({ max_ms, failed }: Waits, usualMs: number): boolean =>
 /** The nodes' histories, and the conclusions drawn from them so far. */
 export interface Known {
   readonly nodes: readonly NodePast[];
-  readonly leaders: readonly Reign[];
+  readonly leaders: readonly LeaderTerm[];
   readonly vacancies: readonly Extract<Incident, { kind: 'no_leader' }>[];
 }
 

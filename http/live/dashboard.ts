@@ -17,7 +17,7 @@ import { Refusal } from '../answer/errors.ts';
 import { fixedAnswer, sendFixed } from '../answer/fixedAnswer.ts';
 import { html } from '../docs/markup.ts';
 import { negotiate } from '../door/accept.ts';
-import { FileShelf } from './fileShelf.ts';
+import { FileCache } from './fileShelf.ts';
 
 /** dist/ui, next to the compiled sources. */
 const builtFolder = fileURLToPath(new URL('../../ui/', import.meta.url));
@@ -58,7 +58,7 @@ const notBuilt = html`<!doctype html>
 
 export function dashboard(folder: string = builtFolder): Middleware {
   const files = serveStatic(folder, { index: false, hidden: false });
-  const shelf = new FileShelf();
+  const shelf = new FileCache();
 
   const sendPage = async (ctx: Context): Promise<void> => {
     const page = await shelf.inTurn(() => readFile(`${folder}/index.html`, 'utf8')).catch(() => undefined);

@@ -33,7 +33,7 @@ export interface FeedSettings {
   readonly maxUnreadBytes: number;
 }
 
-interface SaidHello {
+interface CachedHello {
   readonly at: number;
   readonly frame: Buffer;
   readonly storiesTold: number;
@@ -49,7 +49,7 @@ export class Feed {
   #watch: Watching | undefined;
   #ticking: NodeJS.Timeout | undefined;
   #pointing: NodeJS.Timeout | undefined;
-  #hello: SaidHello | undefined;
+  #hello: CachedHello | undefined;
   /** The number of ticks that slow viewers have missed. */
   skipped = 0;
 
@@ -170,7 +170,7 @@ export class Feed {
   }
 
   /** Caches the hello for one tick, so that a flood of viewers costs little. */
-  #helloNow(): SaidHello {
+  #helloNow(): CachedHello {
     const now = nowMs();
     if (this.#hello !== undefined && now - this.#hello.at < tickMs) return this.#hello;
     const frame = Buffer.from(JSON.stringify(this.#sayHello(now)));

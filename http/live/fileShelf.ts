@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { ReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 
-export class FileShelf {
+export class FileCache {
   readonly #kept = new Map<string, { readonly version: string; readonly content: Buffer }>();
   #last: Promise<unknown> = Promise.resolve();
 

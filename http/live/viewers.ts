@@ -46,7 +46,7 @@ interface Arrived {
   readonly view: NodeView;
 }
 
-const asSaid = ({ messages, trace, ...rest }: NodeView): LiveView => {
+const toLiveView = ({ messages, trace, ...rest }: NodeView): LiveView => {
   const view = { ...rest, messages: { ...messages, shown: packedMessages(messages.shown) } };
   if (trace === undefined) return view;
   const { events, ...sampling } = trace;
@@ -54,7 +54,7 @@ const asSaid = ({ messages, trace, ...rest }: NodeView): LiveView => {
 };
 export const asSeen = ({ ageMs, at, view }: Arrived, now: number): SeenView => ({
   ageMs: Math.round(ageMs + now - at),
-  view: asSaid(view),
+  view: toLiveView(view),
 });
 export type { Arrived };
 

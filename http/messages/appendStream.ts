@@ -10,7 +10,7 @@
  *   promise per frame. Messages that arrive in one turn are joined into writes, or into runs if the stream has a session.
  * - The exception is a stream's only pending frame. It has nothing to wait for, so it is submitted and acknowledged immediately.
  */
-import type { Appended, RunOutcomes, Trouble } from '../../actors/facade.ts';
+import type { Appended, RunOutcomes, RequestError } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { bodyHashOf, keyIn } from '../../actors/protocol/keys.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/write.ts';
@@ -19,7 +19,7 @@ import { takePlainFrames } from '../door/plainFrames.ts';
 import { utf8Of } from '../door/text.ts';
 import type { ServerSocket } from '../door/upgrades.ts';
 import type { Edge } from '../edge.ts';
-import { judged } from './lamportTime.ts';
+import { checkForReplacedLog } from './lamportTime.ts';
 import { maxMessageBytes, parseBatch } from './requests.ts';
 
 export interface StreamSettings {
@@ -46,12 +46,12 @@ interface Gathered {
 }
 
 /** A write that has been submitted to the node, which now owns its messages. */
-interface Asked {
+interface SubmittedWrite {
   readonly first: number;
   readonly last: number;
   readonly bytes: number;
   readonly arrivedAt: number;
-  outcome: Appended | Trouble | undefined;
+  outcome: Appended | RequestError | undefined;
 }
 
 /** How the stream ends at frame `n`, once all earlier frames are acknowledged. */
@@ -63,7 +63,7 @@ interface Ending {
 const joinedBytesMax = 48 * 1024;
 /** The memory that a buffered message takes in addition to its bytes. */
 const messageOverheadBytes = 128;
-const lookAgainMs = 4;
+const overloadRecheckMs = 4;
 /** With a session, each frame can become a write of its own. Thousands in one turn would keep the node from serving its peers. */
 const maxWritesInTurn = 256;
 
@@ -76,7 +76,7 @@ export class AppendStream {
   readonly #settings: StreamSettings;
   #next: number;
   #gathered: Gathered[] = [];
-  #asked: Asked[] = [];
+  #asked: SubmittedWrite[] = [];
   #frames = 0;
   #bytes = 0;
   #lamportTime: Lamport | undefined;
@@ -234,13 +234,13 @@ export class AppendStream {
     this.#lookAgain ??= setTimeout(() => {
       this.#lookAgain = undefined;
       this.#turnSoon();
-    }, lookAgainMs);
+    }, overloadRecheckMs);
   }
 
   #append({ first, last, contents, bytes, arrivedAt }: Gathered, timeoutMs: number): void {
     const { node } = this.#edge;
     const { session, resent, format } = this.#settings;
-    const asked: Asked = { first, last, bytes, arrivedAt, outcome: undefined };
+    const asked: SubmittedWrite = { first, last, bytes, arrivedAt, outcome: undefined };
     this.#asked.push(asked);
     const lamportTime = this.#lamportTime;
     const keySince = resent && first <= resent.upTo ? resent.since : undefined;
@@ -258,7 +258,7 @@ export class AppendStream {
   }
 
   /** If the frames of a run have separate outcomes, the run is split as if each frame had been submitted alone. */
-  #settled(asked: Asked, outcomes: RunOutcomes): void {
+  #settled(asked: SubmittedWrite, outcomes: RunOutcomes): void {
     if (this.#ended) return;
     if (outcomes.length === 1) asked.outcome = outcomes[0];
     else {
@@ -286,7 +286,7 @@ export class AppendStream {
     let place = 0;
     const now = performance.now();
     for (; place < this.#asked.length; place++) {
-      const asked = this.#asked[place] as Asked;
+      const asked = this.#asked[place] as SubmittedWrite;
       const { outcome } = asked;
       if (outcome?.kind !== 'done') break;
       this.#frames -= asked.last - asked.first + 1;
@@ -311,9 +311,9 @@ export class AppendStream {
     if (failed?.outcome?.kind === 'trouble') this.#endFor(failed.first, failed.outcome);
   }
 
-  #endFor(n: number, trouble: Trouble): void {
-    const end = (known: Trouble): void => this.#endNow({ n, refusal: this.#refusalOfFailed(known) });
-    if (trouble.code === 'LOG_NOT_CAUGHT_UP') void judged(this.#edge.node, this.#lamportTime, trouble).then(end);
+  #endFor(n: number, trouble: RequestError): void {
+    const end = (known: RequestError): void => this.#endNow({ n, refusal: this.#refusalOfFailed(known) });
+    if (trouble.code === 'LOG_NOT_CAUGHT_UP') void checkForReplacedLog(this.#edge.node, this.#lamportTime, trouble).then(end);
     else end(trouble);
   }
 
@@ -323,7 +323,7 @@ export class AppendStream {
   };
 
   /** The error covers all later frames too, so it is `not_done` only if every write in flight is known to be. */
-  #refusalOfFailed(trouble: Trouble): Refusal {
+  #refusalOfFailed(trouble: RequestError): Refusal {
     const isSure = this.#asked.every(({ outcome }) => outcome?.kind === 'trouble' && outcome.outcome === 'not_done');
     return refusalOf(isSure ? trouble : { ...trouble, outcome: 'unknown' });
   }

@@ -11,7 +11,7 @@ export interface Source {
 }
 
 /** A block up to this size is as cheap to send as any other response. */
-const littleBytes = 16 * 1024;
+const smallBlockBytes = 16 * 1024;
 /** A read of up to this many messages skips the queue of long reads. Its size in bytes is known only afterwards. */
 const fewMessages = 100;
 
@@ -48,7 +48,7 @@ export async function readBlock(
   const read = (): Promise<readonly Batch[]> => node.read(afterId, upToId, maxBytes);
   const batches = await (upToId - afterId > fewMessages ? longReads.run(read) : read());
   const lastId = Math.min((batches.at(-1)?.nextId ?? afterId + 1) - 1, upToId);
-  const isMuch = bytesWithin(batches, range) > littleBytes;
+  const isMuch = bytesWithin(batches, range) > smallBlockBytes;
   return new Block({ at: afterId, lastId, isMuch }, encodePieces(batches, { ...range, form, first }));
 }
 

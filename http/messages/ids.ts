@@ -10,7 +10,7 @@ import { Refusal } from '../answer/errors.ts';
 type Node = Pick<NodeFacade, 'idsAfter'>;
 
 /** Returns MESSAGE_GONE if a gap follows this id, and null if the next message exists or may still be written. */
-export function goneBehind(node: Node, afterId: number): Refusal | null {
+export function gapAfter(node: Node, afterId: number): Refusal | null {
   const { first, missing } = node.idsAfter(afterId);
   if (missing === null) return null;
   const which = first === afterId + 2 ? `message ${afterId + 1}` : `messages ${afterId + 1} to ${first - 1}`;

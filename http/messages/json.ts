@@ -8,7 +8,7 @@ for (const mark of Buffer.from('[{,:\n')) marks[mark] = 1;
  * Checks whether there are more than `max` opening brackets, commas, colons and line breaks outside of strings. Each of them can
  * make the parser allocate, so a few megabytes of nothing else would block the whole process for a second.
  */
-export function hasMoreMarksThan(max: number, json: Buffer): boolean {
+export function hasMorePunctuationThan(max: number, json: Buffer): boolean {
   if (json.length <= max) return false;
   let count = 0;
   let inString = false;

@@ -9,7 +9,7 @@
  * Only the leader decides whether the log ever reached the client's time.
  */
 import type { IncomingMessage } from 'node:http';
-import type { NodeFacade, Trouble } from '../../actors/facade.ts';
+import type { NodeFacade, RequestError } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { Refusal } from '../answer/errors.ts';
 import { parseInteger } from '../door/query.ts';
@@ -39,7 +39,7 @@ export function otherLog(node: NodeFacade, why: string): Refusal {
 const judgementMs = 500;
 
 /** Turns LOG_NOT_CAUGHT_UP into LOG_REPLACED if a linearizable read shows that the log never reached `lamportTime`. */
-export async function judged(node: NodeFacade, lamportTime: Lamport | undefined, trouble: Trouble): Promise<Trouble> {
+export async function checkForReplacedLog(node: NodeFacade, lamportTime: Lamport | undefined, trouble: RequestError): Promise<RequestError> {
   if (trouble.code !== 'LOG_NOT_CAUGHT_UP' || lamportTime === undefined) return trouble;
   const now = await node.readPoint({ linearizable: true, timeoutMs: judgementMs });
   if (now.kind === 'trouble' || now.lastLamport >= lamportTime) return trouble;

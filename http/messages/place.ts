@@ -64,4 +64,4 @@ export function tailPlaceOf(
 }
 
 /** The `id:` line of a position marker, which is an event without data. */
-export const markOf = (id: number, logId: string | null): string => `id: ${id}${logId === null ? '' : `@${logId}`}\n`;
+export const positionMarkerOf = (id: number, logId: string | null): string => `id: ${id}${logId === null ? '' : `@${logId}`}\n`;

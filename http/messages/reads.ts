@@ -8,8 +8,8 @@ import { isEventSource, negotiate } from '../door/accept.ts';
 import { consistencyOf, parametersOf, parseInteger, type Query, timeoutOf } from '../door/query.ts';
 import type { Edge } from '../edge.ts';
 import { encodeMessage, jsonArray, ndjson } from './encode.ts';
-import { goneBehind, newestUpTo } from './ids.ts';
-import { judged, lamportTimeOf, nextToken } from './lamportTime.ts';
+import { gapAfter, newestUpTo } from './ids.ts';
+import { checkForReplacedLog, lamportTimeOf, nextToken } from './lamportTime.ts';
 import { rangeOf, tailPlaceOf } from './place.ts';
 import { sendList } from './stream.ts';
 import { sendTail } from './tail.ts';
@@ -44,7 +44,7 @@ async function open(
     ...(lamportTime !== undefined && { lamportTime }),
     ...(linearizable && { linearizable }),
   });
-  if (point.kind === 'trouble') return refusalOf(await judged(edge.node, lamportTime, point));
+  if (point.kind === 'trouble') return refusalOf(await checkForReplacedLog(edge.node, lamportTime, point));
   return { query, point, tokenOf: (newestShown) => nextToken(lamportTime, newestShown) };
 }
 
@@ -61,7 +61,7 @@ export async function getMessages(edge: Edge, ctx: Context): Promise<void> {
     if (place.afterId >= place.upToId) return sendNothing(ctx); // The limit is reached. A 204 stops an `EventSource` for good.
     // An `EventSource` gives up on an error status, so tail.ts reports a gap to it as an event instead.
     const isOther = place.logId !== undefined && place.logId !== node.logId();
-    const gone = isOther || isEventSource(ctx.req.headers) ? null : goneBehind(node, place.afterId);
+    const gone = isOther || isEventSource(ctx.req.headers) ? null : gapAfter(node, place.afterId);
     if (gone) return refuse(ctx, gone);
     const { tails, limits } = edge;
     if (tails.size >= limits.maxTails) return refuse(ctx, new Refusal('TOO_MANY_TAILS', `${tails.size} are open`));
@@ -69,7 +69,7 @@ export async function getMessages(edge: Edge, ctx: Context): Promise<void> {
   }
   const range = rangeOf(node, query, point);
   if (range instanceof Refusal) return refuse(ctx, range);
-  const gone = goneBehind(node, range.afterId);
+  const gone = gapAfter(node, range.afterId);
   if (gone) return refuse(ctx, gone);
   const form = type === 'application/json' ? jsonArray : ndjson;
   // A list is a snapshot: it ends at the read point that was taken when the request began.
@@ -111,7 +111,7 @@ async function lookUp(edge: Edge, point: ReadPoint, text: string): Promise<Found
   const id = parseInteger(text);
   if (id === undefined) return new Refusal('PARAMETER_INVALID', 'a message id must be a whole number');
   // Check for a gap first, because a trimmed message may still be on disk.
-  const gone = id >= 1 && goneBehind(edge.node, id - 1);
+  const gone = id >= 1 && gapAfter(edge.node, id - 1);
   if (gone) return gone;
   const found = id >= 1 && id <= point.lastId ? await find(edge.node, id) : undefined;
   return found ?? new Refusal('MESSAGE_NOT_FOUND', `no message ${id}; the newest on this node is ${point.lastId}`);

@@ -10,8 +10,8 @@ import { maxKeyBytes } from '../../actors/protocol/keys.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/write.ts';
 import { type ErrorFields, Refusal } from '../answer/errors.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../door/query.ts';
-import { halfPair, utf8Of } from '../door/text.ts';
-import { hasMoreMarksThan, jsonFaultAt } from './json.ts';
+import { loneSurrogate, utf8Of } from '../door/text.ts';
+import { hasMorePunctuationThan, jsonFaultAt } from './json.ts';
 
 export const maxMessageBytes = 1024 * 1024;
 export const maxBatchBodyBytes = 4 * 1024 * 1024;
@@ -55,7 +55,7 @@ export function parseMessage(type: BodyType, body: Buffer): Buffer | Refusal {
   const text = bytes.toString('utf8');
   // `curl -d` labels every body as a form. A valid form never starts with a brace, so such a body is parsed as JSON.
   if (type === 'form' && !/^[ \t\r\n]*\{/.test(text)) return messageOfForm(text);
-  if (hasMoreMarksThan(maxMarks, bytes)) return tooManyValues();
+  if (hasMorePunctuationThan(maxMarks, bytes)) return tooManyValues();
   const value = parseJson(text);
   return value instanceof Refusal ? value : messageOf(value);
 }
@@ -101,7 +101,7 @@ export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | Re
     return new Refusal('BODY_TOO_LARGE', `as UTF-8 it is larger than ${maxBatchBodyBytes} bytes`);
   const plain = type === 'ndjson' ? plainLines(bytes) : undefined;
   if (plain) return plain;
-  if (hasMoreMarksThan(maxMarks, bytes)) return tooManyValues();
+  if (hasMorePunctuationThan(maxMarks, bytes)) return tooManyValues();
   if (type === 'ndjson') return parseLines(bytes.toString('utf8'));
   if (type !== 'json') {
     return new Refusal('MEDIA_TYPE_UNSUPPORTED', 'batches must be application/json or application/x-ndjson');
@@ -186,7 +186,7 @@ function messageOf(value: unknown): Buffer | Refusal {
   if (typeof message !== 'string') return new Refusal('MESSAGE_NOT_TEXT', `found ${kindOf(message)}`);
   const content = Buffer.from(message, 'utf8');
   // Skip the check for ASCII: only a string that is longer in UTF-8 than in UTF-16 units can contain a surrogate.
-  if (content.length > message.length && halfPair.test(message)) {
+  if (content.length > message.length && loneSurrogate.test(message)) {
     return new Refusal('NOT_UTF8', 'it contains an unpaired surrogate');
   }
   return bounded(content);

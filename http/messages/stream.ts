@@ -14,13 +14,13 @@ import { begin, refuse, send } from '../answer/answer.ts';
 import type { Edge } from '../edge.ts';
 import { type Block, readBlock, turnsFor } from './blocks.ts';
 import type { Form, Piece, Range } from './encode.ts';
-import { goneBehind } from './ids.ts';
+import { gapAfter } from './ids.ts';
 
 const blockBytes = 256 * 1024;
 const nothing = Buffer.alloc(0);
 
 /** A streaming response in progress. */
-export class Outlet {
+export class ResponseStream {
   closed = false;
   readonly #edge: Edge;
   readonly #ctx: Context;
@@ -110,7 +110,7 @@ export async function sendList(
     String(afterId < upToId ? upToId : 0),
   ];
   let block = await read(afterId);
-  const gone = goneBehind(edge.node, afterId);
+  const gone = gapAfter(edge.node, afterId);
   if (gone) return refuse(ctx, gone);
   let first: Piece | undefined;
   await turnsFor(edge, block).run(() => {
@@ -129,7 +129,7 @@ export async function sendList(
     ctx.res.end();
     return;
   }
-  const outlet = new Outlet(edge, ctx);
+  const outlet = new ResponseStream(edge, ctx);
   await outlet.write(form.open);
   if (first) await outlet.write(first.bytes);
   await outlet.writeBlock(block);
@@ -143,7 +143,7 @@ export async function sendList(
   outlet.end(form.close);
 }
 
-export function reportBroken({ log }: Edge, { afterId, upToId }: Range, outlet: Outlet): void {
+export function reportBroken({ log }: Edge, { afterId, upToId }: Range, outlet: ResponseStream): void {
   log.write('error', 'read_broken', `messages after ${afterId} cannot be read, although ${upToId} is committed`);
   outlet.fail();
 }

@@ -7,17 +7,17 @@
  * - A tail ends at a gap in the ids. An `EventSource` that reconnects there gets a `gone` event and continues after the gap.
  */
 import type { Context } from 'koa';
-import type { NodeFacade, ReadPoint, Trouble } from '../../actors/facade.ts';
+import type { NodeFacade, ReadPoint, RequestError } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { begin } from '../answer/answer.ts';
 import { isEventSource } from '../door/accept.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../door/query.ts';
 import type { Edge } from '../edge.ts';
 import { eventStream } from './encode.ts';
-import { goneBehind, idAhead } from './ids.ts';
+import { gapAfter, idAhead } from './ids.ts';
 import { otherLog } from './lamportTime.ts';
-import { markOf, type TailPlace } from './place.ts';
-import { Outlet, reportBroken } from './stream.ts';
+import { positionMarkerOf, type TailPlace } from './place.ts';
+import { ResponseStream, reportBroken } from './stream.ts';
 
 export async function sendTail(
   edge: Edge,
@@ -31,7 +31,7 @@ export async function sendTail(
   }
   ctx.state.tail = true;
   const { node, limits, tails, tailBlocks } = edge;
-  const outlet = new Outlet(edge, ctx);
+  const outlet = new ResponseStream(edge, ctx);
   let known = point.lastId;
   const unsubscribe = node.onCommit(({ lastId }) => {
     known = lastId;
@@ -39,7 +39,7 @@ export async function sendTail(
   });
   let { afterId: at, upToId: lastOfAll } = place;
   let keepsMarks = false;
-  const mark = (): string => (keepsMarks ? markOf(at, node.logId()) : '');
+  const mark = (): string => (keepsMarks ? positionMarkerOf(at, node.logId()) : '');
   const heartbeat = setInterval(() => outlet.beat(`: still here\n${mark()}\n`), limits.heartbeatMs);
   const end = (): void => outlet.end(keepsMarks && !outlet.full ? `${mark()}\n` : '');
   tails.add(end);
@@ -55,7 +55,7 @@ export async function sendTail(
       at = node.idsAfter(0).first - 1;
       lastOfAll = idAhead(node, at, place.limit);
     }
-    const gone = goneBehind(node, at);
+    const gone = gapAfter(node, at);
     if (gone) {
       at = node.idsAfter(at).first - 1;
       await outlet.write(`event: gone\nid: ${at}\ndata: ${gone.toJson(false)}\n\n`);
@@ -87,14 +87,14 @@ export async function sendTail(
 /** Finds out whether the client's position belongs to this log. If this node cannot tell, it asks with a linearizable read. */
 async function logOf(
   node: NodeFacade,
-  outlet: Outlet,
+  outlet: ResponseStream,
   { afterId, logId }: TailPlace,
   known: number,
 ): Promise<'this' | 'other' | 'unknown'> {
   const isMeant = (): boolean => logId === node.logId();
   if (logId === undefined ? afterId <= known : isMeant()) return 'this';
   if (logId !== undefined && node.logId() !== null) return 'other';
-  let now: ReadPoint | Trouble | undefined;
+  let now: ReadPoint | RequestError | undefined;
   void node.readPoint({ linearizable: true, timeoutMs: maxTimeoutMs }).then((said) => {
     now = said;
     outlet.wake();

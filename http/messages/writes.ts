@@ -9,7 +9,7 @@ import type { Exchange } from '../answer/exchange.ts';
 import { type BodyBounds, hasBody, readBody } from '../door/body.ts';
 import { parametersOf, parseInteger, type Query, timeoutOf } from '../door/query.ts';
 import type { Edge } from '../edge.ts';
-import { judged, lamportTimeOf, nextToken } from './lamportTime.ts';
+import { checkForReplacedLog, lamportTimeOf, nextToken } from './lamportTime.ts';
 import {
   type BodyType,
   bodyTypeOf,
@@ -137,7 +137,7 @@ async function append(
     key: key === undefined ? undefined : { key, bodyHash: bodyHashOf(contents) },
     keySince,
   });
-  const outcome = said.kind === 'trouble' ? await judged(node, lamportTime, said) : said;
+  const outcome = said.kind === 'trouble' ? await checkForReplacedLog(node, lamportTime, said) : said;
   return edge.turns.run(() => {
     if (outcome.kind === 'trouble') {
       // An idempotency key makes a retry safe even if the outcome is unknown.

@@ -13,12 +13,12 @@ import { type CommandName, helpText } from './optionTable.ts';
 import { statusLines } from './outputs.ts';
 import { preflight } from './preflight.ts';
 import { ssh, tunnel } from './reach.ts';
-import { seeAll, update } from './update.ts';
+import { queryAllNodes, update } from './update.ts';
 import { realWorld, Stop, type World } from './world.ts';
 
 async function status(world: World, { project }: Options): Promise<number> {
   const machines = await someMachines(world, project);
-  const [seen, address] = await Promise.all([seeAll(world, project, machines), publicAddress(world, project)]);
+  const [seen, address] = await Promise.all([queryAllNodes(world, project, machines), publicAddress(world, project)]);
   for (const line of statusLines(seen, address)) world.say(line);
   return seen.every(({ words }) => typeof words !== 'string' && words.health === 'healthy') ? 0 : 1;
 }

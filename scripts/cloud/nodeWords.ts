@@ -15,7 +15,7 @@ import type { ClusterView } from '../../http/figures/clusterView.ts';
 import { asObject } from './step.ts';
 import { jsonOf } from './world.ts';
 
-export interface NodeWords {
+export interface ReportedStatus {
   readonly boot: string;
   readonly image: string;
   readonly health: string;
@@ -34,7 +34,7 @@ export interface NodeWords {
 const line = /^([a-z_]+)(?:\{([^}]*)\})? (\S+)/;
 
 /** Returns undefined if the text has no status, which means that the node did not answer. */
-export function nodeWordsOf(text: string): NodeWords | undefined {
+export function parseReportedStatus(text: string): ReportedStatus | undefined {
   const lines = text.split('\n');
   const after = (word: string): string =>
     lines

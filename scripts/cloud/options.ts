@@ -78,7 +78,7 @@ function isCidr(text: string): boolean {
 }
 
 /** Splits the arguments into `--name value`, `--name=value`, flags, positional arguments (a node), and everything after `--`. */
-class Words {
+class ArgumentList {
   readonly faults: string[] = [];
   readonly rest: readonly string[];
   readonly bare: string[] = [];
@@ -127,7 +127,7 @@ class Words {
   }
 }
 
-function zonesFrom(words: Words): readonly string[] | null {
+function zonesFrom(words: ArgumentList): readonly string[] | null {
   const list = (name: string, pattern: RegExp, example: string): readonly string[] | null => {
     const isRight = (text: string): boolean => text.split(',').every((one) => pattern.test(one));
     return words.text(name, isRight, `a list like ${example}`)?.split(',') ?? null;
@@ -144,7 +144,7 @@ function zonesFrom(words: Words): readonly string[] | null {
   return chosen;
 }
 
-function accessFrom(words: Words, command: CommandName): Access {
+function accessFrom(words: ArgumentList, command: CommandName): Access {
   const tokenFile = words.text('--api-token-file', () => true, 'a file');
   const cidrs = words.all('--allow-cidr').flatMap((text) => text.split(','));
   for (const cidr of cidrs)
@@ -169,7 +169,7 @@ function accessFrom(words: Words, command: CommandName): Access {
   return { token, tokenFile, tokensFile, cidrs, domain };
 }
 
-function setFrom(words: Words, zones: readonly string[]): Readonly<Record<string, string>> {
+function setFrom(words: ArgumentList, zones: readonly string[]): Readonly<Record<string, string>> {
   const set: Record<string, string> = {};
   for (const pair of words.all('--set')) {
     const [, name, value] = /^([A-Z][A-Z_]*)=([\x20-\x7e]*)$/.exec(pair) ?? [];
@@ -196,7 +196,7 @@ export function parseOptions(given: readonly string[], env: Environment): Parsed
   }
   const known = commands.find((one) => one === command);
   if (known === undefined) return { faults: [`${command}: unknown command; the commands are ${commands.join(', ')}`] };
-  const words = new Words(known, others);
+  const words = new ArgumentList(known, others);
   const project = words.all('--project').at(-1) ?? env.GCP_PROJECT_ID?.trim() ?? '';
   if (project === '') {
     words.faults.push('GCP_PROJECT_ID is not set: export GCP_PROJECT_ID=my-project, or pass --project my-project');

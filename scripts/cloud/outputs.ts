@@ -3,7 +3,7 @@ import { reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
 import { commitLatencies, type RoundTrips } from '../wan/commitLatency.ts';
 import type { Machine } from './discover.ts';
 import { names } from './layout.ts';
-import type { NodeWords } from './nodeWords.ts';
+import type { ReportedStatus } from './nodeWords.ts';
 
 /** Pads each column to its widest cell. */
 export function table(rows: readonly (readonly string[])[]): readonly string[] {
@@ -74,7 +74,7 @@ export interface Seen {
   /** The node's health as the load balancer sees it. */
   readonly balancer: string;
   /** The node's status, or the reason why there is none. */
-  readonly words: NodeWords | string;
+  readonly words: ReportedStatus | string;
 }
 
 /** The leader that most nodes report. They may disagree for a moment after a leader change. */
@@ -87,7 +87,7 @@ export function leaderAmong(seen: readonly Seen[]): number | null {
 }
 
 /** How many entries a node is behind the leader's commit index, or null if either index is unknown. */
-export function lagOf(seen: readonly Seen[], words: NodeWords): number | null {
+export function lagOf(seen: readonly Seen[], words: ReportedStatus): number | null {
   const leader = leaderAmong(seen);
   const of = seen.find(({ machine }) => machine.place.id === leader)?.words;
   if (of === undefined || typeof of === 'string' || of.commitIndex === null || words.lastIndex === null) return null;

@@ -13,7 +13,7 @@ import { balancerSteps } from './planBalancer.ts';
 import { redirectFile } from './planFront.ts';
 import { diskSteps, type Machines, machineSteps, networkSteps } from './planMachines.ts';
 import { policyFile } from './planPolicy.ts';
-import { clusterSecretSteps, groundSteps, identitySteps, tokenSteps } from './planProject.ts';
+import { clusterSecretSteps, prerequisiteSteps, identitySteps, tokenSteps } from './planProject.ts';
 import type { Step } from './step.ts';
 
 export interface Plan {
@@ -43,7 +43,7 @@ export function planOf(options: Options, image: string, tokens: string | null = 
   const files = { policy: `${folder}/known-addresses.yaml`, redirect: `${folder}/redirect.yaml` };
   return {
     places,
-    ground: groundSteps(project, registry),
+    ground: prerequisiteSteps(project, registry),
     steps: [
       ...identitySteps(project, registry),
       ...clusterSecretSteps(project),

@@ -23,13 +23,13 @@ interface PolicyRule {
 }
 
 /** Normalizes a range, so that `203.0.113.7` equals `203.0.113.7/32`, and the long and short forms of IPv6 are equal. */
-function sameFor(range: string): string {
+function normalizeRange(range: string): string {
   const [address = '', bits] = range.split('/');
   if (isIP(address) === 0) return range;
   if (isIP(address) === 4) return `${address}/${bits ?? 32}`;
   return `${new URL(`http://[${address}]`).hostname.slice(1, -1)}/${bits ?? 128}`;
 }
-const distinct = (ranges: readonly string[]): readonly string[] => [...new Set(ranges.map(sameFor))];
+const distinct = (ranges: readonly string[]): readonly string[] => [...new Set(ranges.map(normalizeRange))];
 
 const inRules = (ranges: readonly string[]): readonly (readonly string[])[] =>
   Array.from({ length: Math.ceil(ranges.length / rangesMax) }, (_, i) =>
@@ -69,7 +69,7 @@ function admissionOf(found: unknown): Admission {
   // gcloud returns a list with one policy. A rule in preview mode allows nothing.
   const rules = asArray(asObject(asArray(found)[0] ?? found).rules).map(({ priority, action, preview, match }) => {
     const { srcIpRanges } = asObject(asObject(match).config);
-    const ranges = Array.isArray(srcIpRanges) ? (srcIpRanges as string[]).map(sameFor) : [];
+    const ranges = Array.isArray(srcIpRanges) ? (srcIpRanges as string[]).map(normalizeRange) : [];
     return { priority: Number(priority), action: preview === true ? 'none' : String(action), ranges };
   });
   const allowing = rules.filter(({ priority, action }) => action === 'allow' && priority !== lastPriority);

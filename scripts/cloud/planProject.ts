@@ -32,7 +32,7 @@ export function repositoryOf(registry: string): GoogleRepository {
 }
 
 /** The steps that must run before an image can be pushed. */
-export function groundSteps(project: string, registry: string): readonly Step[] {
+export function prerequisiteSteps(project: string, registry: string): readonly Step[] {
   const { ask, run } = gcloudOf(project);
   const repository = repositoryOf(registry);
   const inRepository = gcloudOf(repository.project);

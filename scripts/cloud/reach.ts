@@ -3,7 +3,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { machineNamed, someMachines } from './discover.ts';
 import { type Place, ports } from './layout.ts';
-import { lastWordsOf, type NodeWords, nodeWordsOf } from './nodeWords.ts';
+import { lastWordsOf, type ReportedStatus, parseReportedStatus } from './nodeWords.ts';
 import type { Options } from './options.ts';
 import { shellLine } from './step.ts';
 import { Stop, type World } from './world.ts';
@@ -39,9 +39,9 @@ export async function ensureKey(world: World, project: string, place: Place): Pr
 const askNode = 'sudo /bin/bash /etc/distributed-log/ask-node.sh';
 
 /** Returns the node's status. If there is none, returns a line with the reason, followed by the node's last output. */
-export async function hear(world: World, project: string, place: Place): Promise<NodeWords | string> {
+export async function queryNode(world: World, project: string, place: Place): Promise<ReportedStatus | string> {
   const { code, stdout, stderr } = await world.run(sshCommand(project, place, askNode));
-  const words = nodeWordsOf(stdout);
+  const words = parseReportedStatus(stdout);
   if (words) return words;
   const reason = stderr.trim().split('\n').at(-1) ?? '';
   const silence = code === 0 ? 'the node does not answer' : reason || `ssh ended with ${code}`;

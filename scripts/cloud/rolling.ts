@@ -9,7 +9,7 @@
  * - A node with an empty disk is a learner, and counts as missing until an operator makes it a voter.
  */
 import { isLost } from './discover.ts';
-import type { NodeWords } from './nodeWords.ts';
+import type { ReportedStatus } from './nodeWords.ts';
 import { lagOf, leaderAmong, type Seen } from './outputs.ts';
 
 /** The next node to restart: one without a VM, then the follower with the lowest id, and finally the leader. */
@@ -21,7 +21,7 @@ export function nextOf(seen: readonly Seen[], done: ReadonlySet<number>): number
 }
 
 /** Whether the node is a learner. */
-const hasNoVote = ({ nodeId, cluster }: NodeWords): boolean =>
+const hasNoVote = ({ nodeId, cluster }: ReportedStatus): boolean =>
   cluster?.nodes.some(({ id, role, is_up }) => id === nodeId && role === 'copies' && is_up) ?? false;
 
 /** Why the node is not done, or undefined if it is. If `bootBefore` is null, the node does not need to have restarted. */

@@ -10,7 +10,7 @@ import { type Command, type Difference, differencesOf, fixesOf, type Step, shell
 import { jsonOf, type Outcome, Stop, type World } from './world.ts';
 
 /** A lookup takes about a second, nearly all of which is gcloud's startup time. */
-const looksAtOnce = 4;
+const lookupConcurrency = 4;
 const retryMs = 10_000;
 /** Five minutes in total, which is how long a newly enabled API may take to propagate. */
 const retriesMax = 30;
@@ -81,7 +81,7 @@ export class Runner {
       for (let step = waiting.shift(); step !== undefined; step = waiting.shift())
         found.set(step, await this.#look(step));
     };
-    await Promise.all(Array.from({ length: looksAtOnce }, worker));
+    await Promise.all(Array.from({ length: lookupConcurrency }, worker));
     return found;
   }
 

@@ -12,7 +12,7 @@ import type { Options } from './options.ts';
 import { type Seen, stepLines } from './outputs.ts';
 import { requestsTo } from './planBalancer.ts';
 import { preflight } from './preflight.ts';
-import { ensureKey, hear } from './reach.ts';
+import { ensureKey, queryNode } from './reach.ts';
 import { outdatedAmong, renew, renewalLines } from './renewal.ts';
 import { isBalanced, nextOf, obstacles, unfinished, unserved } from './rolling.ts';
 import { shellLine } from './step.ts';
@@ -24,14 +24,14 @@ const waitMs = 15 * 60_000;
 const drainMs = 60_000;
 
 /** Queries all nodes in parallel, because ssh takes a few seconds. */
-export async function seeAll(world: World, project: string, machines: readonly Machine[]): Promise<readonly Seen[]> {
+export async function queryAllNodes(world: World, project: string, machines: readonly Machine[]): Promise<readonly Seen[]> {
   const running = machines.filter(({ status }) => status === 'RUNNING');
   if (running[0]) await ensureKey(world, project, running[0].place);
   const balancer = balancerHealth(world, project);
   return Promise.all(
     machines.map(async (machine) => ({
       machine,
-      words: running.includes(machine) ? await hear(world, project, machine.place) : `the VM is ${machine.status}`,
+      words: running.includes(machine) ? await queryNode(world, project, machine.place) : `the VM is ${machine.status}`,
       balancer: (await balancer).get(machine.place.name) ?? 'unknown',
     })),
   );
@@ -49,8 +49,8 @@ export async function update(world: World, options: Options): Promise<number> {
     return 0;
   }
   const image = await imageByDigest(world, options);
-  let seen = await seeAll(world, project, machines);
-  if (!force) refuseTroubles(seen);
+  let seen = await queryAllNodes(world, project, machines);
+  if (!force) requireHealthyNodes(seen);
   world.say(`image ${image}`);
   const done = new Set<number>();
   for (let next = nextOf(seen, done); next !== undefined; next = nextOf(seen, done)) {
@@ -65,15 +65,15 @@ export async function update(world: World, options: Options): Promise<number> {
     );
     machines = after;
     done.add(next);
-    seen = await seeAll(world, project, machines);
-    if (!force) refuseTroubles(seen);
+    seen = await queryAllNodes(world, project, machines);
+    if (!force) requireHealthyNodes(seen);
   }
   for (const line of [`all ${done.size} nodes run it.`, ...stepLines(seen)]) world.say(line);
   return 0;
 }
 
 /** Stops the update if another node is unhealthy, because a restart could cost the majority. `except` is the node in turn. */
-function refuseTroubles(seen: readonly Seen[], except?: number): void {
+function requireHealthyNodes(seen: readonly Seen[], except?: number): void {
   const troubles = obstacles(seen, except);
   if (troubles.length === 0) return;
   throw new Stop(
@@ -100,20 +100,20 @@ async function takeTurn(
   const hasOthers = machines.length > 1;
   const begun = world.now();
   const until = (missing: (seen: readonly Seen[]) => string | undefined): Promise<string | undefined> =>
-    waitUntil(world, async () => missing(await seeAll(world, project, machines)));
+    waitUntil(world, async () => missing(await queryAllNodes(world, project, machines)));
 
   let why: string | undefined;
   try {
     if (hasSay && hasOthers && !isLost(machine)) {
-      await share(world, project, machine, 0);
+      await setTrafficShare(world, project, machine, 0);
       await world.sleep(drainMs);
       // Check again, because a minute has passed.
-      if (!force) refuseTroubles(await seeAll(world, project, machines), id);
+      if (!force) requireHealthyNodes(await queryAllNodes(world, project, machines), id);
     }
     await begin();
     why = await until((seen) => unfinished(seen, id, boot));
   } finally {
-    if (hasSay && hasOthers) await share(world, project, machine, 1);
+    if (hasSay && hasOthers) await setTrafficShare(world, project, machine, 1);
   }
   if (hasSay) why ??= await until((seen) => unserved(seen, id));
   if (why === undefined) {
@@ -129,7 +129,7 @@ async function takeTurn(
 }
 
 /** Drains a node (0) or restores its traffic (1). If that fails the update continues, at the cost of a few failed requests. */
-async function share(world: World, project: string, { place }: Machine, part: 0 | 1): Promise<void> {
+async function setTrafficShare(world: World, project: string, { place }: Machine, part: 0 | 1): Promise<void> {
   const command = requestsTo(project, place, part);
   const { code, stderr } = await world.run(command.argv);
   if (code === 0) return;

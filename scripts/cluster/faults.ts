@@ -1,5 +1,5 @@
 /**
- * Fault injection: tracks which faults are active and when they heal. `FaultHands` applies them to the processes.
+ * Fault injection: tracks which faults are active and when they heal. `FaultInjector` applies them to the processes.
  *
  * - Every injected fault heals after its duration. A node that exited for another reason stays down until it is revived.
  * - A node, or a pair of nodes, has at most one fault of each kind. A new fault replaces the old one.
@@ -9,7 +9,7 @@ import type { ChaosOrder } from '../../http/chaos.ts';
 import type { ActiveFault } from '../../http/live/protocol.ts';
 
 /** Applies faults. A method that can fail returns the reason, or undefined on success. */
-export interface FaultHands {
+export interface FaultInjector {
   /** Whether there is a supervisor that can restart a killed node. */
   readonly revives: boolean;
   kill(node: NodeId): string | undefined;
@@ -30,10 +30,10 @@ interface Fault {
 }
 
 export class Faults {
-  readonly #hands: FaultHands;
+  readonly #hands: FaultInjector;
   readonly #faults = new Map<string, Fault>();
 
-  constructor(hands: FaultHands) {
+  constructor(hands: FaultInjector) {
     this.#hands = hands;
   }
 

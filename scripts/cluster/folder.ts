@@ -26,7 +26,7 @@ export type Preparation =
 const ownName = /^(?:identity|reserve|diary(?:\.new|\.aside)?|(?:quarantined-\d+-)?segment-\d+|\.new-.*|\.?lock.*)$/;
 
 /** The entries of a directory that no node created, or undefined if the directory does not exist. */
-function strangersIn(folder: string): readonly string[] | undefined {
+function foreignFilesIn(folder: string): readonly string[] | undefined {
   if (!existsSync(folder)) return undefined;
   return readdirSync(folder, { withFileTypes: true })
     .filter((entry) => entry.isDirectory() || !ownName.test(entry.name))
@@ -109,7 +109,7 @@ function prepare(plan: Plan, options: ClusterOptions): Preparation {
 /** Checks all directories for foreign files before it removes the first one. */
 function removeFolders(folders: readonly string[]): string | undefined {
   for (const folder of folders) {
-    const strangers = strangersIn(folder) ?? [];
+    const strangers = foreignFilesIn(folder) ?? [];
     if (strangers.length > 0) {
       return `${folder} holds ${strangers.slice(0, 3).join(', ')}, which no node created, so nothing was removed. Move it away, or choose another folder with --data`;
     }

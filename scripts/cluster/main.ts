@@ -11,10 +11,10 @@ import { Cluster } from './cluster.ts';
 import { prepareFolder, warningsOf } from './folder.ts';
 import { argumentsOf, type ClusterOptions, help, type Plan, planOf } from './plan.ts';
 import { takenPorts } from './ports.ts';
-import { toPeople } from './say.ts';
+import { printText } from './say.ts';
 
 /** Returns the parsed options. Exits the process if they are invalid, or after printing the help. */
-export function understood<T extends { readonly help: boolean }>(
+export function optionsOrExit<T extends { readonly help: boolean }>(
   command: string,
   parsed: { readonly ok: T } | { readonly faults: readonly string[] },
   helpText: string,
@@ -24,7 +24,7 @@ export function understood<T extends { readonly help: boolean }>(
     process.exit(2);
   }
   if (parsed.ok.help) {
-    toPeople(helpText);
+    printText(helpText);
     process.exit(0);
   }
   return parsed.ok;
@@ -59,6 +59,6 @@ export async function runCluster(plan: Plan, options: ClusterOptions, around?: S
 }
 
 if (isMain(import.meta.url)) {
-  const options = understood('npm start', argumentsOf(process.argv.slice(2)), help);
+  const options = optionsOrExit('npm start', argumentsOf(process.argv.slice(2)), help);
   await runCluster(planOf(options, process.env.LOG_DIR || 'logs'), options);
 }

@@ -8,7 +8,7 @@
  */
 import { join } from 'node:path';
 import type { Environment } from '../node/config.ts';
-import { type Say, toPeople } from './say.ts';
+import { type Say, printText } from './say.ts';
 import { quoted } from './shell.ts';
 
 export interface ClusterOptions {
@@ -60,7 +60,7 @@ export const npmStart: Launcher = {
   defaults: defaultOptions,
   words: [],
   leaderWord: (id) => `${id}`,
-  say: toPeople,
+  say: printText,
   ignoredByGit: false,
 };
 

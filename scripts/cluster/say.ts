@@ -3,11 +3,11 @@
 /** A line without an event appears only in the readable output. */
 export type Say = (line: string, event?: string, facts?: Readonly<Record<string, unknown>>) => void;
 
-export const toPeople: Say = (line) => {
+export const printText: Say = (line) => {
   process.stdout.write(`${line}\n`);
 };
 
 /** Prints one JSON event per line. */
-export const toPrograms: Say = (_line, event, facts) => {
+export const printJson: Say = (_line, event, facts) => {
   if (event !== undefined) process.stdout.write(`${JSON.stringify({ event, ...facts })}\n`);
 };

@@ -3,9 +3,9 @@ import { LogError } from '../../client/node.ts';
 import { quoted } from '../cluster/shell.ts';
 import { inSession, inWrites, type Job } from './appending.ts';
 import { called } from './called.ts';
-import { clientCommand, type Talk } from './clientCommand.ts';
+import { clientCommand, type CommandContext } from './clientCommand.ts';
 import { Ending, exitCodes } from './ending.ts';
-import { isPassing, linesOf, nameOf } from './inputs.ts';
+import { isPipe, linesOf, nameOf } from './inputs.ts';
 import { firstIn } from './missing.ts';
 import { jsonTexts, plainTexts } from './texts.ts';
 
@@ -40,7 +40,7 @@ export const append = clientCommand({
     return async (talk) => {
       if (process.stdin.isTTY && files.includes('-'))
         process.stderr.write('Type one message per line. Press Ctrl-D to finish.\n');
-      const total = await checked({ files, isNdjson }, talk);
+      const total = await validateInput({ files, isNdjson }, talk);
       await awaitLeader(talk);
       const job: Job = { texts: textsOf({ files, isNdjson, from }, talk.signal), from, total, again };
       await (session === undefined ? inWrites(job, talk) : inSession(job, session, talk));
@@ -59,7 +59,7 @@ export const append = clientCommand({
  * Without a leader, it is better to fail on a read than on the first write, whose outcome could be unknown. A write-only token
  * cannot make this check, so its first write has to find out.
  */
-async function awaitLeader({ log, signal }: Talk): Promise<void> {
+async function awaitLeader({ log, signal }: CommandContext): Promise<void> {
   try {
     await firstIn(log, { linearizable: true, signal });
   } catch (error) {
@@ -93,8 +93,8 @@ async function* textsOf({ files, isNdjson, from = 1 }: Input, signal: AbortSigna
  * Validates all files before anything is written, because an append cannot be undone. Pipes are skipped, since they can be read
  * only once. Returns the number of messages, or undefined if an input was skipped.
  */
-async function checked(input: Input, { progress, signal }: Talk): Promise<number | undefined> {
-  const files = input.files.filter((file) => !isPassing(file));
+async function validateInput(input: Input, { progress, signal }: CommandContext): Promise<number | undefined> {
+  const files = input.files.filter((file) => !isPipe(file));
   let count = 0;
   for await (const texts of textsOf({ ...input, files }, signal)) {
     count += texts.length;

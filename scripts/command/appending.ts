@@ -5,7 +5,7 @@
  */
 import { LogError, type Tally } from '../../client/node.ts';
 import { called } from './called.ts';
-import { type Talk, wordsOf } from './clientCommand.ts';
+import { type CommandContext, wordsOf } from './clientCommand.ts';
 import { Ending, exitCodes } from './ending.ts';
 import { piecesOf } from './pieces.ts';
 
@@ -23,7 +23,7 @@ export interface Job {
 const lastAnswersMs = 5_000;
 
 /** Sends one batch at a time, which keeps the messages in order. */
-export async function inWrites(job: Job, { log, out, progress, isJson, signal }: Talk): Promise<void> {
+export async function inWrites(job: Job, { log, out, progress, isJson, signal }: CommandContext): Promise<void> {
   const lastAnswers = laterThan(signal, lastAnswersMs);
   let [count, firstId, lastId, underWay] = [0, 0, 0, 0];
   let failure: unknown;
@@ -39,7 +39,7 @@ export async function inWrites(job: Job, { log, out, progress, isJson, signal }:
         lastId = id + piece.length - 1;
         count += piece.length;
         if (isJson) await out.say(`{"count":${piece.length},"first_id":${id}}\n`);
-        progress.tell(() => standing(job, count));
+        progress.tell(() => progressText(job, count));
       }
     }
     signal.throwIfAborted();
@@ -55,7 +55,7 @@ export async function inWrites(job: Job, { log, out, progress, isJson, signal }:
 export async function inSession(
   job: Job,
   session: string,
-  { log, out, progress, isJson, signal }: Talk,
+  { log, out, progress, isJson, signal }: CommandContext,
 ): Promise<void> {
   let tally: Tally = { count: 0, next: job.from };
   let failure: unknown;
@@ -75,7 +75,7 @@ export async function inSession(
       signal: laterThan(signal, lastAnswersMs),
       progress: (done) => {
         tally = done;
-        progress.tell(() => standing(job, done.count));
+        progress.tell(() => progressText(job, done.count));
       },
     });
     if (end !== undefined) throw end;
@@ -100,7 +100,7 @@ function summaryOf(count: number, firstId: number, lastId: number): string {
   return `${messages(count)}: ${firstId} to ${lastId}${others > 0 ? `, interleaved with ${others} from other clients` : ''}`;
 }
 
-const standing = ({ from, total }: Job, count: number): string =>
+const progressText = ({ from, total }: Job, count: number): string =>
   `${from - 1 + count}${total === undefined ? '' : ` of ${total}`} messages`;
 
 interface Left {

@@ -9,11 +9,11 @@ import { connect, type Log, LogError, type ReadOptions } from '../../client/node
 import { bookmarkPathOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';
 import { called } from './called.ts';
-import { clientCommand, goingOn, type Talk, wordsOf } from './clientCommand.ts';
+import { clientCommand, withResumeHint, type CommandContext, wordsOf } from './clientCommand.ts';
 import { Ending } from './ending.ts';
-import { fileTrouble } from './inputs.ts';
-import { firstIn, idAfter, lastIdIn, over, wereTrimmed, wordsOfMissing } from './missing.ts';
-import { askNodes, isLed } from './nodes.ts';
+import { fileError } from './inputs.ts';
+import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from './missing.ts';
+import { askNodes, hasLeader } from './nodes.ts';
 
 export const backup = clientCommand({
   word: 'backup',
@@ -42,14 +42,14 @@ export const backup = clientCommand({
       await out.say(`${isJson ? json : `${count} messages, ${sizeOf(bytes)}: ${added} new`}\n`);
     } catch (error) {
       if (error instanceof LogError && !isStale && !signal.aborted) await suggestStale(talk);
-      throw goingOn(fileTrouble(path, error), signal);
+      throw withResumeHint(fileError(path, error), signal);
     } finally {
       if (log !== talk.log) await log.close();
     }
   },
 });
 
-export interface BackupJob extends Pick<Talk, 'log' | 'signal' | 'progress'> {
+export interface BackupJob extends Pick<CommandContext, 'log' | 'signal' | 'progress'> {
   readonly path: string;
   readonly isStale: boolean;
   warn(text: string): void;
@@ -102,7 +102,7 @@ async function copyMessages(file: BackupFile, { log, isStale, signal, progress, 
     knownUpTo = to - 1;
     return checkMissing(from, to);
   };
-  for await (const message of over(log.read.bind(log), { ...options, after: knownUpTo }, missed)) {
+  for await (const message of readAcrossGaps(log.read.bind(log), { ...options, after: knownUpTo }, missed)) {
     await file.add(message);
     knownUpTo = message.id;
     progress.tell(() => `${file.count} messages`);
@@ -136,7 +136,7 @@ async function confirmByBookmark(file: BackupFile, log: Log<string>, options: Re
 }
 
 /** Returns a client for the one node that has committed the most messages. Throws if no node can be read. */
-async function connectToFullestNode({ target: { urls, timeoutMs, auth }, signal }: Talk): Promise<Log<string>> {
+async function connectToFullestNode({ target: { urls, timeoutMs, auth }, signal }: CommandContext): Promise<Log<string>> {
   const logs = urls.map((url) => connect([url], { timeoutMs, ...(auth && { auth }) }));
   const answers = await Promise.allSettled(logs.map((log) => lastIdIn(log, { signal })));
   const lastIds = answers.map((answer) => (answer.status === 'fulfilled' ? answer.value : -1));
@@ -148,9 +148,9 @@ async function connectToFullestNode({ target: { urls, timeoutMs, auth }, signal 
   throw refusal ? new Ending('failed', wordsOf(refusal)) : errors[0];
 }
 
-async function suggestStale({ target, progress }: Talk): Promise<void> {
+async function suggestStale({ target, progress }: CommandContext): Promise<void> {
   const nodes = await askNodes(target.urls);
-  if (isLed(nodes) || nodes.every(({ health }) => health === undefined)) return;
+  if (hasLeader(nodes) || nodes.every(({ health }) => health === undefined)) return;
   progress.clear();
   process.stderr.write(
     `A backup needs a majority. To save what the remaining nodes have: ${called} backup --stale FILE\n`,

@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Message } from '../../client/node.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import { Ending } from './ending.ts';
-import { InputFault, LineCutter } from './lines.ts';
+import { InputFault, LineSplitter } from './lines.ts';
 import { BackupParser, lineOf, mayFollow, type Trailer, trailerLineOf } from './record.ts';
 
 const pieceLength = 1024 * 1024;
@@ -82,7 +82,7 @@ export class BackupFile {
   }
 
   async #scan(): Promise<void> {
-    const cutter = new LineCutter(this.path);
+    const cutter = new LineSplitter(this.path);
     const parser = new BackupParser(this.path);
     let size = 0;
     const pieces = this.#handle.createReadStream({ start: 0, autoClose: false, highWaterMark: pieceLength });

@@ -11,13 +11,13 @@ import { called } from './called.ts';
 import type { Command } from './command.ts';
 import { Ending, exitCodes } from './ending.ts';
 import { InputFault } from './lines.ts';
-import { askNodes, isLed, withoutLeader } from './nodes.ts';
+import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
 import { Output } from './output.ts';
 import { Progress } from './progress.ts';
 import { type Target, targetOf, targetWords } from './target.ts';
 
 /** The context of a running command. */
-export interface Talk {
+export interface CommandContext {
   readonly log: Log<string>;
   readonly target: Target;
   readonly files: readonly string[];
@@ -35,7 +35,7 @@ export interface ClientCommand extends Accepted {
   readonly usage: string;
   readonly help: string;
   /** Reads the command's own options, and returns the function that does the work. */
-  plan(given: Arguments): (talk: Talk) => Promise<void>;
+  plan(given: Arguments): (talk: CommandContext) => Promise<void>;
 }
 
 export function clientCommand(one: ClientCommand): Command {
@@ -61,13 +61,13 @@ export function clientCommand(one: ClientCommand): Command {
 }
 
 /** npm forwards the SIGINT that the terminal has already sent us. Signals this close together count as one key press. */
-const sameKeyMs = 500;
+const duplicateSigintMs = 500;
 
-async function run(work: (talk: Talk) => Promise<void>, given: Arguments, target: Target): Promise<number> {
+async function run(work: (talk: CommandContext) => Promise<void>, given: Arguments, target: Target): Promise<number> {
   const end = new AbortController();
   let interruptedAt = Number.POSITIVE_INFINITY;
   const interrupt = (): void => {
-    if (performance.now() - interruptedAt > sameKeyMs) process.exit(exitCodes.interrupted); // A second Ctrl-C.
+    if (performance.now() - interruptedAt > duplicateSigintMs) process.exit(exitCodes.interrupted); // A second Ctrl-C.
     interruptedAt = Math.min(interruptedAt, performance.now());
     end.abort(new Ending('interrupted'));
   };
@@ -101,13 +101,13 @@ async function endingOf(error: unknown, signal: AbortSignal, { urls }: Target): 
   if (error instanceof InputFault) return new Ending('failed', error.message);
   if (!(error instanceof LogError)) throw error;
   const nodes = await askNodes(urls);
-  return isLed(nodes) ? new Ending('failed', wordsOf(error)) : withoutLeader(nodes);
+  return hasLeader(nodes) ? new Ending('failed', wordsOf(error)) : withoutLeader(nodes);
 }
 
 /** Formats an error with its hint. */
 export const wordsOf = ({ message, hint }: LogError): string => (hint === undefined ? message : `${message}\n${hint}`);
 
-export const toGoOn = 'To resume, run the same command again.';
+export const resumeHint = 'To resume, run the same command again.';
 /** After Ctrl-C, says to run the command again. For commands that work out by themselves where to resume. */
-export const goingOn = (error: unknown, signal: AbortSignal): unknown =>
-  signal.aborted && signal.reason.code === exitCodes.interrupted ? new Ending('interrupted', toGoOn) : error;
+export const withResumeHint = (error: unknown, signal: AbortSignal): unknown =>
+  signal.aborted && signal.reason.code === exitCodes.interrupted ? new Ending('interrupted', resumeHint) : error;

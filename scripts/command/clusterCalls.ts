@@ -3,17 +3,17 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Change } from '../../actors/protocol/changes.ts';
 import { leaderTooOld, named } from '../../http/figures/clusterAdvice.ts';
 import type { ClusterView } from '../../http/figures/clusterView.ts';
-import type { Talk } from './clientCommand.ts';
+import type { CommandContext } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { callNode, type Failure, lacksRoute } from './nodeCall.ts';
-import { askNodes, isLed, knowsLeader, mixedLogs, type NodeAnswer, withoutLeader } from './nodes.ts';
+import { askNodes, hasLeader, knowsLeader, mixedLogs, type NodeAnswer, withoutLeader } from './nodes.ts';
 import type { Target } from './target.ts';
 
 /** The node itself gives up after 15 s. */
 const changeMs = 30_000;
 const askAgainMs = 250;
 
-type Caller = Pick<Talk, 'target' | 'signal'>;
+type Caller = Pick<CommandContext, 'target' | 'signal'>;
 
 /** The cluster as one node sees it. Only the leader's view is sure to be current. */
 export interface Seen {
@@ -43,7 +43,7 @@ export async function clusterSeenBy(nodes: readonly NodeAnswer[], target: Target
       seen.push({ url, nodeId: health.node_id, isLeader: health.is_leader, view: reply.body });
     else failures.push({ ...reply, url });
   };
-  await Promise.all((isLed(nodes) ? nodes.filter(knowsLeader) : nodes).map(ask));
+  await Promise.all((hasLeader(nodes) ? nodes.filter(knowsLeader) : nodes).map(ask));
   const up = ({ view }: Seen): number => view.nodes.filter(({ is_up }) => is_up).length;
   const [best] = seen.sort(
     (a, b) => +b.isLeader - +a.isLeader || b.view.revision - a.view.revision || up(b) - up(a) || a.nodeId - b.nodeId,
@@ -69,14 +69,14 @@ export async function oldestAt(url: string, { auth, timeoutMs }: Target): Promis
 export async function clusterNow({ target, signal }: Caller): Promise<Seen> {
   const giveUpAt = performance.now() + target.timeoutMs;
   let nodes = await askNodes(target.urls);
-  while (!isLed(nodes) && nodes.some(({ health }) => health !== undefined) && performance.now() < giveUpAt) {
+  while (!hasLeader(nodes) && nodes.some(({ health }) => health !== undefined) && performance.now() < giveUpAt) {
     await pause(askAgainMs, undefined, { signal });
     nodes = await askNodes(target.urls);
   }
   signal.throwIfAborted();
   const mixed = mixedLogs(nodes);
   if (mixed !== undefined) throw new Ending('failed', mixed);
-  const seen = isLed(nodes) ? await clusterSeenBy(nodes, target) : undefined;
+  const seen = hasLeader(nodes) ? await clusterSeenBy(nodes, target) : undefined;
   signal.throwIfAborted();
   if (seen === undefined) throw withoutLeader(nodes);
   if ('view' in seen) return seen;
@@ -97,7 +97,7 @@ export function checkReleases(view: ClusterView, needed: number): void {
   );
 }
 
-export type Told =
+export type ChangeResult =
   | { readonly kind: 'done'; readonly revision: number }
   | { readonly kind: 'refused'; readonly code: string; readonly words: string };
 
@@ -117,7 +117,7 @@ const unsure = 'The change may or may not take effect. Check with status; it is 
 export async function changeCluster(
   { url, revision, change }: { readonly url: string; readonly revision: number; readonly change: Change },
   { target: { auth }, signal }: Caller,
-): Promise<Told> {
+): Promise<ChangeResult> {
   const reply = await callNode<{ readonly revision: number }>(url, {
     path: '/cluster',
     patch: { body: change, ifMatch: `"${revision}"` },

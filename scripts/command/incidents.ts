@@ -3,7 +3,7 @@ import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/inc
 import type { IncidentsView, NodePast } from '../../http/incidents/view.ts';
 import { duration, sentence } from '../../http/incidents/words.ts';
 import type { Arguments } from './arguments.ts';
-import { clientCommand, type Talk } from './clientCommand.ts';
+import { clientCommand, type CommandContext } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { callNode, lacksRoute } from './nodeCall.ts';
 import { askNodes, knowsLeader, withoutLeader } from './nodes.ts';
@@ -52,7 +52,7 @@ function queryOf(given: Arguments): string {
 }
 
 /** A node without a leader may be cut off from the others, so it is asked last. The first answer will do. */
-async function ask({ urls, auth, timeoutMs }: Talk['target'], query: string): Promise<IncidentsView> {
+async function ask({ urls, auth, timeoutMs }: CommandContext['target'], query: string): Promise<IncidentsView> {
   const nodes = await askNodes(urls);
   const running = nodes.filter(({ health }) => health !== undefined);
   let failure: string | undefined;

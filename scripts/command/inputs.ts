@@ -2,7 +2,7 @@
 import { createReadStream, statSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import { Ending } from './ending.ts';
-import { type Line, LineCutter } from './lines.ts';
+import { type Line, LineSplitter } from './lines.ts';
 
 /** The chunk size for files. A pipe yields whatever it has buffered, so that those lines can be sent together. */
 const pieceBytes = 256 * 1024;
@@ -12,21 +12,21 @@ export const nameOf = (file: string): string => (file === '-' ? 'standard input'
 export async function* linesOf(file: string, signal: AbortSignal): AsyncGenerator<readonly Line[]> {
   const stream = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: pieceBytes });
   addAbortSignal(signal, stream);
-  const cutter = new LineCutter(nameOf(file));
+  const cutter = new LineSplitter(nameOf(file));
   try {
     for await (const piece of stream) yield cutter.take(piece as Buffer);
   } catch (error) {
-    throw signal.aborted ? signal.reason : fileTrouble(file, error);
+    throw signal.aborted ? signal.reason : fileError(file, error);
   }
   yield cutter.end();
 }
 
 /** Whether the input can be read only once, like a pipe. */
-export const isPassing = (file: string): boolean =>
+export const isPipe = (file: string): boolean =>
   file === '-' || statSync(file, { throwIfNoEntry: false })?.isFile() === false;
 
 /** Formats a system error as Unix tools do ("FILE: no such file or directory"). Other errors are returned unchanged. */
-export function fileTrouble(file: string, error: unknown): unknown {
+export function fileError(file: string, error: unknown): unknown {
   const [, words] = /^E[A-Z]+: ([^,]+)/.exec(error instanceof Error ? error.message : '') ?? [];
   return words === undefined ? error : new Ending('failed', `${nameOf(file)}: ${words}`, { cause: error });
 }

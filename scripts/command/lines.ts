@@ -27,28 +27,28 @@ export class InputFault extends Error {
 /** A message of 1 MiB takes up to 6 MiB as JSON, and twice that in UTF-16. */
 const lineBytesMax = 16 * 1024 * 1024;
 
-interface Spelling {
+interface Encoding {
   readonly name: string;
   readonly lf: Buffer;
   readonly cr: Buffer;
   readonly decoder: TextDecoder;
 }
-const spelling = (name: string, encode: (ascii: number) => readonly number[]): Spelling => ({
+const spelling = (name: string, encode: (ascii: number) => readonly number[]): Encoding => ({
   name,
   lf: Buffer.from(encode(0x0a)),
   cr: Buffer.from(encode(0x0d)),
   decoder: new TextDecoder(name, { fatal: true, ignoreBOM: true }),
 });
 const utf8 = spelling('UTF-8', (ascii) => [ascii]);
-const byMark: Readonly<Record<string, Spelling>> = {
+const byMark: Readonly<Record<string, Encoding>> = {
   '\xff\xfe': spelling('UTF-16LE', (ascii) => [ascii, 0]),
   '\xfe\xff': spelling('UTF-16BE', (ascii) => [0, ascii]),
 };
 
 /** Takes a file chunk by chunk, and returns the lines that each chunk completes. */
-export class LineCutter {
+export class LineSplitter {
   readonly #file: string;
-  #spelling: Spelling | undefined;
+  #spelling: Encoding | undefined;
   /** A buffer that starts with the bytes after the last line end. */
   #room: Buffer = Buffer.alloc(0);
   #length = 0;
@@ -122,7 +122,7 @@ export class LineCutter {
     }
   }
 
-  #spellingOf(start: Buffer): Spelling {
+  #spellingOf(start: Buffer): Encoding {
     const mark = start.toString('latin1', 0, 2);
     if (mark.includes('\0')) throw this.#fault(1, 'this is UTF-16 without a byte order mark. Save the file as UTF-8');
     return byMark[mark] ?? utf8;

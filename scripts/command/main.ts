@@ -2,7 +2,7 @@
 import { release } from '../release.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
-import { hearThroughShell } from './shellBetween.ts';
+import { stopWithParentShell } from './shellBetween.ts';
 
 const commands: Readonly<Record<string, () => Promise<Command>>> = {
   start: async () => (await import('./start.ts')).start,
@@ -71,7 +71,7 @@ export async function main(given: readonly string[]): Promise<number> {
     process.stderr.write(`${asked.word}: unknown command\n\n${await list()}\n`);
     return 2;
   }
-  hearThroughShell();
+  stopWithParentShell();
   const command = await load();
   return asked.what === 'help' ? answer(command.help) : command.run(asked.args);
 }

@@ -2,7 +2,7 @@
  * Ids that have no message. Either the messages were trimmed, which only happens at the start of the log, or the ids are a gap
  * that a rescue or a restore skipped (R42).
  */
-import { leastGap } from '../../actors/protocol/configuration.ts';
+import { minIdGap } from '../../actors/protocol/configuration.ts';
 import { LogError, type Message, type ReadOptions, type Session } from '../../client/node.ts';
 
 type Reader = Pick<Session<string>, 'read'>;
@@ -14,7 +14,7 @@ function idAfterGone(error: unknown): number {
 }
 
 /** Reads a range across missing ids. `missed` is called with the first missing id and the id at which the log continues. */
-export async function* over(
+export async function* readAcrossGaps(
   read: Reader['read'],
   options: ReadOptions,
   missed: (from: number, to: number) => void | Promise<void> = () => {},
@@ -41,7 +41,7 @@ export async function* over(
 
 /** Returns the first message of a range, or undefined if the range is empty. */
 export async function firstIn(log: Reader, options: ReadOptions): Promise<Message<string> | undefined> {
-  for await (const message of over(log.read.bind(log), { ...options, limit: 1 })) return message;
+  for await (const message of readAcrossGaps(log.read.bind(log), { ...options, limit: 1 })) return message;
   return undefined;
 }
 
@@ -70,7 +70,7 @@ export async function idAfter(log: Reader, id: number, options: ReadOptions): Pr
 
 /** Tells a trim from a gap: a gap is wide, and the log still has messages before it. `to` is exclusive. */
 export async function wereTrimmed(log: Reader, from: number, to: number, options: ReadOptions): Promise<boolean> {
-  if (to - from < leastGap) return true;
+  if (to - from < minIdGap) return true;
   const oldest = await firstIn(log, options);
   return oldest === undefined || oldest.id >= from;
 }

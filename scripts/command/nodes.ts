@@ -25,7 +25,7 @@ export interface NodeAnswer {
   readonly reason?: string;
 }
 
-const patienceMs = 3_000;
+const healthTimeoutMs = 3_000;
 
 /** Asks all nodes in parallel. The answers are in the order of `urls`. */
 export const askNodes = (urls: readonly string[]): Promise<readonly NodeAnswer[]> => Promise.all(urls.map(askNode));
@@ -33,7 +33,7 @@ export const askNodes = (urls: readonly string[]): Promise<readonly NodeAnswer[]
 export async function askNode(url: string): Promise<NodeAnswer> {
   const reply = await callNode<Health>(url, {
     path: '/health',
-    timeoutMs: patienceMs,
+    timeoutMs: healthTimeoutMs,
     isResult: ({ node_id, leader_id }) => typeof node_id === 'number' && leader_id !== undefined,
   });
   if (reply.kind === 'result') return { url, health: reply.body, ...(reply.logId !== null && { log_id: reply.logId }) };
@@ -43,7 +43,7 @@ export async function askNode(url: string): Promise<NodeAnswer> {
 
 /** A learner reports itself as unhealthy, but it knows the leader and forwards calls to it. */
 export const knowsLeader = ({ health }: NodeAnswer): boolean => health !== undefined && health.leader_id !== null;
-export const isLed = (nodes: readonly NodeAnswer[]): boolean => nodes.some(knowsLeader);
+export const hasLeader = (nodes: readonly NodeAnswer[]): boolean => nodes.some(knowsLeader);
 
 /** Whether the node reports this problem about itself. */
 const reports = ({ health }: NodeAnswer, code: string): boolean =>
@@ -77,8 +77,8 @@ export function adviceFor(nodes: readonly NodeAnswer[], view?: ClusterView): rea
   if (nodes.every(({ health }) => health === undefined))
     return [`No node answers. Give their addresses with --urls, or start three nodes on this machine: ${called} start`];
   // A node that was left behind has an outdated view of the membership.
-  if (!isLed(nodes) && nodes.some(isLeftBehind)) return hintsOf(nodes, []);
-  const lead = isLed(nodes) ? [] : ['There is no leader: a majority of the voters must be running and connected.'];
+  if (!hasLeader(nodes) && nodes.some(isLeftBehind)) return hintsOf(nodes, []);
+  const lead = hasLeader(nodes) ? [] : ['There is no leader: a majority of the voters must be running and connected.'];
   if (view === undefined) return [...lead, ...adviceForDown(nodes, true), ...hintsOf(nodes, [])];
   const mayBeVoters = absentVoters(view).some((id) => !answers(nodes, id));
   // The /health hints already cover disks that are too small.
@@ -126,7 +126,7 @@ function adviceForVoters(nodes: readonly NodeAnswer[], view: ClusterView): reado
   };
   const network = `There is no connection to ${named(cutOff)}, although ${cutOff.length > 1 ? 'they are' : 'it is'} not down. Check the network between the peer ports, and the addresses in PEERS. The logs of the nodes say why a connection failed.`;
   // While a node leads, it has a majority, even if the node that gave this view does not hear all of it.
-  const isSound = absentVoters(rest).length > 0 && (hasMajority(rest) || !isLed(nodes));
+  const isSound = absentVoters(rest).length > 0 && (hasMajority(rest) || !hasLeader(nodes));
   return [...(cutOff.length > 0 ? [network] : []), ...(isSound ? [adviceForAbsent(rest, called)] : [])];
 }
 

@@ -8,7 +8,7 @@ import { createWriteStream, fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { neverWaitFor } from '../standardOutput.ts';
 import { Ending } from './ending.ts';
-import { fileTrouble } from './inputs.ts';
+import { fileError } from './inputs.ts';
 
 const pieceLength = 64 * 1024;
 
@@ -24,7 +24,7 @@ export class Output {
     this.#stream =
       fd !== undefined && fstatSync(fd).isFile() ? createWriteStream('', { fd, autoClose: false }) : stream;
     this.#fail = (error) =>
-      onEnd(error.code === 'EPIPE' ? new Ending('unheard') : fileTrouble('standard output', error));
+      onEnd(error.code === 'EPIPE' ? new Ending('unheard') : fileError('standard output', error));
     neverWaitFor(stream);
     this.#stream.on('error', this.#fail);
   }

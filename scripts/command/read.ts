@@ -1,7 +1,7 @@
 /** `distributed-log read`: prints messages one per line, as text or in the API's JSON format. */
 import { clientCommand } from './clientCommand.ts';
 import { Ending } from './ending.ts';
-import { over, wereTrimmed, wordsOfMissing } from './missing.ts';
+import { readAcrossGaps, wereTrimmed, wordsOfMissing } from './missing.ts';
 import { lineOf } from './record.ts';
 
 export const read = clientCommand({
@@ -36,7 +36,7 @@ the rest and exits with 1.
         process.stderr.write(wordsOfMissing(from, to));
         isIncomplete ||= await wereTrimmed(log, from, to, { signal });
       };
-      for await (const message of over(read, { ...place, signal }, missed)) {
+      for await (const message of readAcrossGaps(read, { ...place, signal }, missed)) {
         progress.clear(); // Erase any notice that no node was answering.
         const line = isJson ? lineOf(message).trimEnd() : message.text;
         await out.say(`${isTTY ? visible(line, isJson) : line}\n`);

@@ -4,7 +4,7 @@
  * `backup` and `restore` share this parser, so `backup` never extends a file that `restore` would refuse.
  */
 
-import { leastGap } from '../../actors/protocol/configuration.ts';
+import { minIdGap } from '../../actors/protocol/configuration.ts';
 import type { Message } from '../../client/node.ts';
 import { encodeMessage } from '../../http/messages/encode.ts';
 import { InputFault, type Line } from './lines.ts';
@@ -26,7 +26,7 @@ export const trailerLineOf = ({ nextId, isStale }: Trailer): string =>
 
 /** Ids are consecutive, except before the first message and across a gap. Gaps are wide, so a lost line is never taken for one. */
 export const mayFollow = (before: number, id: number): boolean =>
-  id === before + 1 || (Number.isSafeInteger(id) && id > before && (before === 0 || id > before + leastGap));
+  id === before + 1 || (Number.isSafeInteger(id) && id > before && (before === 0 || id > before + minIdGap));
 
 /** Parses and checks the lines of one backup, in order. */
 export class BackupParser {

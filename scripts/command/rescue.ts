@@ -2,7 +2,7 @@
  * `distributed-log rescue FOLDER`: disaster recovery. When a majority of the voters is permanently lost, it makes the best
  * surviving node the only voter (R42).
  */
-import { leastGap } from '../../actors/protocol/configuration.ts';
+import { minIdGap } from '../../actors/protocol/configuration.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { Reader } from '../node/config/reader.ts';
 import { tlsUses } from '../node/config/variables.ts';
@@ -91,7 +91,7 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
   const nextId = wanted.nextId ?? node.nextId;
   const { mayRescue, words } = judge({ identity, configuration, position: log.last, lastId, sureId, nextId }, answers);
   if (!mayRescue) throw new Ending('failed', `Nothing was changed. ${words}`);
-  const least = log.nextId + leastGap;
+  const least = log.nextId + minIdGap;
   if (nextId < least)
     throw new Ending('misused', `Nothing was changed. --next-id: ${nextId}; accepted: integer ${least} or greater`);
   process.stderr.write(`${words}\n`);

@@ -8,11 +8,11 @@
 import { createHash, type Hash } from 'node:crypto';
 import type { Change } from '../../actors/protocol/changes.ts';
 import { LogError, type Message } from '../../client/node.ts';
-import { clientCommand, goingOn, type Talk, toGoOn, wordsOf } from './clientCommand.ts';
+import { clientCommand, withResumeHint, type CommandContext, resumeHint, wordsOf } from './clientCommand.ts';
 import { changeCluster, clusterNow } from './clusterCalls.ts';
 import { Ending } from './ending.ts';
-import { isPassing, linesOf, nameOf } from './inputs.ts';
-import { idAfter, lastIdIn, over } from './missing.ts';
+import { isPipe, linesOf, nameOf } from './inputs.ts';
+import { idAfter, lastIdIn, readAcrossGaps } from './missing.ts';
 import { Pieces } from './pieces.ts';
 import { BackupParser } from './record.ts';
 
@@ -38,7 +38,7 @@ upgraded to the newest format. At the end, every message is read back and compar
     },
 });
 
-export interface RestoreJob extends Pick<Talk, 'log' | 'target' | 'signal' | 'progress'> {
+export interface RestoreJob extends Pick<CommandContext, 'log' | 'target' | 'signal' | 'progress'> {
   readonly path: string;
   warn(text: string): void;
 }
@@ -77,9 +77,9 @@ export async function restoreLog(job: RestoreJob): Promise<number> {
     if (trailer?.isStale) warn(`This backup was made with --stale: messages after id ${lastId} may be missing.\n`);
     return count;
   } catch (error) {
-    if (signal.aborted || !(error instanceof LogError)) throw goingOn(error, signal);
+    if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
     if (nextId === firstFreeId && (error.outcome ?? 'not_done') === 'not_done') throw error;
-    throw new Ending('partly', `${wordsOf(error)}\n${toGoOn}`);
+    throw new Ending('partly', `${wordsOf(error)}\n${resumeHint}`);
   } finally {
     await existing.return(undefined);
   }
@@ -87,7 +87,7 @@ export async function restoreLog(job: RestoreJob): Promise<number> {
 
 /** Parses the whole file before anything is written, unless it can be read only once. Returns the number of messages. */
 async function checkFile(job: RestoreJob): Promise<number | undefined> {
-  if (isPassing(job.path)) return undefined;
+  if (isPipe(job.path)) return undefined;
   let count = 0;
   for await (const { texts } of piecesIn(new BackupParser(nameOf(job.path)), job)) count += texts.length;
   return count;
@@ -118,7 +118,7 @@ async function* piecesIn(parser: BackupParser, { path, signal }: RestoreJob): As
 
 type Messages = AsyncGenerator<Message<string>, undefined>;
 
-const messagesIn = ({ log, signal }: RestoreJob): Messages => over(log.read.bind(log), { linearizable: true, signal });
+const messagesIn = ({ log, signal }: RestoreJob): Messages => readAcrossGaps(log.read.bind(log), { linearizable: true, signal });
 
 const notNew = (id: number): Ending =>
   new Ending('failed', `message ${id} in the cluster does not come from this backup: the cluster is not new`);
@@ -139,7 +139,7 @@ async function checkNothingElse(existing: Messages, lastId: number): Promise<voi
 }
 
 /** Makes the cluster skip ids, so that its next message gets `nextId` (R42). */
-async function skipTo(nextId: number, talk: Pick<Talk, 'target' | 'signal'>): Promise<void> {
+async function skipTo(nextId: number, talk: Pick<CommandContext, 'target' | 'signal'>): Promise<void> {
   for (;;) {
     const { url, view } = await clusterNow(talk);
     const { format, revision } = view;

@@ -9,7 +9,7 @@ export const waitsForUs = (script: string | undefined): boolean =>
   script !== undefined && /^(['"]?)distributed-log\1(?:\s[^&|;]*)?$/.test(script.trim());
 
 /** Sends this process a SIGTERM when its parent shell dies. */
-export function hearThroughShell(): void {
+export function stopWithParentShell(): void {
   if (!waitsForUs(process.env.npm_lifecycle_script)) return;
   const shell = process.ppid;
   const timer = setInterval(() => {

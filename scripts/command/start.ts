@@ -1,8 +1,8 @@
 /** `distributed-log start`: runs the same cluster as `npm start`, with its own data directory. */
 import { join } from 'node:path';
-import { runCluster, understood } from '../cluster/main.ts';
+import { runCluster, optionsOrExit } from '../cluster/main.ts';
 import { argumentsOf, defaultOptions, helpOf, type Launcher, npmStart, optionNames, planOf } from '../cluster/plan.ts';
-import { toPeople, toPrograms } from '../cluster/say.ts';
+import { printText, printJson } from '../cluster/say.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
 
@@ -12,7 +12,7 @@ const launcherFor = (words: readonly string[]): Launcher => ({
   byNpm: false,
   defaults: { ...defaultOptions, dataDir: 'distributed-log-data' },
   words,
-  say: words.includes('--json') ? toPrograms : toPeople,
+  say: words.includes('--json') ? printJson : printText,
   ignoredByGit: true,
 });
 
@@ -28,7 +28,7 @@ export const start: Command = {
     const launcher = launcherFor(args.filter((word) => word === '--json'));
     const ofCluster = args.filter((word) => word !== '--json');
     const parsed = argumentsOf(ofCluster, launcher.defaults, `--json, ${optionNames}`);
-    const options = understood(launcher.command, parsed, help);
+    const options = optionsOrExit(launcher.command, parsed, help);
     await runCluster(planOf(options, process.env.LOG_DIR || join(options.dataDir, 'logs'), launcher), options);
     return 0; // The process exits when the last node does.
   },

@@ -4,7 +4,7 @@ import { clientCommand } from './clientCommand.ts';
 import { clusterSeenBy, type Seen } from './clusterCalls.ts';
 import { Ending } from './ending.ts';
 import { bothLimits } from './limits.ts';
-import { adviceFor, askNodes, isLed, knowsLeader, mixedLogs, type NodeAnswer, stateOf } from './nodes.ts';
+import { adviceFor, askNodes, hasLeader, knowsLeader, mixedLogs, type NodeAnswer, stateOf } from './nodes.ts';
 import { aligned } from './table.ts';
 
 export const status = clientCommand({
@@ -38,7 +38,7 @@ for example without the right token.
       );
       await out.flush();
       const words = (isJson ? fault : advice).join('\n');
-      if (!isLed(nodes)) throw new Ending('noLeader', words);
+      if (!hasLeader(nodes)) throw new Ending('noLeader', words);
       if (fault.length > 0) throw new Ending('failed', words);
       if (words !== '') process.stderr.write(`${words}\n`);
     },

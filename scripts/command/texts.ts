@@ -1,5 +1,5 @@
 /** Turns lines into messages. Plain text follows the rules of docs/append.mjs, and NDJSON those of `POST /messages`. */
-import { halfPair } from '../../http/door/text.ts';
+import { loneSurrogate } from '../../http/door/text.ts';
 import { maxMessageBytes } from '../../http/messages/requests.ts';
 import { InputFault, type Line } from './lines.ts';
 
@@ -47,7 +47,7 @@ function messageIn(file: string, line: number, json: string): string {
 
 /** Returns a string from JSON if a node would accept it as a message, and throws otherwise. */
 export function storable(file: string, line: number, text: string): string {
-  if (halfPair.test(text)) throw new InputFault(file, line, 'the message contains an unpaired surrogate');
+  if (loneSurrogate.test(text)) throw new InputFault(file, line, 'the message contains an unpaired surrogate');
   return bounded(file, line, text);
 }
 

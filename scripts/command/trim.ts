@@ -1,6 +1,6 @@
 /** `distributed-log trim ID`: deletes the messages before an id. */
 import { formatOfLimits } from '../../http/figures/clusterSteps.ts';
-import { clientCommand, type Talk } from './clientCommand.ts';
+import { clientCommand, type CommandContext } from './clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, OutcomeUnknown, unchanged } from './clusterCalls.ts';
 import { confirm } from './question.ts';
 
@@ -45,7 +45,7 @@ Describes the change and asks for confirmation. Make a backup first if you may n
 const lostAnswersMax = 3;
 
 /** The cluster first reads the messages to be trimmed, which can outlast a node's request timeout. In that case we retry. */
-async function trimTo(id: number, talk: Talk): Promise<void> {
+async function trimTo(id: number, talk: CommandContext): Promise<void> {
   let unknown: OutcomeUnknown | undefined;
   for (let lostAnswers = 0; ; ) {
     try {

@@ -7,15 +7,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { listed } from '../../http/figures/clusterAdvice.ts';
 import { formatOfChanges } from '../../http/figures/clusterSteps.ts';
 import type { ClusterView } from '../../http/figures/clusterView.ts';
-import { clientCommand, type Talk } from './clientCommand.ts';
-import { changeCluster, checkReleases, clusterNow, confirmState, type Told, unchanged } from './clusterCalls.ts';
+import { clientCommand, type CommandContext } from './clientCommand.ts';
+import { changeCluster, checkReleases, clusterNow, confirmState, type ChangeResult, unchanged } from './clusterCalls.ts';
 import { faultOfVoters, idsIn, type Plan, planOf } from './electorate.ts';
 import { Ending } from './ending.ts';
 import { confirm } from './question.ts';
 
-const lookMs = 500;
+const pollMs = 500;
 /** We request the change once every new voter is at most this many entries behind. The leader decides if that is close enough. */
-const nearlyAll = 10_000;
+const maxEntriesBehind = 10_000;
 /** The number of attempts, while the leader refuses because a new voter may still be catching up. */
 const triesMax = 40;
 
@@ -50,7 +50,7 @@ async function change(
   ids: readonly number[],
   newDisks: readonly number[],
   isSure: boolean,
-  talk: Talk,
+  talk: CommandContext,
 ): Promise<number> {
   const seen = await clusterNow(talk);
   const { view } = seen;
@@ -68,30 +68,30 @@ async function change(
   process.stderr.write(`${plan.words}\n`);
   await confirm(isSure, talk.signal);
   for (let tries = 1; ; tries++) {
-    const url = await copied(plan, talk);
-    const told: Told = await changeCluster({ url, revision: view.revision, change: { voters: plan.voters } }, talk);
+    const url = await waitForCatchUp(plan, talk);
+    const told: ChangeResult = await changeCluster({ url, revision: view.revision, change: { voters: plan.voters } }, talk);
     if (told.kind === 'done') return told.revision;
     const mayPass = told.code === 'CLUSTER_REFUSED' && plan.newcomers.length > 0 && tries < triesMax;
     if (!mayPass) throw unchanged(told.words);
     talk.progress.tell(() => told.words);
-    await pause(lookMs, undefined, { signal: talk.signal });
+    await pause(pollMs, undefined, { signal: talk.signal });
   }
 }
 
 /** Waits until the new voters have nearly caught up. Resolves with the address of the node that reported this. */
-async function copied({ newcomers }: Extract<Plan, { kind: 'change' }>, talk: Talk): Promise<string> {
+async function waitForCatchUp({ newcomers }: Extract<Plan, { kind: 'change' }>, talk: CommandContext): Promise<string> {
   const { progress, signal } = talk;
   const beganAt = performance.now();
   let first: number | undefined;
   for (;;) {
     const { url, view } = await clusterNow(talk);
     const missing = Math.max(0, ...newcomers.map(({ id, disk }) => missingAt(view, id, disk)));
-    if (missing <= nearlyAll) return url;
+    if (missing <= maxEntriesBehind) return url;
     first ??= missing;
     const perMs = (first - missing) / (performance.now() - beganAt);
     const left = perMs > 0 ? `, ${Math.ceil(missing / perMs / 1000)} s left` : '';
     progress.tell(() => `catching up: ${missing} entries behind${left}`);
-    await pause(lookMs, undefined, { signal });
+    await pause(pollMs, undefined, { signal });
   }
 }
 

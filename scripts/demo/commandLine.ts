@@ -10,7 +10,7 @@ export interface Wanted {
   /** The reading pauses are divided by this factor. */
   readonly speed: number;
 }
-export type Understood =
+export type ParsedCommandLine =
   | { readonly kind: 'play'; readonly wanted: Wanted }
   | { readonly kind: 'help' }
   | { readonly kind: 'faulty'; readonly faults: readonly string[] };
@@ -39,7 +39,7 @@ const options = {
 const speedMax = 20;
 const parsed = (args: readonly string[]) => parseArgs({ args: [...args], options });
 
-export function understand(args: readonly string[]): Understood {
+export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
   let given: ReturnType<typeof parsed>['values'];
   try {
     given = parsed(args).values;

@@ -12,13 +12,13 @@ import { join } from 'node:path';
 import { startCluster, Unusable } from '../experiment/cluster.ts';
 import { type Say, sayOn } from '../experiment/say.ts';
 import { isMain } from '../main.ts';
-import { type Understood, understand, usage, type Wanted } from './commandLine.ts';
+import { type ParsedCommandLine, parseCommandLine, usage, type Wanted } from './commandLine.ts';
 import { cut, encode, filmArguments, lengthMs, loopArguments, type Picture } from './film.ts';
 import { loopOf, type Marks } from './pace.ts';
 import { Missed, type Played, play } from './play.ts';
 import { type Recording, record } from './recording.ts';
 import { openBrowser, Stage } from './stage.ts';
-import { Standings } from './standings.ts';
+import { RoleWatcher } from './standings.ts';
 import { type Tools, toolsFor } from './tools.ts';
 import { numbersOf, words } from './words.ts';
 
@@ -28,7 +28,7 @@ const megabyte = 1_000_000;
 const sizeOf = (path: string): string => `${(statSync(path).size / megabyte).toFixed(1)} MB`;
 
 /** A stack of cleanup functions for everything that was started. They run once, in reverse order. */
-class Ends {
+class CleanupStack {
   readonly #all: (() => unknown)[] = [];
   #isEnding: Promise<void> | undefined;
 
@@ -57,7 +57,7 @@ interface Shot {
   readonly pictures: readonly Picture[];
 }
 
-async function shoot(wanted: Wanted, tools: Tools, folder: string, ends: Ends, say: Say): Promise<Shot> {
+async function shoot(wanted: Wanted, tools: Tools, folder: string, ends: CleanupStack, say: Say): Promise<Shot> {
   const { language, headed, speed } = wanted;
   say.line('starting three nodes and a browser …');
   const starting = startCluster({ nodes: 3, port: null, wan: false });
@@ -70,7 +70,7 @@ async function shoot(wanted: Wanted, tools: Tools, folder: string, ends: Ends, s
   const stage = await Stage.open(browser, cluster.nodes, first?.url ?? '', language);
   const w = words[language];
   const kinds = { leads: w.leads, follows: w.follows, chooses: w.chooses, dead: w.dead } as const;
-  const standings = new Standings(
+  const standings = new RoleWatcher(
     cluster,
     (node, kind) => void stage.standing(node, kind, kinds[kind]).catch(() => {}),
   );
@@ -87,11 +87,11 @@ async function shoot(wanted: Wanted, tools: Tools, folder: string, ends: Ends, s
   return { played, pictures: recording?.pictures ?? [] };
 }
 
-async function develop(
+async function encodeVideos(
   pictures: readonly Picture[],
   marks: Marks,
   { out, folder, ffmpeg }: { readonly out: string; readonly folder: string; readonly ffmpeg: string },
-  ends: Ends,
+  ends: CleanupStack,
   say: Say,
 ): Promise<void> {
   mkdirSync(out, { recursive: true });
@@ -117,7 +117,7 @@ async function develop(
 }
 
 async function perform(wanted: Wanted, tools: Tools, say: Say): Promise<void> {
-  const ends = new Ends();
+  const ends = new CleanupStack();
   let isInterrupted = false;
   const interrupt = (): void => {
     isInterrupted = true;
@@ -134,7 +134,7 @@ async function perform(wanted: Wanted, tools: Tools, say: Say): Promise<void> {
       `${acknowledged} writes acknowledged, ${messages} messages in each log: ${lost} lost, ${doubled} doubled, ${violations} causality violations`,
     );
     if (wanted.out !== null && tools.ffmpeg !== null) {
-      await develop(pictures, played.marks, { out: wanted.out, folder, ffmpeg: tools.ffmpeg }, ends, say);
+      await encodeVideos(pictures, played.marks, { out: wanted.out, folder, ffmpeg: tools.ffmpeg }, ends, say);
     }
   } catch (error) {
     if (isInterrupted) await new Promise(() => {}); // The cleanup caused this error, so wait for the exit.
@@ -145,7 +145,7 @@ async function perform(wanted: Wanted, tools: Tools, say: Say): Promise<void> {
   }
 }
 
-async function main(understood: Understood, say: Say): Promise<number> {
+async function main(understood: ParsedCommandLine, say: Say): Promise<number> {
   switch (understood.kind) {
     case 'help':
       say.line(usage);
@@ -168,7 +168,7 @@ async function main(understood: Understood, say: Say): Promise<number> {
 if (isMain(import.meta.url)) {
   process.stdout.on('error', () => {}); // Keep running if the reader of our output has gone.
   try {
-    process.exitCode = await main(understand(process.argv.slice(2)), sayOn(process.stdout));
+    process.exitCode = await main(parseCommandLine(process.argv.slice(2)), sayOn(process.stdout));
   } catch (error) {
     const isTold = error instanceof Unusable || error instanceof Missed;
     process.stderr.write(`npm run demo: ${isTold ? error.message : ((error as Error).stack ?? error)}\n`);

@@ -6,7 +6,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import { type Cluster, leaderOf, nodeOf, pause, settled, soon, startCluster, Unusable } from '../experiment/cluster.ts';
+import { type Cluster, leaderOf, nodeOf, pause, settled, pollUntil, startCluster, Unusable } from '../experiment/cluster.ts';
 import { isMain } from '../main.ts';
 import { openBrowser } from './stage.ts';
 import { toolsFor } from './tools.ts';
@@ -57,7 +57,7 @@ async function breakIt(cluster: Cluster): Promise<number> {
   await pause(600);
   const refused = await nodeOf(cluster, leader).chaos('kill', { node: leader, ms: 300_000 });
   if (refused !== undefined) throw new Unusable(`${leader} cannot be killed: ${refused}`);
-  await soon(async () => ((await leaderOf(cluster)) ?? leader) !== leader || undefined, withinMs);
+  await pollUntil(async () => ((await leaderOf(cluster)) ?? leader) !== leader || undefined, withinMs);
   await write();
   await pause(3_000); // Wait until the outcome of the last frames to the dead node is known.
   return leader;

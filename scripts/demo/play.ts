@@ -5,21 +5,21 @@
  * - At the end, all three logs are compared with the responses that the clients received.
  */
 import { auditOf, logsOf, violationsOf } from '../experiment/audit.ts';
-import { type Cluster, nodeOf, pause, soon } from '../experiment/cluster.ts';
+import { type Cluster, nodeOf, pause, pollUntil } from '../experiment/cluster.ts';
 import { Load } from '../experiment/load.ts';
 import { gapAround } from '../experiment/statistics.ts';
 import { holdMs, type Marks } from './pace.ts';
 import { goTo, type Stage, scrollTo } from './stage.ts';
-import type { Standings } from './standings.ts';
+import type { RoleWatcher } from './standings.ts';
 import type { Numbers, Words } from './words.ts';
 
 /** Something that the demo expected did not happen. */
 export class Missed extends Error {}
 
-export interface Company {
+export interface DemoContext {
   readonly cluster: Cluster;
   readonly stage: Stage;
-  readonly standings: Standings;
+  readonly standings: RoleWatcher;
   readonly words: Words;
   readonly numbers: Numbers;
   readonly speed: number;
@@ -55,7 +55,7 @@ const earlierPage = 'PageUp';
 
 const isAcknowledged = ({ outcome }: { readonly outcome: string }): boolean => outcome === 'acknowledged';
 
-export async function play({ cluster, stage, standings, words, numbers, speed, say }: Company): Promise<Played> {
+export async function play({ cluster, stage, standings, words, numbers, speed, say }: DemoContext): Promise<Played> {
   const ids = cluster.nodes.map(({ id }) => id);
   const now = (): number => Date.now();
   const tell = async (caption: string, leastMs = 0): Promise<void> => {
@@ -63,7 +63,7 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
     await pause(holdMs(caption, leastMs, speed));
   };
   const wait = async <T>(what: string, withinMs: number, look: () => T | undefined | null): Promise<T> => {
-    const found = await soon(() => look() ?? undefined, withinMs, 10);
+    const found = await pollUntil(() => look() ?? undefined, withinMs, 10);
     if (found === undefined) throw new Missed(`${what}: not within ${withinMs / 1000} s; ${standings.told}`);
     return found;
   };

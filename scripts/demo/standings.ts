@@ -14,7 +14,7 @@ export function standingOf(id: number, health: Health | undefined): Standing {
   return health.leader === id ? 'leads' : 'follows';
 }
 
-export class Standings {
+export class RoleWatcher {
   readonly #cluster: Cluster;
   readonly #changed: (node: number, standing: Standing) => void;
   readonly #leaders = new Map<number, number | null | undefined>();

@@ -5,9 +5,9 @@
  * no log.
  */
 import type { Cluster } from './cluster.ts';
-import { soon } from './cluster.ts';
+import { pollUntil } from './cluster.ts';
 import type { Message } from './node.ts';
-import type { Promised, WriteSample } from './results.ts';
+import type { GuaranteeCheck, WriteSample } from './results.ts';
 
 export interface Audit {
   readonly messages: number;
@@ -77,7 +77,7 @@ const readWithinMs = 30_000;
 /** Reads each node's messages after the id `after`. The reads are linearizable, so they include all acknowledged writes. */
 export async function logsOf(cluster: Cluster, after: number): Promise<Logs> {
   const logs = await Promise.all(
-    cluster.nodes.map(async (node) => [node.id, await soon(() => node.messages(after), readWithinMs, 100)] as const),
+    cluster.nodes.map(async (node) => [node.id, await pollUntil(() => node.messages(after), readWithinMs, 100)] as const),
   );
   return new Map(logs);
 }
@@ -94,7 +94,7 @@ export async function violationsOf({ nodes }: Cluster): Promise<number> {
 }
 
 /** The guarantees that every experiment with writes checks. */
-export function promisesOf(audit: Audit, violations: number): readonly Promised[] {
+export function promisesOf(audit: Audit, violations: number): readonly GuaranteeCheck[] {
   const { acknowledged, lost, moved, doubled, refusedButThere, differing, disordered, unread, messages } = audit;
   return [
     {

@@ -19,7 +19,7 @@ import type { Label } from './results.ts';
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Polls until the result is defined. Returns undefined after `withinMs`. */
-export async function soon<T>(
+export async function pollUntil<T>(
   look: () => T | undefined | Promise<T | undefined>,
   withinMs: number,
   everyMs = 10,
@@ -75,7 +75,7 @@ export async function leaderOf(cluster: Cluster): Promise<number | null> {
 export async function settled(cluster: Cluster, withinMs: number, steadyMs = 500): Promise<number | null> {
   let leader: number | undefined;
   let since = 0;
-  const found = await soon(
+  const found = await pollUntil(
     async () => {
       const healths = await Promise.all(cluster.nodes.map((node) => node.health()));
       const named = healths.every((health) => health?.healthy)
@@ -160,10 +160,10 @@ async function firstPort(count: number, wanted: number | null): Promise<number> 
 }
 
 /** A temporary cluster does not inherit the API token: it is not reachable by others, and we send no token to it. */
-const ofOthers: ReadonlySet<string> = new Set(['API_TOKEN', 'API_TOKEN_FILE', 'API_TOKEN_FOR']);
+const tokenVariables: ReadonlySet<string> = new Set(['API_TOKEN', 'API_TOKEN_FILE', 'API_TOKEN_FOR']);
 
 export const environmentOf = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
-  Object.fromEntries(Object.entries(env).filter(([name]) => !ofOthers.has(name)));
+  Object.fromEntries(Object.entries(env).filter(([name]) => !tokenVariables.has(name)));
 
 const startWithinMs = 60_000;
 const stopWithinMs = 15_000;
@@ -203,7 +203,7 @@ export async function startCluster({ nodes: count, port, wan }: Start): Promise<
     await stop(child, ended);
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   };
-  const ready = await soon(
+  const ready = await pollUntil(
     async () => {
       if (child.exitCode !== null) return 'ended' as const;
       const healths = await Promise.all(nodes.map((node) => node.health(500)));

@@ -41,7 +41,7 @@ export interface Shown {
   readonly out: string;
   readonly language: Language;
 }
-export type Understood =
+export type ParsedCommandLine =
   | { readonly kind: 'run'; readonly wanted: Wanted }
   | { readonly kind: 'table'; readonly shown: Shown }
   | { readonly kind: 'publish'; readonly shown: Shown }
@@ -112,7 +112,7 @@ function urlIn(text: string): string | undefined {
   return isPlain ? text.replace(/\/$/, '') : undefined;
 }
 
-export function understand(args: readonly string[]): Understood {
+export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
   let given: ReturnType<typeof parsed>;
   try {
     given = parsed(args);

@@ -1,6 +1,6 @@
 /** The durability experiment. All nodes are killed at once (kill -9) during writes, and must restart with nothing lost. */
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
-import { pause, settled, soon, Unusable } from './cluster.ts';
+import { pause, settled, pollUntil, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { Load, spread } from './load.ts';
 import type { LeaderSpell, WriteSample } from './results.ts';
@@ -40,7 +40,7 @@ export async function durability(context: Context): Promise<Measured<'durability
   say.progress('all nodes are dead');
   await pause(downMs);
   say.progress('waiting for them to come back');
-  const back = await soon(() => (watch.leaderOfAll === null ? undefined : now()), backWithinMs, 5);
+  const back = await pollUntil(() => (watch.leaderOfAll === null ? undefined : now()), backWithinMs, 5);
   await pause(afterMs);
   const writes = (await load.stop()).map((write) => ({ ...write, atMs: ms(write.atMs - killedAt) }));
   const spells = await watch.stop();

@@ -1,7 +1,7 @@
 /** The input and the result of an experiment. */
 import type { Cluster } from './cluster.ts';
 import type { Settings } from './commandLine.ts';
-import type { ExperimentName, Experiments, Promised } from './results.ts';
+import type { ExperimentName, Experiments, GuaranteeCheck } from './results.ts';
 import type { Say } from './say.ts';
 
 export interface Context {
@@ -14,5 +14,5 @@ export interface Context {
   readonly say: Say;
 }
 
-export type Measured<Name extends ExperimentName> = Experiments[Name] & { readonly promises: readonly Promised[] };
+export type Measured<Name extends ExperimentName> = Experiments[Name] & { readonly promises: readonly GuaranteeCheck[] };
 export type Measure<Name extends ExperimentName> = (context: Context) => Promise<Measured<Name>>;

@@ -3,7 +3,7 @@
  * agrees on a new leader, when a write is acknowledged again, and how long no write was acknowledged.
  */
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
-import { type Cluster, leaderOf, majorityOf, nodeOf, pause, settled, soon, Unusable } from './cluster.ts';
+import { type Cluster, leaderOf, majorityOf, nodeOf, pause, settled, pollUntil, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { Load, spread } from './load.ts';
 import type { FailureRound, LeaderSpell, WriteSample } from './results.ts';
@@ -55,7 +55,7 @@ const spellsSince = (at: number, spells: readonly LeaderSpell[]): readonly Leade
 
 /** Waits for the preferred leader to take over again after its restart, so that this does not disturb the next round. */
 async function leaderAgain(cluster: Cluster, usual: number): Promise<number> {
-  await soon(async () => ((await leaderOf(cluster)) === usual ? true : undefined), usualWithinMs, 100);
+  await pollUntil(async () => ((await leaderOf(cluster)) === usual ? true : undefined), usualWithinMs, 100);
   const leader = await settled(cluster, backWithinMs);
   if (leader === null) throw new Unusable('the nodes do not come to agree on a leader');
   return leader;
@@ -74,14 +74,14 @@ async function round(context: Context, number: number, usual: number): Promise<F
   await pause(beforeMs);
 
   // Another node may have taken over in the meantime.
-  const leader = await soon(() => watch.leaderOfAll ?? undefined, agreeWithinMs, 2);
+  const leader = await pollUntil(() => watch.leaderOfAll ?? undefined, agreeWithinMs, 2);
   if (leader === undefined) throw new Unusable('the nodes do not agree on a leader under load');
   say.progress(`round ${number}: ${leader} is killed`);
   const killedAt = now();
   cluster.broken.set('killed', () => revive(cluster, leader));
   const refused = await nodeOf(cluster, leader).chaos('kill', undefined);
   if (refused !== undefined) throw new Unusable(`${leader} cannot be killed: ${refused}`);
-  const successor = await soon(
+  const successor = await pollUntil(
     () => (watch.leader !== null && watch.leader !== leader ? watch.leader : undefined),
     agreeWithinMs,
     2,
@@ -106,7 +106,7 @@ async function round(context: Context, number: number, usual: number): Promise<F
   const revivedAt = now();
   await revive(cluster, leader);
   cluster.broken.delete('killed');
-  const back = await soon(() => (watch.leaderOfAll === null ? undefined : now()), backWithinMs, 20);
+  const back = await pollUntil(() => (watch.leaderOfAll === null ? undefined : now()), backWithinMs, 20);
   const asked = (await watch.stop()).filter(({ fromMs }) => fromMs < endedAt);
   const spells = spellsTold(asked, story, killedAt);
 

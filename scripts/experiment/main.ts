@@ -9,7 +9,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isMain } from '../main.ts';
 import { causality } from './causality.ts';
 import { type Cluster, checkChaos, clusterAt, leaderOf, settled, startCluster, Unusable } from './cluster.ts';
-import { type Understood, understand, usage, type Wanted } from './commandLine.ts';
+import { type ParsedCommandLine, parseCommandLine, usage, type Wanted } from './commandLine.ts';
 import { concurrency } from './concurrency.ts';
 import { durability } from './durability.ts';
 import type { Measure } from './experiment.ts';
@@ -20,7 +20,7 @@ import { machine, version } from './machine.ts';
 import { partition } from './partition.ts';
 import { picturesOf } from './pictures/draw.ts';
 import { publish, showTable, summarise } from './publish.ts';
-import type { ExperimentName, Promised, Run } from './results.ts';
+import type { ExperimentName, GuaranteeCheck, Run } from './results.ts';
 import { type Say, sayOn } from './say.ts';
 import { ms } from './statistics.ts';
 
@@ -38,7 +38,7 @@ const settleWithinMs = 30_000;
 const stallMsWorthTelling = 50;
 const stalled = (stallMs: number): string =>
   `  note    the measuring process stood still for up to ${Math.round(stallMs)} ms: this machine is busy, and times may be too long`;
-const verdict = ({ promise, held, detail }: Promised): string =>
+const verdict = ({ promise, held, detail }: GuaranteeCheck): string =>
   `  ${held ? 'ok    ' : 'FAILED'}  ${promise}: ${detail}`;
 
 async function run(name: ExperimentName, cluster: Cluster, wanted: Wanted, say: Say): Promise<Run> {
@@ -116,7 +116,7 @@ async function runAll(wanted: Wanted, say: Say): Promise<boolean> {
   return held;
 }
 
-async function main(understood: Understood): Promise<number> {
+async function main(understood: ParsedCommandLine): Promise<number> {
   const say = sayOn(process.stdout);
   switch (understood.kind) {
     case 'help':
@@ -139,7 +139,7 @@ async function main(understood: Understood): Promise<number> {
 if (isMain(import.meta.url)) {
   process.stdout.on('error', () => {}); // Keep running if the reader of our output has gone.
   try {
-    process.exitCode = await main(understand(process.argv.slice(2)));
+    process.exitCode = await main(parseCommandLine(process.argv.slice(2)));
   } catch (error) {
     if (!(error instanceof Unusable)) throw error;
     process.stderr.write(`npm run experiment: ${error.message}\n`);

@@ -3,7 +3,7 @@
  * minority must refuse writes, the majority must continue, and after healing nothing may be lost or duplicated.
  */
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
-import { type Cluster, majorityOf, nodeOf, pause, settled, soon, Unusable } from './cluster.ts';
+import { type Cluster, majorityOf, nodeOf, pause, settled, pollUntil, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { Load } from './load.ts';
 import type { WriteSample } from './results.ts';
@@ -96,10 +96,10 @@ export async function partition(context: Context): Promise<Measured<'partition'>
   const healedAt = now();
   await heal(cluster, sides);
   cluster.broken.delete('cut');
-  const agreed = await soon(() => (watch.leaderOfAll === null ? undefined : now()), agreeWithinMs, 5);
+  const agreed = await pollUntil(() => (watch.leaderOfAll === null ? undefined : now()), agreeWithinMs, 5);
   const hasResumed = (): boolean =>
     load.writes.some((write) => minority.includes(write.node) && isAcknowledged(write) && write.atMs > healedAt);
-  await soon(() => hasResumed() || undefined, agreeWithinMs, 20);
+  await pollUntil(() => hasResumed() || undefined, agreeWithinMs, 20);
   await pause(afterMs);
   const writes = (await load.stop()).map((write) => ({ ...write, atMs: ms(write.atMs - cutAt) }));
   const spells = await watch.stop();

@@ -39,7 +39,7 @@ export interface Spread {
   readonly stdev: number;
 }
 
-export interface Promised {
+export interface GuaranteeCheck {
   /** A description of the guarantee. */
   readonly promise: string;
   readonly held: boolean;
@@ -305,7 +305,7 @@ export interface RunOf<Name extends ExperimentName> {
   readonly cluster: ClusterSeen;
   readonly parameters: Experiments[Name]['parameters'];
   readonly figures: Experiments[Name]['figures'];
-  readonly promises: readonly Promised[];
+  readonly promises: readonly GuaranteeCheck[];
   readonly held: boolean;
   readonly samples: Experiments[Name]['samples'];
 }

@@ -101,7 +101,7 @@ function repositoryStep({ project, repository, location }: GoogleRepository): St
 }
 
 /** Builds engine commands that use only this run's temporary login file, and never the user's. */
-function apart({ engine, dockerHost }: Facts): {
+function withTemporaryLogin({ engine, dockerHost }: Facts): {
   argv(verb: string, ...words: string[]): string[];
   env?: Command['env'];
 } {
@@ -117,7 +117,7 @@ export function pushSteps(registry: string, tag: string, facts: Facts): readonly
   const { engine } = facts;
   const google = googleRepository(registry);
   const [local, remote] = [`${localName}:${tag}`, `${registry}:${tag}`];
-  const { argv, env } = apart(facts);
+  const { argv, env } = withTemporaryLogin(facts);
   const own = (verb: string, ...words: string[]): Command => ({
     argv: google ? argv(verb, ...words) : [engine, verb, ...words],
     ...(google && env && { env }),

@@ -9,13 +9,13 @@ import { readFileSync, renameSync } from 'node:fs';
 import { appendFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogLines } from '../../actors/ports.ts';
-import type { DiaryFile } from '../../http/incidents/diary.ts';
+import type { HistoryFile } from '../../http/incidents/diary.ts';
 import { isDiaryOf } from '../../http/incidents/pages.ts';
 import { messageOf } from './messageOf.ts';
 
 export const diaryName = 'diary';
 
-export class DiaryInFolder implements DiaryFile {
+export class HistoryInFolder implements HistoryFile {
   hasLost = false;
   readonly #path: string;
   readonly #nodeId: number;

@@ -8,7 +8,7 @@ import { isLoopback } from './config/reader.ts';
 import type { Config } from './config.ts';
 import { followFiles } from './followedFiles.ts';
 
-export class DoorFiles {
+export class CredentialFiles {
   certificate: Certificate | undefined;
   tokens: readonly NamedToken[] | undefined;
   /** Set once the server exists. From then on it receives every change. */

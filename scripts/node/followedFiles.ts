@@ -12,7 +12,7 @@ import { messageOf } from './messageOf.ts';
 import { textIn, textOf } from './textFile.ts';
 
 /** A change must be seen by two checks, so it takes effect within about two seconds. */
-const lookEveryMs = 1_000;
+const checkEveryMs = 1_000;
 
 export interface Followed {
   /** What the files contain, for the log, such as `the tokens`. */
@@ -23,7 +23,7 @@ export interface Followed {
 }
 
 /** Applies the current contents, or throws. Returns a function that stops watching. */
-export function followFiles({ what, paths, take }: Followed, log: LogLines, everyMs = lookEveryMs): () => void {
+export function followFiles({ what, paths, take }: Followed, log: LogLines, everyMs = checkEveryMs): () => void {
   const judged = (texts: readonly string[]): void => {
     log.write('info', 'settings_read', `${what}: ${take(texts)}`, { files: [...paths] });
   };

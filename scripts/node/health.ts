@@ -19,7 +19,7 @@ export function liveUrl(env: Readonly<Record<string, string | undefined>>): stri
 }
 
 /** Resolves to undefined if the node is live, or to the reason why it is not. */
-export async function troubleAt(url: string): Promise<string | undefined> {
+export async function checkLiveness(url: string): Promise<string | undefined> {
   const isSecure = url.startsWith('https:');
   const getBy = isSecure ? (await import('node:https')).get : get;
   // The certificate is not issued for this address, and the request contains nothing secret.

@@ -8,7 +8,7 @@
 /** Reserved for the process, the replicated log, its readers and the log file, with some headroom. */
 const ownFiles = 80;
 /** Reserved on the peer port: for connections that have not finished the handshake, and for each peer (webSocketLinks.ts). */
-const strangers = 64;
+const handshakeFiles = 64;
 const perPeer = 8;
 const clientsMin = 16;
 /** Extra connections beyond the limit, which are accepted only to tell their clients why they are refused. */
@@ -21,7 +21,7 @@ export interface ClientRoom {
 
 /** Throws an error with advice if the limit is too low to run a node at all. */
 export function roomForClients(wanted: number, peers: number, filesMax: number = openFilesMax()): ClientRoom {
-  const kept = ownFiles + strangers + perPeer * peers;
+  const kept = ownFiles + handshakeFiles + perPeer * peers;
   const room = filesMax - kept;
   if (room < clientsMin) {
     throw new Error(

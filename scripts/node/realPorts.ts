@@ -1,6 +1,6 @@
 /** The production ports that are too simple for an adapter of their own: clocks, randomness, and failpoints that do nothing. */
 import { randomBytes } from 'node:crypto';
-import type { Clock, Dice, Failpoints, WallClock } from '../../actors/ports.ts';
+import type { Clock, RandomSource, Failpoints, WallClock } from '../../actors/ports.ts';
 
 /** A delay of 0 means "after pending I/O". Node's setTimeout would round it up to a millisecond, so we use setImmediate. */
 export const realClock: Clock = {
@@ -21,7 +21,7 @@ export const realWallClock: WallClock = { now: () => Date.now() };
 
 const randomBits = 48;
 /** Uses the system's random source, because incarnations and cluster ids must differ between identically started machines. */
-export const realDice: Dice = {
+export const realRandom: RandomSource = {
   next: () => randomBytes(randomBits / 8).readUIntBE(0, randomBits / 8) / 2 ** randomBits,
 };
 

@@ -12,26 +12,26 @@ import { resolve } from 'node:path';
 import type { NodeFacade } from '../../actors/facade.ts';
 import { inspectActors } from '../../actors/inspection.ts';
 import { createNode } from '../../actors/node.ts';
-import { Diary } from '../../http/incidents/diary.ts';
-import { toldBy } from '../../http/incidents/recalled.ts';
+import { IncidentHistory } from '../../http/incidents/diary.ts';
+import { historyResponder } from '../../http/incidents/recalled.ts';
 import { createHttpServer } from '../../http/server.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemAt } from '../../storage/fileSystem.ts';
 import { lockFolder } from '../../storage/folderLock.ts';
 import { logInMemory } from '../../storage/memoryDisk.ts';
-import type { RefusedGreeting } from '../../transport/refusals.ts';
+import type { RefusedHandshake } from '../../transport/refusals.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { release } from '../release.ts';
 import { NodeChaos } from './chaos.ts';
 import { type Config, loopbackSecret } from './config.ts';
 import { CuttableLinks } from './cuttableLinks.ts';
-import { DiaryInFolder } from './diaryFile.ts';
-import { clearTextWarning, DoorFiles } from './doorFiles.ts';
+import { HistoryInFolder } from './diaryFile.ts';
+import { clearTextWarning, CredentialFiles } from './doorFiles.ts';
 import type { Logger } from './logger.ts';
 import { messageOf } from './messageOf.ts';
 import { roomForClients } from './openFiles.ts';
-import { noFailpoints, realClock, realDice, realWallClock } from './realPorts.ts';
+import { noFailpoints, realClock, realRandom, realWallClock } from './realPorts.ts';
 
 export type { Config } from './config.ts';
 export { readConfig } from './config.ts';
@@ -84,8 +84,8 @@ export async function serve(
     const message = `client connections are limited to ${room.maxConnections} instead of ${config.maxConnections} (MAX_CONNECTIONS), because the open file limit is too low (ulimit -n)`;
     logger.write('warn', 'connections_limited', message, { ...room });
   }
-  const door = await step('settings_refused', () => new DoorFiles(config, logger.module('http')), '');
-  closers.push(() => door.stop());
+  const credentials = await step('settings_refused', () => new CredentialFiles(config, logger.module('http')), '');
+  closers.push(() => credentials.stop());
   const warning = clearTextWarning(config);
   if (warning !== undefined) logger.write('warn', 'tokens_in_clear', warning);
   const { dataMarker, dataDir } = config;
@@ -130,9 +130,9 @@ export async function serve(
   await step('peer_port_refused', () => links.start(), ' (PEER_HOST, PEER_PORT)');
   closers.push(() => links.stop());
 
-  const diaryFile = config.memory ? null : new DiaryInFolder(dataDir, config.nodeId, logger);
+  const diaryFile = config.memory ? null : new HistoryInFolder(dataDir, config.nodeId, logger);
   closers.push(() => diaryFile?.close());
-  const diary = new Diary({ nodeId: config.nodeId, release, file: diaryFile });
+  const diary = new IncidentHistory({ nodeId: config.nodeId, release, file: diaryFile });
   const cuttable = config.chaos ? new CuttableLinks(links) : undefined;
   const flushLog = (): void => logger.flushSync();
   const chaos =
@@ -147,11 +147,11 @@ export async function serve(
     segmentBytes: config.segmentBytes,
     memory: config.memory,
     failed: on.failed,
-    past: toldBy(diary),
+    past: historyResponder(diary),
     ports: {
       clock: realClock,
       wallClock: realWallClock,
-      dice: realDice,
+      random: realRandom,
       failpoints: noFailpoints,
       disk: config.memory ? logInMemory(disk) : disk,
       links: cuttable ?? links,
@@ -175,16 +175,16 @@ export async function serve(
     limits: { ...room, keepAliveMs: config.keepAliveMs },
     diary,
     apiToken: config.apiToken ?? undefined,
-    tokens: door.tokens,
+    tokens: credentials.tokens,
     tokenFor: config.tokenFor,
     // During rotation there are two secrets. Sorting makes all nodes pick the same one.
     sessionSecret: config.clusterSecret?.split(' ').sort()[0],
-    certificate: door.certificate,
+    certificate: credentials.certificate,
     ...(chaos && { kill, chaos }),
     showsActors: config.inspect !== 'off',
     ...(config.inspect === 'all' && { inspect: (take) => inspectActors(node.root, take) }),
   });
-  door.server = http;
+  credentials.server = http;
   // Listen before the node starts, so that /health can report that it is not ready yet.
   await step('client_port_refused', () => http.listen(), '');
   closers.push(() => http.stop());
@@ -201,7 +201,7 @@ export async function serve(
 }
 
 /** Describes a refused incoming handshake. The caller is told the reason too, and logs its own side. */
-function wordsOf({ address, claimed, refusal }: RefusedGreeting): string {
+function wordsOf({ address, claimed, refusal }: RefusedHandshake): string {
   const who = claimed === null ? 'an unknown peer' : `a peer claiming to be node ${claimed}`;
   return `refused a connection from ${who} at ${address}: ${refusal}`;
 }

@@ -43,7 +43,7 @@ Exit code: 0 the PDF was built, 1 it had errors and was left unchanged, 2 someth
 `;
 
 /** Something is missing or wrong that the user has to fix. The message has one line per problem. */
-export class Wanting extends Error {}
+export class ReportInputError extends Error {}
 
 // ---------------------------------------------------------------------------------------------------------- inputs
 
@@ -113,7 +113,7 @@ export function lookedUp(
   const commands = commandsFor(missing);
   if (faults.length > 0) {
     const remedy = commands.length > 0 ? ['Run these commands to create what is missing:', ...commands] : [];
-    throw new Wanting([...faults, ...remedy, ...wanting].join('\n'));
+    throw new ReportInputError([...faults, ...remedy, ...wanting].join('\n'));
   }
   return { definitions: [...new Set([...data, ...code])].join(''), excerpts };
 }
@@ -128,11 +128,11 @@ const epochOf = ({ runs }: Summary): string => {
 function drawPictures(asked: AllAsked, env: Record<string, string>): void {
   for (const { at, second: name } of asked.pictures) {
     const path = [textFolder, resultFolder].map((folder) => join(folder, `${name}.svg`)).find(existsSync);
-    if (!path) throw new Wanting(`${at}: there is no ${name}.svg in report/ or report/results/`);
+    if (!path) throw new ReportInputError(`${at}: there is no ${name}.svg in report/ or report/results/`);
     // 504 px are the 252 pt of a column (experiment/pictures/chart.ts).
     const args = ['--format=pdf', '--dpi-x=144', '--dpi-y=144', `--output=${join('figuras', `${name}.pdf`)}`, path];
     const { ok, output } = run('rsvg-convert', args, buildFolder, env);
-    if (!ok) throw new Wanting(`rsvg-convert cannot draw ${name}.svg: ${output}`);
+    if (!ok) throw new ReportInputError(`rsvg-convert cannot draw ${name}.svg: ${output}`);
   }
 }
 
@@ -161,7 +161,7 @@ function build(out: string, say: Say): boolean {
   const missing = toolsMissing();
   const tools = missing.length > 0 ? [toolsWanted(missing)] : [];
   const { definitions, excerpts } = lookedUp(asked, sourcesOf(summary, of), of, tools);
-  if (tools.length > 0) throw new Wanting(tools.join('\n'));
+  if (tools.length > 0) throw new ReportInputError(tools.join('\n'));
 
   rmSync(buildFolder, { recursive: true, force: true });
   for (const folder of ['codigo', 'figuras']) mkdirSync(join(buildFolder, folder), { recursive: true });
@@ -224,7 +224,7 @@ if (isMain(import.meta.url)) {
   } catch (error) {
     const { message, code } = error as Error & { code?: string };
     const isTold =
-      error instanceof Wanting ||
+      error instanceof ReportInputError ||
       error instanceof DataFault ||
       error instanceof Unusable ||
       code?.startsWith('ERR_PARSE_ARGS');

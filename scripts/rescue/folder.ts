@@ -11,7 +11,7 @@ import { leapFrom } from '../../actors/protocol/rescue.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
 import { lockFolder } from '../../storage/folderLock.ts';
-import { noFailpoints, realDice } from '../node/realPorts.ts';
+import { noFailpoints, realRandom } from '../node/realPorts.ts';
 
 export interface StoppedNode {
   readonly identity: Identity;
@@ -53,11 +53,11 @@ export async function openFolder(folder: string, segmentBytes: number): Promise<
     const disk = fileDisk(folder);
     const { nodeId, membership: voters } = await memberOf(disk);
     return await new Promise((resolve, reject) => {
-      const rest = { dice: realDice, failpoints: noFailpoints, log: { write: () => {} }, memory: false };
+      const rest = { random: realRandom, failpoints: noFailpoints, log: { write: () => {} }, memory: false };
       const keyMemory = { volumes: 1, marks: 1, lastMs: 0 }; // No client writes here, so deduplication can be minimal.
       recoverNode({ ...rest, nodeId, voters, disk, segmentBytes, tailBytes: 0, keyMemory }, (outcome) => {
         if (outcome.kind === 'failed') return reject(new Error(outcome.reason));
-        const { desk, recovered } = outcome;
+        const { queue, recovered } = outcome;
         const log = new LogicalLog(recovered.log, 0, recovered.identity.roster);
         if (log.last.index === 0) return reject(new Error('its log is empty: there is nothing to rescue'));
         resolve({
@@ -68,8 +68,8 @@ export async function openFolder(folder: string, segmentBytes: number): Promise<
           nextId: leapFrom(log.nextId),
           rescue: (nextId) =>
             new Promise((done, fail) => {
-              const wish = { nextId, wallTime: Math.floor(Date.now() / 1000), dice: realDice };
-              beginRescue(desk, recovered, wish, (saved) =>
+              const wish = { nextId, wallTime: Math.floor(Date.now() / 1000), random: realRandom };
+              beginRescue(queue, recovered, wish, (saved) =>
                 saved.kind === 'saved' ? done() : fail(new Error(saved.error.message)),
               );
             }),

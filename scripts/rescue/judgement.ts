@@ -10,7 +10,7 @@ import type { Identity } from '../../actors/protocol/identityRecord.ts';
 import { listed } from '../../http/figures/clusterAdvice.ts';
 import type { Answer } from './voters.ts';
 
-export interface Left {
+export interface Survivor {
   readonly identity: Pick<Identity, 'nodeId' | 'incarnation' | 'damaged'>;
   readonly configuration: Configuration;
   readonly position: Position;
@@ -22,7 +22,7 @@ export interface Left {
 export type Judgement = { readonly mayRescue: boolean; readonly words: string };
 
 /** `answers` has the answer of every other voter, keyed by its disk. */
-export function judge(left: Left, answers: ReadonlyMap<string, Answer>): Judgement {
+export function judge(left: Survivor, answers: ReadonlyMap<string, Answer>): Judgement {
   const { identity, configuration, position, lastId, sureId, nextId } = left;
   const { nodeId, incarnation, damaged } = identity;
   const no = (words: string): Judgement => ({ mayRescue: false, words });

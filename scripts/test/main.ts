@@ -41,10 +41,10 @@ export const tierOf = (path: string): Tier => (path.endsWith('.slow.test.ts') ? 
 const takesLong = (path: string): boolean => path.startsWith('test/processes/');
 
 /** The files that may be retried. They drive a browser, containers, cloud tools, Prometheus, wine or other logs' servers. */
-const guests =
+const retryableFiles =
   /^test\/(?:(?:bench\/peers|cloud|image|ui)\/.*\.slow|.*[bB]rowser(?:\.slow)?|processes\/(?:demo|monitoring|windows)\.slow)\.test\.ts$/;
 
-export const mayTryAgain = (path: string): boolean => guests.test(path);
+export const mayTryAgain = (path: string): boolean => retryableFiles.test(path);
 
 const anywhere = /^test\/(?:actors|log|model|protocol|simulation|transport)\//;
 

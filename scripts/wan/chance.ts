@@ -1,5 +1,5 @@
 /** A seeded random source (mulberry32) for numbers in [0, 1). It is good enough for jitter, but not for secrets. */
-export function chanceOf(seed: string): () => number {
+export function seededRandom(seed: string): () => number {
   let state = 0x9e3779b9;
   for (let i = 0; i < seed.length; i++) state = Math.imul(state ^ seed.charCodeAt(i), 0x01000193);
   return () => {

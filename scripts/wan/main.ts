@@ -4,23 +4,23 @@
  *
  * Everything else works as with `npm start`: the dashboard, fault injection with --chaos, and restarting a single node.
  */
-import { runCluster, understood } from '../cluster/main.ts';
+import { runCluster, optionsOrExit } from '../cluster/main.ts';
 import { isMain } from '../main.ts';
 import { Cable } from './cable.ts';
-import { chanceOf } from './chance.ts';
+import { seededRandom } from './chance.ts';
 import { type WanOptions, type WanPlan, wanArgumentsOf, wanHelp, wanPlanOf } from './plan.ts';
 
 /** Each link has its own random source, so that traffic on one link does not change the random numbers of another. */
 export function cablesOf({ cables }: WanPlan, { jitterMs, lossPercent, seed }: WanOptions): readonly Cable[] {
   return cables.map(({ from, to, port, target, rttMs }) => {
-    const cable = new Cable(from, to, port, target, chanceOf(`${seed} ${from} ${to}`));
+    const cable = new Cable(from, to, port, target, seededRandom(`${seed} ${from} ${to}`));
     cable.impose({ delayMs: rttMs / 2, jitterMs, lossPart: lossPercent / 100 });
     return cable;
   });
 }
 
 async function main(): Promise<void> {
-  const options = understood('npm run wan', wanArgumentsOf(process.argv.slice(2)), wanHelp);
+  const options = optionsOrExit('npm run wan', wanArgumentsOf(process.argv.slice(2)), wanHelp);
   const plan = wanPlanOf(options, process.env.LOG_DIR || 'logs');
   // A node started with --only uses the links of the process that runs the other nodes.
   const cables = options.cluster.only === null ? cablesOf(plan, options) : [];

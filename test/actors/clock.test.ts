@@ -5,13 +5,13 @@ import { LamportClock, maxPeerLamport } from '../../actors/clock.ts';
 import type { WireEvent } from '../../actors/events.ts';
 import { Trace } from '../../actors/observer/trace.ts';
 import type { Frame } from '../../actors/protocol/frames.ts';
-import { aScope, type Ear } from '../support/actorWorld.ts';
-import { SeededDice } from '../support/dice.ts';
+import { aScope, type EventRecorder } from '../support/actorWorld.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { aPing } from '../support/pipelineWorld.ts';
 
 const Clock = suite('Lamport clock');
 
-function aClock(lamport = 0): { clock: LamportClock; ear: Ear } {
+function aClock(lamport = 0): { clock: LamportClock; ear: EventRecorder } {
   const { scope, ear } = aScope();
   const trace = new Trace(1, { now: () => 0 });
   return { clock: new LamportClock({ lamport, trace }, scope), ear };
@@ -83,15 +83,15 @@ Clock('a peer cannot move the clock beyond 2^52 (§9)', () => {
 });
 
 Clock('the clock never goes backwards, and no two local events share a timestamp', () => {
-  const dice = new SeededDice('lamport');
+  const random = new SeededRandom('lamport');
   const { clock, ear } = aClock(5);
   let before = clock.time;
   for (let i = 0; i < 3000; i++) {
-    const what = dice.int(4);
-    const quiet = dice.chance(0.5);
+    const what = random.int(4);
+    const quiet = random.chance(0.5);
     if (what < 2) sendIt(clock, quiet ? ping : probe);
-    else if (what === 2) receiveIt(clock, quiet ? ping : probe, dice.int(i * 3 + 1));
-    else clock.receive({ type: 'batch.stamp', epoch: 1, count: 1 + dice.int(5), floor: dice.int(i * 3 + 1) });
+    else if (what === 2) receiveIt(clock, quiet ? ping : probe, random.int(i * 3 + 1));
+    else clock.receive({ type: 'batch.stamp', epoch: 1, count: 1 + random.int(5), floor: random.int(i * 3 + 1) });
     assert.ok(clock.time >= before + (quiet && what < 3 ? 0 : 1));
     before = clock.time;
   }

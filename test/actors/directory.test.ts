@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { type Addresses, addressAt, Directory } from '../../actors/directory.ts';
 import { Configuration, formedWith, type Roster } from '../../actors/protocol/configuration.ts';
 import type { Hello } from '../../actors/protocol/frames.ts';
-import { aScope, type Ear } from '../support/actorWorld.ts';
+import { aScope, type EventRecorder } from '../support/actorWorld.ts';
 
 const roster: Roster = new Map([1, 2, 3].map((id) => [id, `disk ${id}`]));
 const formed = formedWith(roster);
@@ -24,7 +24,7 @@ const changed = new Configuration({
 interface DirectoryWorld {
   readonly directory: Directory;
   readonly addresses: Addresses;
-  readonly ear: Ear;
+  readonly ear: EventRecorder;
   readonly greets: (peer: number, address?: string, disk?: string) => void;
   readonly leaves: (peer: number) => void;
   readonly hears: (revision: number, ...places: readonly (readonly [number, string])[]) => void;
@@ -57,9 +57,9 @@ function aDirectory(configuration = formed): DirectoryWorld {
 const toldTo = ({ ear }: DirectoryWorld, peer: number): readonly string[] =>
   ear.framesOf('voters', peer).map(({ voters }) => voters.map(({ id, address }) => `${id}@${address}`).join(' '));
 
-const Telling = suite('directory');
+const KeyCheckpoint = suite('directory');
 
-Telling('sends a new node the voter addresses that it knows, and again when another voter connects', () => {
+KeyCheckpoint('sends a new node the voter addresses that it knows, and again when another voter connects', () => {
   const world = aDirectory();
   world.greets(3);
   world.greets(7);
@@ -74,7 +74,7 @@ Telling('sends a new node the voter addresses that it knows, and again when anot
   assert.is(toldTo(world, 7).length, 3, 'it may have forgotten');
 });
 
-Telling('sends nothing to the founders as long as they are the only voters', () => {
+KeyCheckpoint('sends nothing to the founders as long as they are the only voters', () => {
   const world = aDirectory();
   for (const id of [1, 3]) world.greets(id);
   assert.equal(world.ear.framesOf('voters'), []);
@@ -84,7 +84,7 @@ Telling('sends nothing to the founders as long as they are the only voters', () 
   assert.equal(toldTo(world, 3), ['3@host3:1 4@four:1']);
 });
 
-Telling('has the node connect to peers that it hears about, but does not pass their addresses on', () => {
+KeyCheckpoint('has the node connect to peers that it hears about, but does not pass their addresses on', () => {
   const world = aDirectory();
   world.greets(7);
   world.ear.forget();
@@ -94,7 +94,7 @@ Telling('has the node connect to peers that it hears about, but does not pass th
   assert.is(addressAt(world.addresses, 3, 0), 'three:1');
 });
 
-Telling('ignores addresses from a peer with an older configuration', () => {
+KeyCheckpoint('ignores addresses from a peer with an older configuration', () => {
   const world = aDirectory(changed);
   world.hears(8, [1, 'one:1']);
   assert.equal(world.ear.story, []);
@@ -103,7 +103,7 @@ Telling('ignores addresses from a peer with an older configuration', () => {
   assert.is(addressAt(world.addresses, 3, 0), 'three:1');
 });
 
-Telling('keeps a known address when a peer or the log has none, and tries several addresses in turn', () => {
+KeyCheckpoint('keeps a known address when a peer or the log has none, and tries several addresses in turn', () => {
   const world = aDirectory(changed);
   world.greets(4, '');
   assert.is(addressAt(world.addresses, 4, 0), 'four:1');
@@ -119,7 +119,7 @@ Telling('keeps a known address when a peer or the log has none, and tries severa
   assert.equal(world.addresses.get(4), ['d:1', 'c:1', 'b:1']);
 });
 
-Telling('resends the addresses when the revision increases, because the peer may have ignored them before', () => {
+KeyCheckpoint('resends the addresses when the revision increases, because the peer may have ignored them before', () => {
   const world = aDirectory(changed);
   world.greets(7);
   const later = new Configuration({ ...changed, revision: 12 });
@@ -128,4 +128,4 @@ Telling('resends the addresses when the revision increases, because the peer may
   assert.equal(toldTo(world, 7), ['4@four:1', '4@four:1']);
 });
 
-Telling.run();
+KeyCheckpoint.run();

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LinkEvent } from '../../actors/events.ts';
 import { type FormationInput, formation, identityTrouble, judge } from '../../actors/formation.ts';
-import { formedWith, nobodyVotes, type Roster } from '../../actors/protocol/configuration.ts';
+import { formedWith, emptyConfiguration, type Roster } from '../../actors/protocol/configuration.ts';
 import type { Hello } from '../../actors/protocol/frames.ts';
 import { protocolVersion } from '../../actors/protocol/frames.ts';
 import type { Identity } from '../../actors/protocol/identityRecord.ts';
@@ -83,15 +83,15 @@ interface FormationWorld extends MachineWorld<typeof formation> {
   readonly state: () => string;
 }
 function aFormation(identity: Identity, more: Partial<FormationInput> = {}): FormationWorld {
-  const dice = { next: () => 0.5 };
+  const random = { next: () => 0.5 };
   const world = aMachine(formation, 'formation', {
     identity,
-    configuration: identity.roster ? formedWith(identity.roster) : nobodyVotes,
+    configuration: identity.roster ? formedWith(identity.roster) : emptyConfiguration,
     about: { release: '1', address: '' },
     priority: 0,
     memoryLost: false,
     clock: { now: () => 0 },
-    dice,
+    random,
     log: aLog(),
     ...more,
   });

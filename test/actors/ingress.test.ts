@@ -1,17 +1,17 @@
 /** The ingress actor, which queues client writes (R10, R24). For resends, see ingress/sends.test.ts. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Appended, Trouble } from '../../actors/facade.ts';
+import type { Appended, RequestError } from '../../actors/facade.ts';
 import { ByteReader } from '../../actors/protocol/bytes.ts';
 import { readWrite } from '../../actors/protocol/write.ts';
 import { lamportGuard } from '../../actors/token.ts';
 import { e } from '../support/actorWorld.ts';
-import { aDesk, e1, WriteDesk } from '../support/writeDesk.ts';
+import { anIngressWorld, e1, IngressWorld } from '../support/writeDesk.ts';
 
 const Sending = suite('ingress: where and when a write is sent (R24)');
 
 Sending('nothing is sent until the leader has completed the handshake on this connection', () => {
-  const desk = new WriteDesk();
+  const desk = new IngressWorld();
   desk.lead(3, e1);
   desk.ask();
   assert.equal(desk.sends, []);
@@ -23,7 +23,7 @@ Sending('nothing is sent until the leader has completed the handshake on this co
 });
 
 Sending('writes to a nearby leader are batched until the previous ones are done or late', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const sizes = (): number[] => desk.ear.framesOf('forward', 3).map(({ writes }) => writes.length);
   desk.receive({ type: 'leader.measured', rttMs: 0.1 });
   for (let i = 0; i < 3; i++) desk.ask();
@@ -36,7 +36,7 @@ Sending('writes to a nearby leader are batched until the previous ones are done 
 });
 
 Sending('a write carries the epoch of the leader and its own tag', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   desk.ask({ text: 'hello' });
   const [frame] = desk.ear.framesOf('forward', 3);
   assert.is(frame?.epoch, e1);
@@ -47,14 +47,14 @@ Sending('a write carries the epoch of the leader and its own tag', () => {
 });
 
 Sending('writes go to the local pipeline when this node leads', () => {
-  const desk = new WriteDesk();
+  const desk = new IngressWorld();
   desk.lead(1, e(1, 1));
   desk.ask();
   assert.is(desk.ear.named('pipeline', 'write.submitted')[0]?.epoch, e(1, 1));
 });
 
 Sending('writes that arrive together are sent together', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   for (let i = 0; i < 5; i++)
     desk.receive({
       type: 'write.requested',
@@ -69,7 +69,7 @@ Sending('writes that arrive together are sent together', () => {
 });
 
 Sending('at most one window is in flight, and more is sent as answers arrive', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   for (let i = 0; i < 10; i++) desk.ask({ text: 'x'.repeat(200_000), timeoutMs: 60_000 });
   assert.is(desk.sends.length, 2, '512 KiB');
   desk.ok(1);
@@ -79,7 +79,7 @@ Sending('at most one window is in flight, and more is sent as answers arrive', (
 });
 
 Sending('the window grows when it is full and pings to the leader stay fast', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   for (let i = 0; i < 20; i++) desk.ask({ text: 'x'.repeat(200_000), timeoutMs: 60_000 });
   desk.receive({ type: 'leader.measured', rttMs: 154 });
   desk.ok(1);
@@ -92,7 +92,7 @@ Sending('the window grows when it is full and pings to the leader stay fast', ()
 });
 
 Sending('a write that is larger than the window is sent on its own', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   desk.ask({ text: 'x'.repeat(3 * 1024 * 1024), timeoutMs: 60_000 });
   desk.ask();
   assert.equal(desk.sends, [1]);
@@ -102,7 +102,7 @@ Sending('a write that is larger than the window is sent on its own', () => {
 });
 
 Sending('a resend keeps `seen` and the commit index of the first try', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   desk.commit(e1, [{ n: 100, origin: 2 }]);
   desk.ask();
   desk.commit(e1, [{ n: 101, origin: 2 }]);
@@ -124,7 +124,7 @@ Sending.run();
 const Waiting = suite('ingress: deadlines and admission control');
 
 Waiting('a write that was never sent is not done at its deadline', () => {
-  const desk = new WriteDesk();
+  const desk = new IngressWorld();
   const asked = desk.ask({ timeoutMs: 300 });
   desk.advance(299);
   assert.is(asked.outcome, 'waits');
@@ -137,7 +137,7 @@ Waiting('a write that was never sent is not done at its deadline', () => {
 });
 
 Waiting('a write with an unresolved send is unknown at its deadline', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask({ timeoutMs: 300 });
   desk.advance(300);
   assert.is(asked.outcome, 'OUTCOME_UNKNOWN unknown');
@@ -147,7 +147,7 @@ Waiting('a write with an unresolved send is unknown at its deadline', () => {
 });
 
 Waiting('a write whose only send was refused with certainty is not done', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask({ timeoutMs: 10 });
   desk.no(1, true);
   desk.advance(10);
@@ -155,7 +155,7 @@ Waiting('a write whose only send was refused with certainty is not done', () => 
 });
 
 Waiting('each write has its own deadline', () => {
-  const desk = new WriteDesk();
+  const desk = new IngressWorld();
   const [late, soon] = [desk.ask({ timeoutMs: 500 }), desk.ask({ timeoutMs: 100 })];
   desk.advance(120);
   assert.equal([late.outcome, soon.outcome], ['waits', 'NO_LEADER not_done']);
@@ -164,7 +164,7 @@ Waiting('each write has its own deadline', () => {
 });
 
 Waiting('a Lamport token holds a write back until the commit has reached it, counting barriers', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   desk.ask({ lamportTime: 3 });
   assert.equal(desk.sends, []);
   desk.commit(e1, [
@@ -183,21 +183,21 @@ Waiting('a Lamport token holds a write back until the commit has reached it, cou
 });
 
 Waiting('a write whose Lamport token is never reached is not done', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask({ lamportTime: 3, timeoutMs: 100 });
   desk.advance(100);
   assert.is(asked.outcome, 'LOG_NOT_CAUGHT_UP not_done');
 });
 
 Waiting('a Lamport token that is too far ahead is refused (§8)', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   assert.is(desk.ask({ lamportTime: lamportGuard + 1 }).outcome, 'LAMPORT_TIME_ABSURD not_done');
   assert.is(desk.ask({ lamportTime: lamportGuard }).outcome, 'waits');
   assert.is(desk.ask({ lamportTime: Number.MAX_SAFE_INTEGER }).outcome, 'LAMPORT_TIME_ABSURD not_done');
 });
 
 Waiting('shedding and a full disk refuse all writes, and throttling refuses large ones', () => {
-  const desk = new WriteDesk();
+  const desk = new IngressWorld();
   const big = { text: 'x'.repeat(70_000) };
   for (const [gate, small, bulky] of [
     ['open', 'waits', 'waits'],
@@ -215,7 +215,7 @@ Waiting('shedding and a full disk refuse all writes, and throttling refuses larg
 });
 
 Waiting('backpressure: tells the gateway when the queue crosses its high and low watermarks', () => {
-  const desk = new WriteDesk();
+  const desk = new IngressWorld();
   const flows = (): string[] => desk.ear.to('gateway').map(({ type }) => type);
   const text = 'x'.repeat(2 * 1024 * 1024);
   for (let i = 0; i < 4; i++) desk.ask({ text, timeoutMs: 100 });
@@ -228,7 +228,7 @@ Waiting('backpressure: tells the gateway when the queue crosses its high and low
 Waiting(
   'the queue is bounded in bytes regardless of the gate, and refuses until it drains to the low watermark',
   () => {
-    const desk = new WriteDesk();
+    const desk = new IngressWorld();
     const text = 'x'.repeat(60_000);
     let taken = 0;
     while (desk.ask({ text, timeoutMs: 1000 + (taken % 2) * 1000 }).outcome === 'waits' && taken < 5000) taken++;
@@ -245,28 +245,28 @@ Waiting(
 );
 
 Waiting('the queue is bounded in the number of writes', () => {
-  const desk = new WriteDesk();
+  const desk = new IngressWorld();
   const request = { contents: [Buffer.alloc(0)], timeoutMs: 60_000 };
-  let refused: Appended | Trouble | null = null;
+  let refused: Appended | RequestError | null = null;
   for (let i = 0; i < 66_000 && !refused; i++)
     desk.receive({ type: 'write.requested', request, settle: (outcome) => (refused = outcome) });
-  assert.is((refused as unknown as Trouble)?.code, 'OVERLOADED');
+  assert.is((refused as unknown as RequestError)?.code, 'OVERLOADED');
 });
 
 Waiting('a refusal by the leader is passed on with its certainty', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   desk.no(1, true, 'overloaded');
   assert.is(asked.outcome, 'OVERLOADED not_done');
 });
 
 Waiting('a stopping node answers its queued writes and accepts no more', () => {
-  const desk = new WriteDesk();
+  const desk = new IngressWorld();
   const held = desk.ask();
   desk.receive({ type: 'node.stopping' });
   assert.is(held.outcome, 'STOPPING not_done');
   assert.is(desk.ask().outcome, 'STOPPING not_done');
-  const other = aDesk();
+  const other = anIngressWorld();
   const sent = other.ask();
   other.receive({ type: 'node.stopping' });
   assert.is(sent.outcome, 'waits', 'its answer may still come');

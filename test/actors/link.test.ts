@@ -56,7 +56,7 @@ function aLink(input: Partial<LinkInput> = {}): LinkWorld {
     callsFirst: false,
     addressOf: () => '',
     links: { listen: () => undefined, dial: (to, handlers) => void dials.push({ peer: to, handlers }) },
-    dice: { next: () => 0.5 },
+    random: { next: () => 0.5 },
     log: aLog(),
     nextKey: () => ++key,
     greetingMs,

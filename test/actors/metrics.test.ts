@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import type { MetricsEvent, Violation } from '../../actors/events.ts';
 import { Metrics } from '../../actors/metrics.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
-import { nobodyVotes } from '../../actors/protocol/configuration.ts';
+import { emptyConfiguration } from '../../actors/protocol/configuration.ts';
 import { aBatch, aLog, aScope, aWrite, e, nothingBefore } from '../support/actorWorld.ts';
 import { VirtualClock } from '../support/virtualClock.ts';
 
@@ -14,7 +14,7 @@ function aMetrics(violations: readonly Violation[] = [], wantsDebug = false) {
   const clock = new VirtualClock(10_000);
   const log = aLog(wantsDebug);
   const { scope, ear } = aScope();
-  const metrics = new Metrics({ self: 1, clock, log, violations, configuration: nobodyVotes }, scope);
+  const metrics = new Metrics({ self: 1, clock, log, violations, configuration: emptyConfiguration }, scope);
   let seen = 0;
   const advance = (ms: number): void => {
     const end = clock.now() + ms;

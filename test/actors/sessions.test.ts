@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { SessionsEvent } from '../../actors/events.ts';
-import type { ReadPoint, ReadRequest, Trouble } from '../../actors/facade.ts';
+import type { ReadPoint, ReadRequest, RequestError } from '../../actors/facade.ts';
 import { Sessions } from '../../actors/sessions.ts';
 import { lamportGuard } from '../../actors/token.ts';
 import { aBatch, aScope, aWrite, e, nothingBefore } from '../support/actorWorld.ts';
@@ -36,8 +36,8 @@ function aDesk({ self = 1, boot = 0 } = {}) {
       }
       clock.runUntil(end);
     },
-    ask: (request: Partial<ReadRequest> = {}): (ReadPoint | Trouble)[] => {
-      const answers: (ReadPoint | Trouble)[] = [];
+    ask: (request: Partial<ReadRequest> = {}): (ReadPoint | RequestError)[] => {
+      const answers: (ReadPoint | RequestError)[] = [];
       desk.receive({
         type: 'read.requested',
         request: { timeoutMs: 1000, ...request },
@@ -76,7 +76,7 @@ function aDesk({ self = 1, boot = 0 } = {}) {
   };
   return desk;
 }
-const codes = (answers: readonly (ReadPoint | Trouble)[]): string[] =>
+const codes = (answers: readonly (ReadPoint | RequestError)[]): string[] =>
   answers.map((it) => (it.kind === 'ready' ? `ready ${it.lastId}` : it.code));
 
 const Tokens = suite('sessions: reads with a Lamport token (§6, §8)');

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { median } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
-import { Judge } from './own.ts';
+import { VerdictBuilder } from './own.ts';
 import { byTurns, inTurns, pairsIn, type Side, turnMs } from './pairs.ts';
 import { systemOf } from './registry.ts';
 import { peakTries } from './scenarios.ts';
@@ -38,7 +38,7 @@ const deliveryMs = 0.8;
 const singleWayOf = (system: string): string => systemOf(system).ways.findLast(({ isSingle }) => isSingle)!.name;
 
 class Contest {
-  readonly judge = new Judge();
+  readonly judge = new VerdictBuilder();
   readonly #stage: Stage;
   readonly #places: Places;
 

@@ -1,8 +1,8 @@
 /** Tests the pure parts of `npm run bench`: arguments, statistics, table and chart. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Book, median, type Row } from './book.ts';
-import { type Choice, understand, usage } from './commandLine.ts';
+import { SampleStore, median, type Row } from './book.ts';
+import { type Choice, parseBenchArgs, usage } from './commandLine.ts';
 import { Histogram } from './histogram.ts';
 import { keptTheLead, keyed, loads, rowsOf } from './keyed.ts';
 import { ours } from './ours.ts';
@@ -19,7 +19,7 @@ const choice: Choice = {
   ],
   systems: ['ours', 'etcd', 'redis'],
 };
-const understood = (...args: string[]) => understand(args, choice);
+const understood = (...args: string[]) => parseBenchArgs(args, choice);
 const wantedOf = (...args: string[]) => {
   const found = understood(...args);
   if (found.kind !== 'wanted') throw new Error(JSON.stringify(found));
@@ -108,7 +108,7 @@ Figures('the median is the middle sample, or the mean of the middle two', () => 
   assert.throws(() => median([]));
 });
 Figures('every sample is kept, along with the minimum and maximum', () => {
-  const book = new Book();
+  const book = new SampleStore();
   for (const sample of [3, 1, 2]) book.add(row('a'), 'ours', sample, 'so');
   book.add(row('a'), 'etcd', 9);
   assert.equal(book.measured().figures, [
@@ -145,7 +145,7 @@ Figures('numbers are formatted with only their meaningful digits', () => {
   assert.is(figureWords(1.5, ''), '1.5');
 });
 
-const book = new Book();
+const book = new SampleStore();
 for (const [system, sample] of [
   ['ours', 20_000],
   ['etcd', 7_000],
@@ -205,7 +205,7 @@ Keyed('are measured only for this log', () => {
   );
 });
 Keyed('report a leader change in one of several runs, even though the median hides it', () => {
-  const found = new Book();
+  const found = new SampleStore();
   const [calm, lost] = loads.map(rowsOf);
   for (const elections of [0, 0, 0]) found.add(calm!.elections, 'ours', elections);
   assert.is(keptTheLead(found.measured(), 'ours').held, true);

@@ -10,11 +10,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { aims } from './aims.ts';
-import { Book } from './book.ts';
+import { SampleStore } from './book.ts';
 import { catchUp } from './catchUp.ts';
 import { changeover } from './changeover.ts';
 import { client } from './client.ts';
-import { type Choice, understand, usage, type Wanted } from './commandLine.ts';
+import { type Choice, parseBenchArgs, usage, type BenchOptions } from './commandLine.ts';
 import { follower } from './follower.ts';
 import { keep } from './keep.ts';
 import { keyed } from './keyed.ts';
@@ -85,8 +85,8 @@ async function inFolder<T>(parent: string, use: (folder: string) => Promise<T>):
 }
 
 interface Bench {
-  readonly wanted: Wanted;
-  readonly book: Book;
+  readonly wanted: BenchOptions;
+  readonly book: SampleStore;
   readonly records: Map<string, BenchResult['systems'][number]>;
 }
 
@@ -138,7 +138,7 @@ async function runAll(bench: Bench, missing: ReadonlyMap<string, string>): Promi
   await inFolder(wanted.dir, (folder) => limits.runDisk({ book, wanted, folder, say }));
 }
 
-async function measure(wanted: Wanted): Promise<number> {
+async function measure(wanted: BenchOptions): Promise<number> {
   const began = new Date();
   for (const folder of [wanted.out, wanted.dir]) {
     try {
@@ -156,7 +156,7 @@ async function measure(wanted: Wanted): Promise<number> {
     missing.set(name, why);
     say(`${name} is left out: ${why}`);
   }
-  const book = new Book();
+  const book = new SampleStore();
   const records: Bench['records'] = new Map();
   await runAll({ wanted, book, records }, missing);
   const result: BenchResult = {
@@ -181,7 +181,7 @@ async function measure(wanted: Wanted): Promise<number> {
 }
 
 async function main(): Promise<void> {
-  const understood = understand(process.argv.slice(2), choice);
+  const understood = parseBenchArgs(process.argv.slice(2), choice);
   switch (understood.kind) {
     case 'help':
       process.stdout.write(usage(choice));

@@ -8,7 +8,7 @@ export interface Row {
   readonly unit: string;
   readonly best: 'high' | 'low';
 }
-export interface Figure {
+export interface Measurement {
   readonly row: string;
   readonly system: string;
   readonly median: number;
@@ -29,7 +29,7 @@ export interface Verdict {
 }
 export interface Measured {
   readonly rows: readonly Row[];
-  readonly figures: readonly Figure[];
+  readonly figures: readonly Measurement[];
   readonly verdicts: readonly Verdict[];
   readonly failures: readonly { readonly scenario: string; readonly system: string; readonly words: string }[];
 }
@@ -44,7 +44,7 @@ export function median(samples: readonly number[]): number {
 
 export const isThroughput = ({ best }: Row): boolean => best === 'high';
 
-export class Book {
+export class SampleStore {
   readonly #rows = new Map<string, Row>();
   readonly #samples = new Map<string, { row: Row; system: string; samples: number[]; note?: string }>();
   readonly verdicts: Verdict[] = [];

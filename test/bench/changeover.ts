@@ -7,7 +7,7 @@ import { keptReleases } from '../support/releases.ts';
 import type { Row } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours, startOurs } from './ours.ts';
-import { Judge } from './own.ts';
+import { VerdictBuilder } from './own.ts';
 import { pause, type Stage, textBytes, words } from './stage.ts';
 
 const calm: Step = { words: 'to what it is already', change: () => {} };
@@ -25,7 +25,7 @@ export const changeover = {
     const old = await startOurs(folder, { envOf: () => ({ CLUSTER_SECRET: oldSecret }) }, undefined, ({ nodes }) => {
       for (const node of nodes) node.release = release;
     });
-    const judge = new Judge();
+    const judge = new VerdictBuilder();
     try {
       const { leader, others } = await old.endpoints();
       const job = { at: [leader, ...others], clients: 9, window: 8, batch: 1, bytes: textBytes, rate: 1_000 };

@@ -1,7 +1,7 @@
 /** Parses the arguments of `npm run bench`. The parser is pure, and reports all invalid arguments together. */
 import { parseArgs } from 'node:util';
 
-export interface Wanted {
+export interface BenchOptions {
   readonly scenarios: readonly string[];
   readonly systems: readonly string[];
   /** The numbers of clients to measure with. Each client has one message in flight. */
@@ -24,8 +24,8 @@ export interface Wanted {
   readonly dir: string;
   readonly out: string;
 }
-export type Understood =
-  | { readonly kind: 'wanted'; readonly wanted: Wanted }
+export type ParsedBenchArgs =
+  | { readonly kind: 'wanted'; readonly wanted: BenchOptions }
   | { readonly kind: 'help' }
   | { readonly kind: 'list' }
   | { readonly kind: 'faulty'; readonly faults: readonly string[] };
@@ -67,7 +67,7 @@ const options = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 
-export function understand(args: readonly string[], choice: Choice): Understood {
+export function parseBenchArgs(args: readonly string[], choice: Choice): ParsedBenchArgs {
   const wrong: string[] = [];
   let values: ReturnType<typeof parsed>;
   try {

@@ -8,14 +8,14 @@ import * as assert from 'uvu/assert';
 import { untilTrue } from '../support/waiting.ts';
 import { Engine } from './engine.ts';
 import { ours } from './ours.ts';
-import { type Client, numbersIn, type Speaker, type Told, textOf, type Way } from './systems.ts';
+import { type Client, numbersIn, type ClientCodec, type ClientCallbacks, textOf, type WritePath } from './systems.ts';
 import { bytesIn, cpuMs, cpuMsIn, peakResidentMiB, residentMiB } from './usage.ts';
 import { httpSpeaker, socketSpeaker, textFrame } from './wires.ts';
 
 const Wires = suite('bench: wires');
 
 /** Feeds the bytes to a speaker in chunks of the given size, and sums up what it reports. */
-function heard(make: () => Speaker, bytes: Buffer, size: number) {
+function heard(make: () => ClientCodec, bytes: Buffer, size: number) {
   const speaker = make();
   const sum = { done: 0, refused: 0, ready: 0, answers: '', why: '' };
   for (let at = 0; at < bytes.length; at += size) {
@@ -138,7 +138,7 @@ Wires('each keyed stream has its own session', async () => {
   try {
     const { port } = server.address() as AddressInfo;
     const shape = { bytes: 100, batch: 1, numbered: false };
-    const toldOf = (ready: () => void): Told => ({
+    const toldOf = (ready: () => void): ClientCallbacks => ({
       ready,
       done: () => undefined,
       refused: () => undefined,
@@ -165,14 +165,14 @@ const Load = suite('bench: load');
 
 interface FakeClient {
   readonly port: number;
-  readonly told: Told;
+  readonly told: ClientCallbacks;
   readonly sent: number[];
   isClosed: boolean;
 }
 /** Fake connections that respond when the test tells them to. */
-function aWay(refuses: (port: number) => boolean = () => false): { way: Way; clients: FakeClient[] } {
+function aWay(refuses: (port: number) => boolean = () => false): { way: WritePath; clients: FakeClient[] } {
   const clients: FakeClient[] = [];
-  const way: Way = {
+  const way: WritePath = {
     name: 'fake',
     words: '',
     isSingle: true,

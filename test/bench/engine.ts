@@ -8,7 +8,7 @@
  * - The statistics cover only what has happened since the last `mark`.
  */
 import { Histogram, type Percentiles } from './histogram.ts';
-import type { Client, Endpoint, Load, Shape, Way } from './systems.ts';
+import type { Client, Endpoint, Load, Shape, WritePath } from './systems.ts';
 
 export interface EngineJob extends Load {
   /** Clients are assigned their first endpoint from this list, round-robin. */
@@ -24,7 +24,7 @@ export interface EngineJob extends Load {
 }
 
 /** The statistics since the last mark. */
-export interface Seen {
+export interface LoadStats {
   readonly ms: number;
   /** The number of acknowledged messages. */
   readonly acknowledged: number;
@@ -49,7 +49,7 @@ const now = (): number => performance.now();
 
 export class Engine {
   readonly #job: EngineJob;
-  readonly #way: Way;
+  readonly #way: WritePath;
   readonly #slots: Slot[];
   readonly latency = new Histogram();
   #watch: NodeJS.Timeout | undefined;
@@ -69,7 +69,7 @@ export class Engine {
   /** Resolves when `messages` have been acknowledged. It never resolves if `messages` is not set. */
   readonly finished: Promise<void>;
 
-  constructor(way: Way, job: EngineJob) {
+  constructor(way: WritePath, job: EngineJob) {
     this.#way = way;
     this.#job = job;
     this.#slots = Array.from({ length: job.clients }, (_, i) => new Slot(this, job, i));
@@ -113,7 +113,7 @@ export class Engine {
     this.latency.clear();
   }
 
-  look(): Seen {
+  look(): LoadStats {
     const at = now();
     return {
       ms: at - this.#markedAt,
@@ -191,7 +191,7 @@ class Slot {
   #isReady = false;
   #isClosed = false;
   #triedAt = 0;
-  #way: Way | undefined;
+  #way: WritePath | undefined;
   #shape: Shape | undefined;
 
   constructor(engine: Engine, job: EngineJob, number: number) {
@@ -201,7 +201,7 @@ class Slot {
     this.#sentAt = new Float64Array(job.window);
   }
 
-  open(way: Way, shape: Shape): Promise<void> {
+  open(way: WritePath, shape: Shape): Promise<void> {
     this.#way = way;
     this.#shape = shape;
     return new Promise((resolve) => this.#connect(resolve));

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import { median, type Row } from './book.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, Judge, onlyOurs, untilAcknowledged } from './own.ts';
+import { clusterOf, VerdictBuilder, onlyOurs, untilAcknowledged } from './own.ts';
 import { pause, perSecond, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 import type { Load } from './systems.ts';
 import { residentMiB } from './usage.ts';
@@ -132,7 +132,7 @@ async function measure(stage: Stage): Promise<void> {
   const [, second, ...rest] = tenths as [Tenth, Tenth, ...Tenth[]];
   const last = rest.at(-1) ?? second;
   const most = Math.max(...tenths.map(({ diskBytes }) => diskBytes));
-  const judge = new Judge();
+  const judge = new VerdictBuilder();
   judge.look(most <= mostBytes, `a node had at most ${(most / gigabyte).toFixed(2)} GB on disk`);
   judge.look(
     last.rate >= second.rate * leastPart,

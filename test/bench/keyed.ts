@@ -11,7 +11,7 @@ import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import type { Measured, Row, Verdict } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, Judge, onlyOurs, untilAcknowledged, wayCalled } from './own.ts';
+import { clusterOf, VerdictBuilder, onlyOurs, untilAcknowledged, wayCalled } from './own.ts';
 import { pause, perSecond, type Run, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 import { cpuMs, peakResidentMiB } from './usage.ts';
 
@@ -52,7 +52,7 @@ export function rowsOf(load: KeyedLoad) {
 
 /** Checks every recorded sample for elections, because the median would hide a single one. */
 export function keptTheLead({ figures }: Pick<Measured, 'figures'>, system: string): Verdict {
-  const judge = new Judge();
+  const judge = new VerdictBuilder();
   for (const load of loads) {
     const found = figures.find((each) => each.system === system && each.row === rowsOf(load).elections.id);
     if (!found) continue;

@@ -10,7 +10,7 @@ import { rmSync } from 'node:fs';
 import { type RealNode, until } from '../support/realCluster.ts';
 import { median, type Row } from './book.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, Judge, onlyOurs } from './own.ts';
+import { clusterOf, VerdictBuilder, onlyOurs } from './own.ts';
 import { pause, perSecond, type Scenario, type Stage, textBytes, words } from './stage.ts';
 import type { Load } from './systems.ts';
 
@@ -95,7 +95,7 @@ async function measure(stage: Stage): Promise<void> {
   await writer.finished().finally(() => writer.end());
   say(`    ${words(count)} messages of 1 KiB are there`);
 
-  const judge = new Judge();
+  const judge = new VerdictBuilder();
   const newcomer = await cluster.join(4);
   for (const { id, name, load } of loads) {
     const row = (what: string, text: string, unit: string, best: Row['best']): Row => ({

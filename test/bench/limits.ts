@@ -10,14 +10,14 @@ import { fileURLToPath } from 'node:url';
 import { ours } from './ours.ts';
 import { wayCalled } from './own.ts';
 import {
-  type Heard,
+  type CodecResult,
   numbersIn,
   type Running,
   type Shape,
-  type Speaker,
+  type ClientCodec,
   type System,
   textOf,
-  type Way,
+  type WritePath,
 } from './systems.ts';
 import { httpSpeaker, post, tcpClient } from './wires.ts';
 
@@ -51,12 +51,12 @@ async function start(name: string, script: string, args: readonly string[]): Pro
 }
 
 /** Counts responses by the number of bytes echoed. */
-function echoSpeaker({ bytes, numbered }: Shape): Speaker {
+function echoSpeaker({ bytes, numbered }: Shape): ClientCodec {
   const text = Buffer.from(textOf(0, bytes));
   let have = 0;
   return {
     encode: (n) => (numbered ? Buffer.from(textOf(n, bytes)) : text),
-    parse: (chunk): Heard => {
+    parse: (chunk): CodecResult => {
       have += chunk.length;
       const done = Math.floor(have / bytes);
       have -= done * bytes;
@@ -65,7 +65,7 @@ function echoSpeaker({ bytes, numbered }: Shape): Speaker {
   };
 }
 
-const http: Way = {
+const http: WritePath = {
   name: 'http',
   words: 'POST, kept alive; the body is read and a short JSON answered',
   isSingle: true,
@@ -76,7 +76,7 @@ const http: Way = {
     return tcpClient(at, speaker, told);
   },
 };
-const echo: Way = {
+const echo: WritePath = {
   name: 'echo',
   words: 'the bytes come back',
   isSingle: true,
@@ -84,7 +84,7 @@ const echo: Way = {
   connect: (at, shape, told) => tcpClient(at, echoSpeaker(shape), told),
 };
 
-const bare = (name: string, way: Way): System => ({
+const bare = (name: string, way: WritePath): System => ({
   name,
   ackMeans: 'received; nothing is kept',
   ways: [way],
@@ -92,7 +92,7 @@ const bare = (name: string, way: Way): System => ({
   start: () => start(name, './bareServer.js', [name]),
 });
 /** A bare quorum acknowledges by the same rule as this log but does nothing else, so the difference is the log's own overhead. */
-const quorum = (name: string, way: Way, speaks: 'tcp' | 'webSockets'): System => ({
+const quorum = (name: string, way: WritePath, speaks: 'tcp' | 'webSockets'): System => ({
   ...bare(name, way),
   ackMeans: 'synced to disk by a majority; nothing can be read again',
   start: (folder) => start(name, './bareQuorum.js', [speaks, folder]),

@@ -8,8 +8,8 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { EngineJob, Seen } from './engine.ts';
-import type { Delivered, DeliveryJob, Order, Told } from './loadProcess.ts';
+import type { EngineJob, LoadStats } from './engine.ts';
+import type { Delivered, DeliveryJob, LoadCommand, LoadReply } from './loadProcess.ts';
 import type { Endpoint } from './systems.ts';
 
 const script = fileURLToPath(new URL('./loadProcess.js', import.meta.url));
@@ -20,12 +20,12 @@ process.on('exit', () => {
 
 export class LoadProcess {
   readonly #child: ChildProcess;
-  readonly #waiting: { resolve(told: Told): void; reject(error: Error): void }[] = [];
+  readonly #waiting: { resolve(told: LoadReply): void; reject(error: Error): void }[] = [];
 
   constructor() {
     this.#child = fork(script, [], { execArgv: [] });
     all.add(this.#child);
-    this.#child.on('message', (told: Told) => {
+    this.#child.on('message', (told: LoadReply) => {
       const waiting = this.#waiting.shift();
       if (told.type === 'failed') waiting?.reject(new Error(`load generator: ${told.words}`));
       else waiting?.resolve(told);
@@ -55,11 +55,11 @@ export class LoadProcess {
   async mark(): Promise<void> {
     await this.#ask({ type: 'mark' });
   }
-  look(): Promise<Seen> {
+  look(): Promise<LoadStats> {
     return this.#seen({ type: 'look' });
   }
   /** Resolves when all `messages` of the job have been acknowledged. */
-  finished(): Promise<Seen> {
+  finished(): Promise<LoadStats> {
     return this.#seen({ type: 'finish' });
   }
   async end(): Promise<void> {
@@ -80,13 +80,13 @@ export class LoadProcess {
     return told;
   }
 
-  async #seen(order: Order): Promise<Seen> {
+  async #seen(order: LoadCommand): Promise<LoadStats> {
     const told = await this.#ask(order);
     if (told.type !== 'seen') throw new Error(`unexpected: ${told.type}`);
     return told.seen;
   }
   /** Replies arrive in request order, except the reply to `finish`. Do not send anything else while waiting for that one. */
-  #ask(order: Order): Promise<Told> {
+  #ask(order: LoadCommand): Promise<LoadReply> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ resolve, reject });
       this.#child.send(order, (error) => {

@@ -2,21 +2,21 @@
  * The load generator. It runs in its own process, so that the benchmark's timers and file I/O do not delay it. It takes commands
  * from load.ts, and exits with its parent.
  */
-import { Engine, type EngineJob, type Seen } from './engine.ts';
+import { Engine, type EngineJob, type LoadStats } from './engine.ts';
 import { Histogram, type Percentiles } from './histogram.ts';
 import { systemOf } from './registry.ts';
 import type { Endpoint } from './systems.ts';
 
-export type Order =
+export type LoadCommand =
   | { readonly type: 'load'; readonly system: string; readonly way: string; readonly job: EngineJob }
   | { readonly type: 'mark' }
   | { readonly type: 'look' }
   | { readonly type: 'finish' }
   | { readonly type: 'deliver'; readonly system: string; readonly way: string; readonly job: DeliveryJob }
   | { readonly type: 'read'; readonly system: string; readonly at: Endpoint };
-export type Told =
+export type LoadReply =
   | { readonly type: 'ok' }
-  | { readonly type: 'seen'; readonly seen: Seen }
+  | { readonly type: 'seen'; readonly seen: LoadStats }
   | ({ readonly type: 'delivered' } & Delivered)
   | { readonly type: 'read'; readonly messages: number; readonly ms: number }
   | { readonly type: 'failed'; readonly words: string };
@@ -104,7 +104,7 @@ async function deliver(system: string, way: string, job: DeliveryJob): Promise<D
   return { latencyMs: latency.percentiles(), messages };
 }
 
-async function obey(order: Order): Promise<Told> {
+async function obey(order: LoadCommand): Promise<LoadReply> {
   switch (order.type) {
     case 'load':
       engine = new Engine(wayOf(order.system, order.way), order.job);
@@ -127,14 +127,14 @@ async function obey(order: Order): Promise<Told> {
     }
   }
 }
-function seen(): Seen {
+function seen(): LoadStats {
   if (!engine) throw new Error('there is no load');
   return engine.look();
 }
 
 process.on('disconnect', () => process.exit(0));
-process.on('message', (order: Order) => {
+process.on('message', (order: LoadCommand) => {
   obey(order)
-    .catch((error: Error): Told => ({ type: 'failed', words: error.message }))
+    .catch((error: Error): LoadReply => ({ type: 'failed', words: error.message }))
     .then((told) => process.send?.(told));
 });

@@ -6,9 +6,9 @@
  */
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import type { Row } from './book.ts';
-import type { EngineJob, Seen } from './engine.ts';
+import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, Judge, onlyOurs, untilAcknowledged, wayCalled } from './own.ts';
+import { clusterOf, VerdictBuilder, onlyOurs, untilAcknowledged, wayCalled } from './own.ts';
 import { measured, pause, perSecond, type Scenario, type Stage, textBytes, words } from './stage.ts';
 import type { Load } from './systems.ts';
 import { residentMiB } from './usage.ts';
@@ -91,7 +91,7 @@ const soak: Scenario = {
     say(`    takes ${words(capacity)}/s; ${words(rate)}/s go in from now on, without node ${away.id}`);
     await away.kill('SIGTERM');
 
-    const judge = new Judge();
+    const judge = new VerdictBuilder();
     const load = await LoadProcess.start(system.name, way.name, { ...job, rate });
     try {
       const tenths = await soakIn(load, cluster, count, say);
@@ -195,7 +195,7 @@ const overload: Scenario = {
       patienceMs,
     });
     const memory: number[] = [];
-    let flooded: Seen;
+    let flooded: LoadStats;
     try {
       for (const until = performance.now() + ms; performance.now() < until; await pause(200))
         memory.push(Math.max(...residents(cluster)));
@@ -216,7 +216,7 @@ const overload: Scenario = {
       await probe.end();
     }
 
-    const judge = new Judge();
+    const judge = new VerdictBuilder();
     const through = perSecond(flooded);
     judge.look(
       through >= capacity * leastPart,

@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
-import { byDefault, type ClusterOptions, call, RealCluster, type RealNode, until } from '../support/realCluster.ts';
-import { type Endpoint, numbersIn, type Running, type Shape, type System, textOf, type Way } from './systems.ts';
+import { productionDefaults, type ClusterOptions, call, RealCluster, type RealNode, until } from '../support/realCluster.ts';
+import { type Endpoint, numbersIn, type Running, type Shape, type System, textOf, type WritePath } from './systems.ts';
 import { httpSpeaker, post, socketSpeaker, tcpClient, textFrame } from './wires.ts';
 
 const host = '127.0.0.1';
@@ -22,7 +22,7 @@ const prepared = (shape: Shape, make: (n: number) => Buffer): ((n: number) => Bu
 /** Uses fewer messages if they are large, because having too many megabytes in flight only causes queueing. */
 const inBatch = (count: number, bytes: number): number => (bytes > 500 ? count / 4 : count);
 
-const http: Way = {
+const http: WritePath = {
   name: 'http',
   words: 'HTTP/1.1 kept alive: POST / with JSON; POST /messages with NDJSON',
   isSingle: true,
@@ -42,7 +42,7 @@ const http: Way = {
   },
 };
 
-const socket: Way = {
+const socket: WritePath = {
   name: 'socket',
   words: 'WebSocket /append: a text frame a message, or NDJSON frames',
   isSingle: true,
@@ -61,7 +61,7 @@ const socket: Way = {
 };
 
 /** Each connection gets a new session. Nothing is resumed here, and a repeated key would not create a new message. */
-const session: Way = {
+const session: WritePath = {
   name: 'session',
   words: 'WebSocket /append?session=…: a text frame a message, each with an Idempotency-Key of its own',
   isSingle: false,
@@ -133,7 +133,7 @@ export async function startOurs(
   best?: number,
   prepare?: (cluster: RealCluster) => void,
 ): Promise<OwnRunning> {
-  const cluster = await RealCluster.plan({ ...options, env: byDefault, parent: folder });
+  const cluster = await RealCluster.plan({ ...options, env: productionDefaults, parent: folder });
   prepare?.(cluster);
   const inOrder = async (): Promise<void> => {
     await cluster.ready();
@@ -156,7 +156,7 @@ export async function startOurs(
   return {
     cluster,
     version: version(),
-    settings: { ...byDefault, FSYNC: 'always', LOG_LEVEL: 'info' } as Record<string, string>,
+    settings: { ...productionDefaults, FSYNC: 'always', LOG_LEVEL: 'info' } as Record<string, string>,
     folders: cluster.nodes.map(({ dataDir }) => dataDir),
     endpoints: async () => {
       const leader = await cluster.leader();

@@ -1,15 +1,15 @@
 /** Helpers for scenarios that only apply to this log: access to its cluster, waiting for acknowledgements, and verdicts. */
 import type { RealCluster } from '../support/realCluster.ts';
 import type { Verdict } from './book.ts';
-import type { Seen } from './engine.ts';
+import type { LoadStats } from './engine.ts';
 import type { LoadProcess } from './load.ts';
 import type { OwnRunning } from './ours.ts';
 import { pause, type Stage } from './stage.ts';
-import type { System, Way } from './systems.ts';
+import type { System, WritePath } from './systems.ts';
 
 export const onlyOurs = ({ name }: System): string | null => (name === 'ours' ? null : 'is not asked for this');
 export const clusterOf = ({ running }: Stage): RealCluster => (running as OwnRunning).cluster;
-export const wayCalled = ({ ways }: System, name: string): Way => {
+export const wayCalled = ({ ways }: System, name: string): WritePath => {
   const found = ways.find((way) => way.name === name);
   if (!found) throw new Error(`there is no way ${name}`);
   return found;
@@ -18,7 +18,7 @@ export const wayCalled = ({ ways }: System, name: string): Way => {
 const mostSilenceMs = 30_000;
 
 /** Waits until `count` messages have been acknowledged since the last mark. */
-export async function untilAcknowledged(load: LoadProcess, count: number): Promise<Seen> {
+export async function untilAcknowledged(load: LoadProcess, count: number): Promise<LoadStats> {
   for (;;) {
     const seen = await load.look();
     if (seen.acknowledged >= count) return seen;
@@ -28,7 +28,7 @@ export async function untilAcknowledged(load: LoadProcess, count: number): Promi
 }
 
 /** Collects checks, one line each. The verdict passes only if all the checks do. */
-export class Judge {
+export class VerdictBuilder {
   readonly lines: string[] = [];
   held = true;
 

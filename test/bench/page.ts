@@ -6,7 +6,7 @@ import type { Browser } from 'playwright-core';
 import { median } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
-import { clusterOf, Judge, untilAcknowledged } from './own.ts';
+import { clusterOf, VerdictBuilder, untilAcknowledged } from './own.ts';
 import { pause, type Stage, textBytes, times, words } from './stage.ts';
 import { cpuMs } from './usage.ts';
 
@@ -69,7 +69,7 @@ export const page = {
       }
     });
     const [ms, percent] = [median(visits.map((one) => one.ms)), median(visits.map((one) => one.percent))];
-    const judge = new Judge();
+    const judge = new VerdictBuilder();
     judge.look(
       ms <= firstViewMostMs,
       `first view of ${words(count)} messages: ${words(ms)} ms, allowed ${firstViewMostMs}`,

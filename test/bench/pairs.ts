@@ -4,10 +4,10 @@
  */
 import type { RealNode } from '../support/realCluster.ts';
 import { median } from './book.ts';
-import type { Wanted } from './commandLine.ts';
+import type { BenchOptions } from './commandLine.ts';
 import { LoadProcess } from './load.ts';
 import { startOurs } from './ours.ts';
-import { Judge } from './own.ts';
+import { VerdictBuilder } from './own.ts';
 import { pause, perSecond, type Stage, textBytes, times, words } from './stage.ts';
 import type { Endpoint, Load } from './systems.ts';
 
@@ -44,7 +44,7 @@ export interface Side {
   readonly load: Load;
 }
 
-export const pairsIn = ({ runs, seconds }: Wanted): number => Math.ceil((runs * seconds * 1000) / turnMs);
+export const pairsIn = ({ runs, seconds }: BenchOptions): number => Math.ceil((runs * seconds * 1000) / turnMs);
 
 /** Runs the sides in alternating order, and returns each side's result for each turn. */
 export async function inTurns<One>(
@@ -79,7 +79,7 @@ export async function compare(
 ): Promise<void> {
   const { system, running, folder, book, say, wanted } = stage;
   const other = await startOurs(folder, {}, undefined, ({ nodes }) => nodes.forEach(makeOther));
-  const judge = new Judge();
+  const judge = new VerdictBuilder();
   try {
     for (const [n, load] of loads.entries()) {
       const both = [await running.endpoints(), await other.endpoints()];

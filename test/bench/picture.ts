@@ -5,7 +5,7 @@
  *
  * Colours come from a style sheet that also supports dark mode. Labels are real text.
  */
-import type { Figure, Measured, Row } from './book.ts';
+import type { Measurement, Measured, Row } from './book.ts';
 import type { BenchResult } from './result.ts';
 import { figureWords, systemsIn } from './table.ts';
 
@@ -153,10 +153,10 @@ function wrapped(text: string, pixels: number): string[] {
 interface Frame {
   readonly systems: readonly string[];
   readonly limits: readonly string[];
-  readonly figures: readonly Figure[];
+  readonly figures: readonly Measurement[];
 }
 
-function bar({ systems }: Frame, figure: Figure, unit: string, scale: Scale, y: number): string {
+function bar({ systems }: Frame, figure: Measurement, unit: string, scale: Scale, y: number): string {
   const { system, median, min, max } = figure;
   const long = Math.max(1.5, scale.at(median));
   const text = figureWords(median, unit);

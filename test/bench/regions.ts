@@ -10,7 +10,7 @@ import { connect, type Log } from '../../client/node.ts';
 import { type Region, regions } from '../../scripts/wan/regions.ts';
 import { median, type Row } from './book.ts';
 import { pause, type Stage, times, words } from './stage.ts';
-import { apart, endpointOf, type Place, placeOf } from './wan.ts';
+import { clusterLedFrom, endpointOf, type Place, placeOf } from './wan.ts';
 
 const calls = 30;
 const text = 'x'.repeat(100);
@@ -97,6 +97,6 @@ export const inRegions = {
   name: 'regions',
   words: 'three regions: writes, linearizable reads and delivery at each node, beside the round trip to the leader',
   isLong: true,
-  systems: regions.map(apart),
+  systems: regions.map(clusterLedFrom),
   run: measure,
 };

@@ -1,12 +1,12 @@
 /** The JSON file that a benchmark run writes. */
 import type { Measured } from './book.ts';
-import type { Wanted } from './commandLine.ts';
+import type { BenchOptions } from './commandLine.ts';
 import type { Machine } from './machine.ts';
 
 export interface BenchResult extends Measured {
   readonly began: string;
   readonly seconds: number;
-  readonly wanted: Wanted;
+  readonly wanted: BenchOptions;
   readonly machine: Machine;
   readonly systems: readonly {
     readonly name: string;

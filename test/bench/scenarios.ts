@@ -18,18 +18,18 @@ import {
   warmed,
   words,
 } from './stage.ts';
-import type { Endpoint, Load, System, Way } from './systems.ts';
+import type { Endpoint, Load, System, WritePath } from './systems.ts';
 import { bytesIn, residentMiB } from './usage.ts';
 
 const bigTextBytes = 1024;
 
 /** A write path's label in a row. HTTP gets its own row, because no HTTP server is as fast as a bare socket. */
-const overWords = ({ name }: Way): { readonly id: string; readonly words: string } =>
+const overWords = ({ name }: WritePath): { readonly id: string; readonly words: string } =>
   name === 'http' ? { id: 'http', words: 'over HTTP' } : { id: 'socket', words: 'over a socket' };
 
 // ----------------------------------------------------------------------------------- one message in flight per client
 
-const singleRow = (clients: number, way: Way): Row => ({
+const singleRow = (clients: number, way: WritePath): Row => ({
   id: `single-${overWords(way).id}-${clients}`,
   scenario: 'single',
   words: `${clients} client${clients === 1 ? '' : 's'}, one message each, ${overWords(way).words}`,
@@ -44,7 +44,7 @@ const followerRow: Row = {
   best: 'high',
 };
 
-async function measureSingle(stage: Stage, row: Row, way: Way, clients: number, at: Endpoint): Promise<void> {
+async function measureSingle(stage: Stage, row: Row, way: WritePath, clients: number, at: Endpoint): Promise<void> {
   const { system, book, wanted, say } = stage;
   for (const _ of times(wanted.runs)) {
     const load = { at: [at], clients, window: 1, batch: 1, bytes: textBytes };
@@ -115,7 +115,7 @@ const batches: Scenario = {
   },
 };
 
-const loadWords = (way: Way, { clients, window, batch }: Load): string =>
+const loadWords = (way: WritePath, { clients, window, batch }: Load): string =>
   `${way.name}: ${clients} clients x ${window} outstanding x ${batch} a request`;
 
 /** Tries each load briefly, then measures the best one. */
@@ -123,11 +123,11 @@ async function measurePeak(
   stage: Stage,
   row: Row,
   bytes: number,
-  tries: readonly { readonly way: Way; readonly load: Load }[],
+  tries: readonly { readonly way: WritePath; readonly load: Load }[],
 ): Promise<void> {
   const { system, running, book, wanted, say } = stage;
   const { leader } = await running.endpoints();
-  let best: { readonly way: Way; readonly load: Load; readonly rate: number } | undefined;
+  let best: { readonly way: WritePath; readonly load: Load; readonly rate: number } | undefined;
   for (const { way, load } of tries) {
     const rate = perSecond(await measured(stage, way, { ...load, at: [leader], bytes }, wanted.tryMs));
     say(`    ${row.words}: tried ${loadWords(way, load)}: ${words(rate)}/s`);

@@ -1,17 +1,17 @@
 /** What all scenarios share: their view of a system, and helpers for measuring a load. */
-import type { Book } from './book.ts';
-import type { Wanted } from './commandLine.ts';
-import type { EngineJob, Seen } from './engine.ts';
+import type { SampleStore } from './book.ts';
+import type { BenchOptions } from './commandLine.ts';
+import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
 import type { Delivered } from './loadProcess.ts';
-import type { Running, System, Way } from './systems.ts';
+import type { Running, System, WritePath } from './systems.ts';
 
 /** One scenario's view of one system. */
 export interface Stage {
   readonly system: System;
   readonly running: Running;
-  readonly wanted: Wanted;
-  readonly book: Book;
+  readonly wanted: BenchOptions;
+  readonly book: SampleStore;
   /** An empty folder for anything that is measured alongside the system. */
   readonly folder: string;
   say(line: string): void;
@@ -26,7 +26,7 @@ interface Described {
   unfit(system: System): string | null;
 }
 /** A scenario has one run or several. Each run gets a freshly started system in an empty folder. */
-export type Scenario = Described & ({ readonly run: Run } | { readonly runsOf: (wanted: Wanted) => readonly Run[] });
+export type Scenario = Described & ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -39,10 +39,10 @@ export const restMs = 2;
 /** Warms up a load, then measures it for `ms`. */
 export async function measured(
   { system, wanted, say }: Stage,
-  way: Way,
+  way: WritePath,
   job: EngineJob,
   ms = wanted.seconds * 1000,
-): Promise<Seen> {
+): Promise<LoadStats> {
   const load = await LoadProcess.start(system.name, way.name, job);
   try {
     await pause(Math.min(1_000, ms / 2));
@@ -65,7 +65,7 @@ export async function measured(
 /** Measures the delivery of one message at a time, from a client at the leader to a reader waiting at another node. */
 export async function delivered(
   { system, running }: Stage,
-  way: Way,
+  way: WritePath,
   { ms, pauseMs }: { readonly ms: number; readonly pauseMs: number },
 ): Promise<Delivered> {
   const { leader, others } = await running.endpoints();
@@ -78,14 +78,14 @@ export async function delivered(
  * Warms the nodes up, as if they had been running for a while. A freshly started node that idles between messages takes a third
  * longer for each one, because V8 only optimizes code that runs often.
  */
-export async function warmed(stage: Stage, way: Way): Promise<void> {
+export async function warmed(stage: Stage, way: WritePath): Promise<void> {
   const { leader } = await stage.running.endpoints();
   const ms = 2 * stage.wanted.warmMs;
   await measured(stage, way, { at: [leader], clients: 9, window: 1, batch: 1, bytes: textBytes }, ms);
   await delivered(stage, way, { ms, pauseMs: 0 });
 }
 
-export const perSecond = ({ acknowledged, ms }: Seen): number => (acknowledged * 1000) / ms;
+export const perSecond = ({ acknowledged, ms }: LoadStats): number => (acknowledged * 1000) / ms;
 
 export const words = (value: number): string => Math.round(value).toLocaleString('en-US');
 export const times = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i);

@@ -8,7 +8,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { median, type Row } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
-import { clusterOf, Judge } from './own.ts';
+import { clusterOf, VerdictBuilder } from './own.ts';
 import { pause, type Stage, textBytes, times, words } from './stage.ts';
 
 const host = '127.0.0.1';
@@ -27,7 +27,7 @@ const sayings = [
 ];
 
 /** Opens connections at a steady rate, and leaves it to the server to close them. */
-class Strangers {
+class IdleConnections {
   readonly #sockets = new Set<Socket>();
   readonly #timer: NodeJS.Timeout;
   opened = 0;
@@ -68,12 +68,12 @@ export const strangers = {
     const found = new Map<string, { readonly p50: number; readonly p99: number }[]>();
     const job = { at: [leader, ...others], clients: 9, window: 8, batch: 1, bytes: textBytes, rate };
     const load = await LoadProcess.start(system.name, 'http', job);
-    const judge = new Judge();
+    const judge = new VerdictBuilder();
     try {
       await pause(wanted.warmMs);
       for (const _ of times(rounds)) {
         for (const [place, at] of Object.entries(places)) {
-          const crowd = new Strangers(at);
+          const crowd = new IdleConnections(at);
           await pause(500);
           await load.mark();
           await pause(windowMs);

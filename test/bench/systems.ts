@@ -32,7 +32,7 @@ export interface Shape {
 }
 
 /** The callbacks through which a client reports to the engine. Counts are in requests, in the order they were sent. */
-export interface Told {
+export interface ClientCallbacks {
   ready(): void;
   done(requests: number): void;
   /** `isLast` means that all other requests in flight on this connection are refused too. */
@@ -49,14 +49,14 @@ export interface Client {
 }
 
 /** One connection's protocol, without the connection. */
-export interface Speaker {
+export interface ClientCodec {
   /** Sent on connect. Without it, the speaker is ready immediately. */
   readonly hello?: Buffer;
   encode(n: number): Buffer;
   /** Parses received bytes, in chunks of any size. Throws on invalid input, which closes the connection. */
-  parse(chunk: Buffer): Heard;
+  parse(chunk: Buffer): CodecResult;
 }
-export interface Heard {
+export interface CodecResult {
   /** The handshake is complete, so `encode` may be called. */
   readonly ready?: boolean;
   /** Bytes to send now, such as the next step of a handshake or a pong. */
@@ -79,7 +79,7 @@ export interface Load {
 }
 
 /** One way to write to a system. */
-export interface Way {
+export interface WritePath {
   /**
    * A short name, unique within its system. 'http' is compared with bare HTTP servers, and all others count as custom sockets.
    */
@@ -92,7 +92,7 @@ export interface Way {
   readonly isBatched?: boolean;
   /** Candidate loads for peak throughput, given the message size. All are tried, and the best one counts. */
   readonly peaks: (bytes: number) => readonly Load[];
-  connect(at: Endpoint, shape: Shape, told: Told): Client;
+  connect(at: Endpoint, shape: Shape, told: ClientCallbacks): Client;
 }
 
 export interface System {
@@ -102,7 +102,7 @@ export interface System {
   readonly ackMeans: string;
   /** Nodes other than the leader refuse writes. */
   readonly isLeaderOnly?: boolean;
-  readonly ways: readonly Way[];
+  readonly ways: readonly WritePath[];
   /** Why the system cannot run here and how to fix that, or null if it can run. */
   missing(): string | null;
   /** Starts three nodes in `folder`, which is empty and is removed later. Resolves when they are in sync and accept writes. */

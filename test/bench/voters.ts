@@ -7,7 +7,7 @@ import type { RealCluster } from '../support/realCluster.ts';
 import { median, type Row } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, Judge, onlyOurs } from './own.ts';
+import { clusterOf, VerdictBuilder, onlyOurs } from './own.ts';
 import { pause, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 
 const usual = [3, 4, 5];
@@ -79,7 +79,7 @@ async function measure(stage: Stage): Promise<void> {
   } finally {
     await load.end();
   }
-  const judge = new Judge();
+  const judge = new VerdictBuilder();
   for (const [name, found] of gaps)
     judge.look(median(found) < mostMs, `${name}: ${words(median(found))} ms, at worst ${words(Math.max(...found))} ms`);
   book.verdicts.push(judge.verdict('voters', system.name));

@@ -17,7 +17,7 @@ import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
 import { type OwnRunning, ours, startOurs } from './ours.ts';
 import { measured, pause, perSecond, type Stage, textBytes, times, words } from './stage.ts';
-import type { Endpoint, Load, System, Way } from './systems.ts';
+import type { Endpoint, Load, System, WritePath } from './systems.ts';
 
 /** The same defaults as in `npm run wan`. */
 const jitterMs = 2;
@@ -27,7 +27,7 @@ const nodeIn = (region: Region): number => regions.indexOf(region) + 1;
 const regionOf = (node: number): Region => regions[node - 1] as Region;
 
 /** The cluster with its leader in the given region. Each such system is one column in the results. */
-export const apart = (leader: Region): System => ({
+export const clusterLedFrom = (leader: Region): System => ({
   ...ours,
   name: `led from ${leader}`,
   start: (folder) => {
@@ -64,13 +64,13 @@ export interface Place extends Stage {
 export const placeOf = (stage: Stage): Place => ({
   ...stage,
   cluster: (stage.running as OwnRunning).cluster,
-  leader: regions.find((region) => stage.system.name === apart(region).name) as Region,
+  leader: regions.find((region) => stage.system.name === clusterLedFrom(region).name) as Region,
 });
 export const endpointOf = ({ cluster }: Place, region: Region): Endpoint => ({
   host: '127.0.0.1',
   port: cluster.node(nodeIn(region)).port,
 });
-const wayCalled = (name: string): Way => ours.ways.find((way) => way.name === name) as Way;
+const wayCalled = (name: string): WritePath => ours.ways.find((way) => way.name === name) as WritePath;
 /** The load generator only knows this log under the name 'ours'. */
 const asOurs = (place: Place): Stage => ({ ...place, system: ours });
 
@@ -189,7 +189,7 @@ export const wan = {
   name: 'wan',
   words: 'three regions, by where the leader is: commit latency beside its floor, throughput, elections, failover',
   isLong: true,
-  systems: regions.map(apart),
+  systems: regions.map(clusterLedFrom),
   run: async (stage: Stage): Promise<void> => {
     const place = placeOf(stage);
     await latency(place);

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { Core } from '../../actors/pipeline/core.ts';
 import { Follower } from '../../actors/pipeline/follower.ts';
 import { Leader } from '../../actors/pipeline/leader.ts';
-import { Outlet } from '../../http/messages/stream.ts';
+import { ResponseStream } from '../../http/messages/stream.ts';
 import type { Mark } from './way.ts';
 
 const marks: Mark[] = [];
@@ -29,6 +29,6 @@ note(Leader, 'stamped', 'makes a batch of it');
 note(Follower, 'append', 'gets the batch', ({ frame }: Parameters<Follower['append']>[0]) => frame.batch !== null);
 note(Core, 'persisted', 'has it on disk');
 note(Core, 'commitTo', 'knows that a majority has it');
-note(Outlet, 'writeBlock', 'sends it to the reader');
+note(ResponseStream, 'writeBlock', 'sends it to the reader');
 
 process.on('exit', () => writeFileSync(process.env.WAYMARKS_TO ?? 'marks.json', JSON.stringify(marks)));

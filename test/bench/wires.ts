@@ -5,9 +5,9 @@
  * Everything that is sent in one event loop turn goes out in one write.
  */
 import { connect } from 'node:net';
-import type { Client, Endpoint, Heard, Speaker, Told } from './systems.ts';
+import type { Client, Endpoint, CodecResult, ClientCodec, ClientCallbacks } from './systems.ts';
 
-export function tcpClient(at: Endpoint, speaker: Speaker, told: Told): Client {
+export function tcpClient(at: Endpoint, speaker: ClientCodec, told: ClientCallbacks): Client {
   const socket = connect({ host: at.host, port: at.port, noDelay: true });
   let isOpen = true;
   let isCorked = false;
@@ -82,11 +82,11 @@ const retryHeader = /\r\nretry-after: *(\d+)/i;
 const closeHeader = /\r\nconnection: *close/i;
 
 /** Expects responses with Content-Length, in request order. Any status other than 2xx is a refusal. */
-export function httpSpeaker(encode: (n: number) => Buffer): Speaker {
+export function httpSpeaker(encode: (n: number) => Buffer): ClientCodec {
   let rest: Buffer | undefined;
   /** The bytes still missing from an incomplete body. */
   let missing = 0;
-  const parse = (chunk: Buffer): Heard => {
+  const parse = (chunk: Buffer): CodecResult => {
     let done = 0;
     let refused = 0;
     let why = '';
@@ -174,7 +174,7 @@ export function frameReader(): (chunk: Buffer) => Frame[] {
  * the previous line, up to its `n`. A line with a `code` refuses frame `n` and ends the connection, so later frames get no
  * response.
  */
-export function socketSpeaker(path: string, encode: (n: number) => Buffer): Speaker {
+export function socketSpeaker(path: string, encode: (n: number) => Buffer): ClientCodec {
   const hello = Buffer.from(
     `GET ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n` +
       'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n',
@@ -207,7 +207,7 @@ export function socketSpeaker(path: string, encode: (n: number) => Buffer): Spea
     }
     answered = n;
   };
-  const parse = (chunk: Buffer): Heard => {
+  const parse = (chunk: Buffer): CodecResult => {
     const sum = { done: 0, refused: 0, why: '' };
     const isGreeting = greeting !== undefined;
     const after = isGreeting ? greet(chunk) : chunk;

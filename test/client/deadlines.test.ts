@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import type { OpenSocket, Socket } from '../../client/appendSocket.ts';
 import { connectBy } from '../../client/connect.ts';
 import { connect, LogError, type Tally } from '../../client/index.ts';
-import { falseNodes, never, raw, says, takes } from './falseNodes.ts';
+import { fakeNodes, never, raw, says, takes } from './falseNodes.ts';
 
 const Ends = suite('client: calls that end early');
 
@@ -20,7 +20,7 @@ async function endOf(call: Promise<unknown>): Promise<string> {
 }
 
 Ends('during the initial health check: a write reported as not_done is never sent', async () => {
-  const { fetch, asked } = falseNodes(takes());
+  const { fetch, asked } = fakeNodes(takes());
   let greet: () => void = () => {};
   const greeting = new Promise<void>((resolve) => (greet = resolve));
   const slowly = async (...[url, init]: Parameters<typeof fetch>): Promise<Response> => {
@@ -46,7 +46,7 @@ Ends('while other appends share the request: a write reported as not_done is lef
   const taking = takes();
   let isUp = false;
   const noLeader = (): Response => says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
-  const { fetch, asked } = falseNodes((request) => (isUp ? taking(request) : noLeader()));
+  const { fetch, asked } = fakeNodes((request) => (isUp ? taking(request) : noLeader()));
   const log = connect(a, { fetch });
   const [late, patient] = [endOf(log.append('late', { timeoutMs: 20 })), log.append('patient')];
   assert.is(await late, 'NO_LEADER not_done');
@@ -61,7 +61,7 @@ Ends('in the middle of a list', async () => {
     const body = new ReadableStream<Uint8Array>({ start: (to) => to.enqueue(new TextEncoder().encode(raw(1))) });
     return new Response(body, { headers: { 'Lamport-Time': '7', 'Log-Id': 'log-1' } });
   };
-  const log = connect(a, { fetch: falseNodes(stuck).fetch });
+  const log = connect(a, { fetch: fakeNodes(stuck).fetch });
   const seen: number[] = [];
   const reading = async (): Promise<void> => {
     for await (const { id } of log.read({ timeoutMs: 50 })) seen.push(id);
@@ -95,7 +95,7 @@ const socketThatAnswers =
   };
 
 Ends('during a stream: the outcome of unacknowledged frames is unknown', async () => {
-  const log = connectBy(socketThatAnswers(2))(a, { fetch: falseNodes(never).fetch });
+  const log = connectBy(socketThatAnswers(2))(a, { fetch: fakeNodes(never).fetch });
   assert.is(await endOf(log.appendFrom(['1', '2', '3'], { session: 's', timeoutMs: 50 })), 'TIMEOUT unknown');
   const stop = new AbortController();
   const progress = (): void => void setImmediate(() => stop.abort());
@@ -109,7 +109,7 @@ Ends('during a stream: the outcome of unacknowledged frames is unknown', async (
 });
 
 Ends('during a stream whose source has not yielded anything yet', async () => {
-  const log = connectBy(socketThatAnswers(1))(a, { fetch: falseNodes(never).fetch });
+  const log = connectBy(socketThatAnswers(1))(a, { fetch: fakeNodes(never).fetch });
   const stop = new AbortController();
   const silent = { [Symbol.asyncIterator]: () => ({ next: never }) };
   const streaming = endOf(log.appendFrom(silent, { session: 's', signal: stop.signal }));
@@ -119,7 +119,7 @@ Ends('during a stream whose source has not yielded anything yet', async () => {
 });
 
 Ends('when the client closes: it waits for a stream, but not forever', async () => {
-  const client = (answers: number) => connectBy(socketThatAnswers(answers))(a, { fetch: falseNodes(never).fetch });
+  const client = (answers: number) => connectBy(socketThatAnswers(answers))(a, { fetch: fakeNodes(never).fetch });
   const [log, other] = [client(2), client(1)];
   let written = 0;
   const progress = ({ count }: Tally): void => {

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { patient, withRunningCluster } from '../support/realCluster.ts';
+import { longTimeouts, withRunningCluster } from '../support/realCluster.ts';
 
 const Examples = suite('client: examples');
 
@@ -30,7 +30,7 @@ Examples('compile strictly, and print what they should', async () => {
     symlinkSync(join(root, 'node_modules', '@types', 'node'), join(folder, 'node_modules', '@types', 'node'));
     symlinkSync(join(root, 'node_modules', 'undici-types'), join(folder, 'node_modules', 'undici-types'));
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
-    await withRunningCluster({ env: patient }, async (cluster) => {
+    await withRunningCluster({ env: longTimeouts }, async (cluster) => {
       const programs = expected.flatMap(([page, ...printed]) => {
         const codes = codeIn(page);
         assert.is(codes.length, printed.length, page);

@@ -2,13 +2,13 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
-import { patient, tell, untilTrue, withCluster } from '../support/realCluster.ts';
+import { longTimeouts, printNote, untilTrue, withCluster } from '../support/realCluster.ts';
 
 const Failover = suite('client: follow at real nodes');
 
 for (const release of [undefined, '0.1.0']) {
   Failover(`moves away from a node that is cut off or paused (${release ?? 'this release'})`, async () => {
-    await withCluster({ cables: true, env: patient }, async (cluster) => {
+    await withCluster({ cables: true, env: longTimeouts }, async (cluster) => {
       for (const node of cluster.nodes) node.release = release;
       cluster.start();
       await cluster.ready();
@@ -36,7 +36,7 @@ for (const release of [undefined, '0.1.0']) {
         const [id, beganAt] = [tailAt, Date.now()];
         cluster[fault](id);
         await write(fault, id);
-        tell(`${fault}: ${Date.now() - beganAt} ms, ${notices.at(-1)}`);
+        printNote(`${fault}: ${Date.now() - beganAt} ms, ${notices.at(-1)}`);
         assert.ok(notices.some((text) => text.startsWith(`${urlOf(id)}: `) && text.includes('switching to')));
         cluster.heal();
         cluster.resume(id);

@@ -24,14 +24,14 @@ export const breaks = (): never => {
 /** Never replies, so the client has to give up. */
 export const never = (): Promise<never> => new Promise(() => {});
 
-export interface FalseNodes {
+export interface FakeNodes {
   readonly fetch: typeof fetch;
   /** All requests except health checks. */
   readonly asked: Asked[];
 }
 
 /** Each request gets the next reply, and the last reply repeats. */
-export function falseNodes(...replies: readonly Reply[]): FalseNodes {
+export function fakeNodes(...replies: readonly Reply[]): FakeNodes {
   const asked: Asked[] = [];
   const speak = async (input: unknown, init: RequestInit = {}): Promise<Response> => {
     const { host, pathname: path, searchParams: query } = new URL(String(input));

@@ -5,7 +5,7 @@ import { createGzip } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
-import { patient, withRunningCluster } from '../support/realCluster.ts';
+import { longTimeouts, withRunningCluster } from '../support/realCluster.ts';
 
 const Proxies = suite('client: behind a proxy that compresses');
 
@@ -35,7 +35,7 @@ async function compressing(
 
 for (const isPolite of [true, false]) {
   Proxies(`live messages arrive when it ${isPolite ? 'honours' : 'ignores'} no-transform`, async () => {
-    await withRunningCluster({ nodes: 1, env: patient }, async (cluster) => {
+    await withRunningCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
       const { url, server } = await compressing(cluster.node(1).port, isPolite);
       const notices: string[] = [];
       const log = connect(url, { notice: (text) => notices.push(text) });

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, json, type Log, LogError, type Message, type ReadOptions } from '../../client/index.ts';
-import { breaks, event, falseNodes, type Reply, raw, says } from './falseNodes.ts';
+import { breaks, event, fakeNodes, type Reply, raw, says } from './falseNodes.ts';
 
 const Readers = suite('client: readers');
 
@@ -46,7 +46,7 @@ async function idsOf(messages: AsyncIterable<Message<unknown>>): Promise<number[
   return ids;
 }
 const reading = (options: ReadOptions, ...replies: readonly Reply[]) => {
-  const { fetch, asked } = falseNodes(...replies);
+  const { fetch, asked } = fakeNodes(...replies);
   const log: Log<string> = connect(urls, { fetch });
   return { log, ids: idsOf(log.read(options)), asked };
 };
@@ -74,7 +74,7 @@ Readers('miss nothing when a line is corrupt or a character is split across chun
     [false, `${one}{"id":2,"con\n`, one + two],
     [true, `${event(1)}data: {"id":2,"con\n\n`, `id: 1\ndata: ${one}\nid: 2\ndata: ${two}\n`],
   ] as const) {
-    const { fetch, asked } = falseNodes(() => says(200, spoilt), slow(whole));
+    const { fetch, asked } = fakeNodes(() => says(200, spoilt), slow(whole));
     const log = connect(urls, { fetch });
     const found: string[] = [];
     for await (const { text } of follows ? log.follow({ limit: 2 }) : log.read()) found.push(text);
@@ -104,14 +104,14 @@ Readers('try another node if one runs an older release, and fail if all do', asy
 
 Readers('back off between attempts even if a node is listed twice', async () => {
   const busy = (): Response => says(503, { code: 'NO_LEADER', error: 'No leader' });
-  const { fetch, asked } = falseNodes(busy);
+  const { fetch, asked } = fakeNodes(busy);
   const log = connect(['http://a.test', 'http://a.test/'], { fetch });
   await idsOf(log.read({ timeoutMs: 300 })).catch(() => {});
   assert.ok(asked.length > 0 && asked.length < 20, `${asked.length} requests`); // Each pause is at least 25 ms.
 });
 
 Readers('that follow resume when a live tail ends, even if it sent only a position marker', async () => {
-  const { fetch, asked } = falseNodes(tail('id: 4@log-1\n\n'), tail(event(5)), tail(': still here\n\n', event(6)));
+  const { fetch, asked } = fakeNodes(tail('id: 4@log-1\n\n'), tail(event(5)), tail(': still here\n\n', event(6)));
   const log = connect(urls, { fetch });
   assert.equal(await idsOf(log.follow({ last: 0, limit: 2 })), [5, 6]);
   assert.equal(
@@ -123,7 +123,7 @@ Readers('that follow resume when a live tail ends, even if it sent only a positi
 
 Readers('fail with LOG_REPLACED when the log has started over', async () => {
   const replaced = JSON.stringify({ error: 'Log replaced', code: 'LOG_REPLACED', hint: 'Read it anew.' });
-  const { fetch } = falseNodes(tail(event(1)), tail(`event: replaced\nid: 0\ndata: ${replaced}\n\n`, event(1)));
+  const { fetch } = fakeNodes(tail(event(1)), tail(`event: replaced\nid: 0\ndata: ${replaced}\n\n`, event(1)));
   const seen: number[] = [];
   try {
     for await (const { id } of connect(urls, { fetch }).follow()) seen.push(id);
@@ -135,7 +135,7 @@ Readers('fail with LOG_REPLACED when the log has started over', async () => {
 });
 
 Readers('end when the loop breaks, the signal aborts or the client closes', async () => {
-  const { fetch } = falseNodes(tail(event(1), event(2), event(3)));
+  const { fetch } = fakeNodes(tail(event(1), event(2), event(3)));
   const log = connect(urls, { fetch });
   for await (const { id } of log.follow()) if (id === 2) break;
   const stop = new AbortController();
@@ -155,7 +155,7 @@ Readers('end when the loop breaks, the signal aborts or the client closes', asyn
 });
 
 Readers('decode a message on access, so a malformed one throws in the loop and the loop can continue', async () => {
-  const { fetch } = falseNodes(() => says(200, raw(1, '{"n":1}') + raw(2, 'no JSON') + raw(3, '{"n":3}')));
+  const { fetch } = fakeNodes(() => says(200, raw(1, '{"n":1}') + raw(2, 'no JSON') + raw(3, '{"n":3}')));
   const values: unknown[] = [];
   for await (const message of connect(urls, { fetch, codec: json<{ n: number }>() }).read()) {
     try {
@@ -168,7 +168,7 @@ Readers('decode a message on access, so a malformed one throws in the loop and t
 });
 
 Readers('allow several concurrent calls of next()', async () => {
-  const { fetch } = falseNodes(list(1, 2, 3));
+  const { fetch } = fakeNodes(list(1, 2, 3));
   const messages = connect(urls, { fetch }).read()[Symbol.asyncIterator]();
   const found = await Promise.all([1, 2, 3, 4].map(() => messages.next()));
   assert.equal(
@@ -179,7 +179,7 @@ Readers('allow several concurrent calls of next()', async () => {
 
 Readers('of a single message return it, or undefined if it does not exist', async () => {
   const missing = (): Response => says(404, { code: 'MESSAGE_NOT_FOUND', error: 'Message not found' });
-  const { fetch } = falseNodes(() => says(200, raw(3)), missing, () => says(200, { relation: 'before' })); // biome-ignore format: one line
+  const { fetch } = fakeNodes(() => says(200, raw(3)), missing, () => says(200, { relation: 'before' })); // biome-ignore format: one line
   const log = connect(urls, { fetch });
   const found = await log.get(3);
   assert.equal([found?.value, found?.lamport, found?.time.getTime()], ['m3', 30, 5000]);

@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Log, type LogError } from '../../client/node.ts';
 import { inWorld } from '../support/httpWorld.ts';
-import { falseNodes, type Reply, says, takes } from './falseNodes.ts';
+import { fakeNodes, type Reply, says, takes } from './falseNodes.ts';
 import { withServer } from './proxy.ts';
 
 const Redirects = suite('client: redirects');
@@ -74,7 +74,7 @@ const to =
 
 Redirects('keep the token within its origin, and say so when it is then missing', async () => {
   const refused = (): Response => says(401, { code: 'TOKEN_REQUIRED', error: 'Token required' });
-  const { fetch, asked } = falseNodes(to('/log/messages'), to('https://a.test/'), to('https://a.test/log'), refused);
+  const { fetch, asked } = fakeNodes(to('/log/messages'), to('https://a.test/'), to('https://a.test/log'), refused);
   const error = await errorOf(connect('http://a.test', { fetch, auth: 'secret' }).append('x'));
   assert.equal(
     asked.map(({ headers }) => headers.get('authorization')),
@@ -92,7 +92,7 @@ Redirects('are not followed from https to http, in circles, or where a browser h
     [opaque, 1],
   ] as const) {
     for (const call of [(log: Log<string>) => log.append('x'), (log: Log<string>) => log.get(1)]) {
-      const { fetch, asked } = falseNodes(reply);
+      const { fetch, asked } = fakeNodes(reply);
       const { code } = await errorOf(call(connect('https://a.test', { fetch })));
       assert.equal([code, asked.length], ['REDIRECTED', requests]);
     }
@@ -106,8 +106,8 @@ Redirects('and other refusals of one address let the others be tried, and fail t
     ['REDIRECTED', () => new Response(null, { status: 301, headers: { Location: 'https://a.test/' } })],
   ] as const) {
     const urls = ['http://a.test', 'https://b.test'];
-    assert.is((await connect(urls, { fetch: falseNodes(refusal, takes()).fetch }).append('x')).id, 1);
-    const { fetch, asked } = falseNodes(refusal);
+    assert.is((await connect(urls, { fetch: fakeNodes(refusal, takes()).fetch }).append('x')).id, 1);
+    const { fetch, asked } = fakeNodes(refusal);
     const error = await errorOf(connect(urls, { fetch }).append('x'));
     assert.equal([error.code, error.outcome, asked.length], [code, 'not_done', 2]);
   }

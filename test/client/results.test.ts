@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { WebSocketServer } from 'ws';
 import { connect, type Log, LogError } from '../../client/node.ts';
 import { inWorld } from '../support/httpWorld.ts';
-import { event, falseNodes, raw, refuses, says } from './falseNodes.ts';
+import { event, fakeNodes, raw, refuses, says } from './falseNodes.ts';
 
 const Results = suite('client: results');
 
@@ -31,7 +31,7 @@ const invalidAnswers: Readonly<Record<string, readonly [(log: Log<string>) => Pr
 for (const [name, [call, ...answers]] of Object.entries(invalidAnswers)) {
   Results(`${name} takes no answer that a node would not give`, async () => {
     for (const answer of answers) {
-      const { fetch } = falseNodes(() => says(200, answer, { 'Last-Id': '1' }), refuses);
+      const { fetch } = fakeNodes(() => says(200, answer, { 'Last-Id': '1' }), refuses);
       const error = await errorOf(call(connect('http://a.test', { fetch, timeoutMs: 100 })));
       assert.instance(error, LogError);
       assert.is.not(error.outcome, 'done');
@@ -46,7 +46,7 @@ Results('appendFrom takes no acknowledgement that does not match its frames', as
     const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
     await once(server, 'listening');
     server.on('connection', (socket) => socket.once('message', () => socket.send(line)));
-    const notFound = falseNodes(() => new Response('', { status: 404 })).fetch;
+    const notFound = fakeNodes(() => new Response('', { status: 404 })).fetch;
     try {
       const log = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, { fetch: notFound });
       const { outcome, hint } = await errorOf(log.appendFrom(['1', '2'], { session: 's' }));
@@ -95,7 +95,7 @@ Results(
 );
 
 Results('numbers that are not numbers are refused', async () => {
-  const log = connect('http://a.test', { fetch: falseNodes(refuses).fetch, timeoutMs: 100 });
+  const log = connect('http://a.test', { fetch: fakeNodes(refuses).fetch, timeoutMs: 100 });
   assert.throws(() => log.read({ limit: Number.NaN }), /`limit` must be a number/);
   assert.match(
     (await errorOf(log.appendFrom(['x'], { session: 's', from: Number.NaN }))).message,
@@ -105,7 +105,7 @@ Results('numbers that are not numbers are refused', async () => {
 
 Results('follow({ last: 0 }) misses nothing behind a proxy that holds tails back', async () => {
   let tails = 0;
-  const { fetch } = falseNodes(({ headers, query }) => {
+  const { fetch } = fakeNodes(({ headers, query }) => {
     if (headers.get('accept') === 'application/json') return says(200, `[${raw(4)}]`);
     if (headers.get('accept') !== 'text/event-stream') return says(200, query.get('after') === '4' ? raw(5) : '');
     if (++tails > 1) return says(200, event(6));

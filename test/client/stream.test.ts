@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Socket } from '../../client/appendSocket.ts';
 import { connectBy } from '../../client/connect.ts';
-import { falseNodes, never } from './falseNodes.ts';
+import { fakeNodes, never } from './falseNodes.ts';
 
 const Streams = suite('client: streams');
 
@@ -44,7 +44,7 @@ Streams('ignore an acknowledgement that arrives after its connection has ended',
       end();
     });
   });
-  const log = connect(['http://a.test', 'http://b.test'], { fetch: falseNodes(never).fetch });
+  const log = connect(['http://a.test', 'http://b.test'], { fetch: fakeNodes(never).fetch });
   assert.equal(await log.appendFrom(['1', '2', '3'], { session: 's' }), { count: 3, next: 4 });
   assert.equal(opened, ['?session=s&from=1', '?session=s&from=1']);
 });

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, json, type LogError } from '../../client/index.ts';
-import { breaks, falseNodes, never, refuses, says, takes } from './falseNodes.ts';
+import { breaks, fakeNodes, never, refuses, says, takes } from './falseNodes.ts';
 
 const Writes = suite('client: writes');
 
@@ -16,7 +16,7 @@ const is = ({ code, outcome }: LogError, ...expected: readonly string[]): void =
   assert.equal([code, ...(outcome === undefined ? [] : [outcome])], expected);
 
 Writes('are sent one request at a time, and appends made meanwhile are batched in order', async () => {
-  const { fetch, asked } = falseNodes(takes());
+  const { fetch, asked } = fakeNodes(takes());
   const log = connect(a, { fetch });
   const first = log.append('1');
   await undefined;
@@ -33,7 +33,7 @@ Writes('are sent one request at a time, and appends made meanwhile are batched i
 });
 
 Writes('keep their idempotency key across retries and nodes', async () => {
-  const { fetch, asked } = falseNodes(breaks, () => says(503, { code: 'NO_LEADER', error: 'No' }), takes());
+  const { fetch, asked } = fakeNodes(breaks, () => says(503, { code: 'NO_LEADER', error: 'No' }), takes());
   const notices: string[] = [];
   const log = connect([a, b], { fetch, notice: (text) => notices.push(text) });
   assert.is((await log.append('x')).id, 1);
@@ -46,16 +46,16 @@ Writes('report their outcome when no node accepts them in time', async () => {
   const unknown = (): Response => says(503, { code: 'OUTCOME_UNKNOWN', error: 'Unknown', outcome: 'unknown' });
   const noLeader = (): Response => says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
   const within = { timeoutMs: 400 };
-  is(await errorOf(connect(a, { fetch: falseNodes(refuses).fetch }).append('x', within)), 'UNREACHABLE', 'not_done');
-  is(await errorOf(connect(a, { fetch: falseNodes(noLeader).fetch }).append('x', within)), 'NO_LEADER', 'not_done');
-  is(await errorOf(connect(a, { fetch: falseNodes(unknown, noLeader).fetch }).append('x', within)), 'NO_LEADER', 'unknown'); // biome-ignore format: one line
-  is(await errorOf(connect(a, { fetch: falseNodes(never).fetch }).append('x', within)), 'TIMEOUT', 'unknown');
+  is(await errorOf(connect(a, { fetch: fakeNodes(refuses).fetch }).append('x', within)), 'UNREACHABLE', 'not_done');
+  is(await errorOf(connect(a, { fetch: fakeNodes(noLeader).fetch }).append('x', within)), 'NO_LEADER', 'not_done');
+  is(await errorOf(connect(a, { fetch: fakeNodes(unknown, noLeader).fetch }).append('x', within)), 'NO_LEADER', 'unknown'); // biome-ignore format: one line
+  is(await errorOf(connect(a, { fetch: fakeNodes(never).fetch }).append('x', within)), 'TIMEOUT', 'unknown');
   const cutOff = (): Response => says(200, '{"messages":[{"id"');
-  is(await errorOf(connect(a, { fetch: falseNodes(cutOff).fetch }).append('x', within)), 'UNREACHABLE', 'done');
+  is(await errorOf(connect(a, { fetch: fakeNodes(cutOff).fetch }).append('x', within)), 'UNREACHABLE', 'done');
 });
 
 Writes('are not_done without a leader, because no node is asked to wait longer than the caller', async () => {
-  const { fetch, asked } = falseNodes(async ({ query }) => {
+  const { fetch, asked } = fakeNodes(async ({ query }) => {
     await new Promise((resolve) => setTimeout(resolve, Number(query.get('timeout'))));
     return says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
   });
@@ -64,13 +64,13 @@ Writes('are not_done without a leader, because no node is asked to wait longer t
 });
 
 Writes('fail with an error that lists each address and its reason', async () => {
-  const error = await errorOf(connect([a, b], { fetch: falseNodes(refuses).fetch }).append('x', { timeoutMs: 400 }));
+  const error = await errorOf(connect([a, b], { fetch: fakeNodes(refuses).fetch }).append('x', { timeoutMs: 400 }));
   assert.match(error.message, /http:\/\/a\.test: refused/);
   assert.match(error.message, /http:\/\/b\.test: refused/);
 });
 
 Writes('are sent alone if the caller supplies a key', async () => {
-  const { fetch, asked } = falseNodes(takes());
+  const { fetch, asked } = fakeNodes(takes());
   const log = connect(a, { fetch });
   await Promise.all([log.append('1'), log.append('2', { key: 'order-17' }), log.append('3'), log.append('4')]);
   assert.equal(
@@ -81,7 +81,7 @@ Writes('are sent alone if the caller supplies a key', async () => {
 });
 
 Writes('are split into requests that a node accepts', async () => {
-  const { fetch, asked } = falseNodes(takes());
+  const { fetch, asked } = fakeNodes(takes());
   const log = connect(a, { fetch, bufferBytes: 2 ** 30 });
   const positions = await Promise.all(Array.from({ length: 10_001 }, (_, i) => log.append(`${i}`)));
   assert.equal(positions.at(-1), { id: 10_001, lamport: 100_010 });
@@ -95,7 +95,7 @@ Writes('are split into requests that a node accepts', async () => {
 
 Writes('are joined into bodies of at most 1,000,000 bytes, which nginx lets through by default', async () => {
   for (const text of ['x'.repeat(997), '€'.repeat(333), '\n'.repeat(500)]) {
-    const { fetch, asked } = falseNodes(takes());
+    const { fetch, asked } = fakeNodes(takes());
     const log = connect(a, { fetch });
     await Promise.all(Array.from({ length: 3_000 }, () => log.append(text)));
     const largest = Math.max(...asked.map(({ body }) => Buffer.byteLength(body)));
@@ -104,7 +104,7 @@ Writes('are joined into bodies of at most 1,000,000 bytes, which nginx lets thro
 });
 
 Writes('that no node would accept are rejected immediately, without affecting the others', async () => {
-  const { fetch, asked } = falseNodes(takes());
+  const { fetch, asked } = fakeNodes(takes());
   const log = connect(a, { fetch });
   const good = log.append('good');
   is(await errorOf(log.append('x'.repeat(1024 * 1024 + 1))), 'MESSAGE_TOO_LARGE', 'not_done');
@@ -118,7 +118,7 @@ Writes('that no node would accept are rejected immediately, without affecting th
 Writes('can be withdrawn until they are sent, without affecting the others', async () => {
   const taking = takes();
   let answer: () => void = () => {};
-  const { fetch, asked } = falseNodes(async (request) => {
+  const { fetch, asked } = fakeNodes(async (request) => {
     await new Promise<void>((resolve) => (answer = resolve));
     return taking(request);
   }, taking);
@@ -139,7 +139,7 @@ Writes('can be withdrawn until they are sent, without affecting the others', asy
 });
 
 Writes('are rejected with BUFFER_FULL instead of piling up when the log is too slow', async () => {
-  const log = connect(a, { fetch: falseNodes(never).fetch, bufferBytes: 100, timeoutMs: 50 });
+  const log = connect(a, { fetch: fakeNodes(never).fetch, bufferBytes: 100, timeoutMs: 50 });
   const waiting = errorOf(log.append('x'.repeat(90)));
   is(await errorOf(log.append('x'.repeat(90))), 'BUFFER_FULL', 'not_done');
   is(await waiting, 'TIMEOUT', 'unknown');
@@ -148,7 +148,7 @@ Writes('are rejected with BUFFER_FULL instead of piling up when the log is too s
 
 Writes('ask for a new token once if the old one is rejected', async () => {
   const refused = (): Response => says(401, { code: 'TOKEN_REQUIRED', error: 'Token required', outcome: 'not_done' });
-  const { fetch, asked } = falseNodes(refused, takes(), refused, refused);
+  const { fetch, asked } = fakeNodes(refused, takes(), refused, refused);
   let tokens = 0;
   const log = connect(a, { fetch, auth: () => `token-${++tokens}` });
   assert.is((await log.append('x')).id, 1);
@@ -159,17 +159,17 @@ Writes('ask for a new token once if the old one is rejected', async () => {
   const error = await errorOf(log.append('x'));
   is(error, 'TOKEN_REQUIRED', 'not_done');
   assert.not.match(JSON.stringify(error) + error.stack, /token-\d/);
-  is(await errorOf(connect(a, { fetch: falseNodes(refused).fetch, auth: 'fixed' }).append('x')), 'TOKEN_REQUIRED', 'not_done'); // biome-ignore format: one line
+  is(await errorOf(connect(a, { fetch: fakeNodes(refused).fetch, auth: 'fixed' }).append('x')), 'TOKEN_REQUIRED', 'not_done'); // biome-ignore format: one line
 });
 
 Writes('finish before the client closes, and later ones are rejected', async () => {
-  const { fetch } = falseNodes(takes());
+  const { fetch } = fakeNodes(takes());
   const log = connect(a, { fetch });
   const last = log.append('last');
   await log.close();
   assert.is((await last).id, 1);
   is(await errorOf(log.append('late')), 'CLOSED', 'not_done');
-  const stuck = connect(a, { fetch: falseNodes(never).fetch });
+  const stuck = connect(a, { fetch: fakeNodes(never).fetch });
   const write = errorOf(stuck.append('x'));
   await stuck.close({ timeoutMs: 20 });
   is(await write, 'ABORTED', 'unknown');
@@ -178,7 +178,7 @@ Writes('finish before the client closes, and later ones are rejected', async () 
 const Sessions = suite('client: sessions');
 
 Sessions('send their position with each call, and share it as a bookmark', async () => {
-  const { fetch, asked } = falseNodes(takes());
+  const { fetch, asked } = fakeNodes(takes());
   const log = connect(a, { fetch });
   assert.is(log.bookmark, '');
   await log.append('x');
@@ -196,7 +196,7 @@ Sessions('send their position with each call, and share it as a bookmark', async
 });
 
 Sessions('fail with LOG_REPLACED when the log has started over', async () => {
-  const log = connect(a, { fetch: falseNodes(takes(), () => says(200, {}, { 'Log-Id': 'log-2' })).fetch });
+  const log = connect(a, { fetch: fakeNodes(takes(), () => says(200, {}, { 'Log-Id': 'log-2' })).fetch });
   await log.append('x');
   assert.is((await errorOf(log.get(1))).code, 'LOG_REPLACED');
 });
@@ -213,7 +213,7 @@ Sessions('require valid node URLs', () => {
 
 Sessions('reject a response from a server that is not a node', async () => {
   const page = (): Response => new Response('<h1>Welcome to the hotel</h1>', { status: 200 });
-  const error = await errorOf(connect(a, { fetch: falseNodes(page).fetch }).append('x', { timeoutMs: 300 }));
+  const error = await errorOf(connect(a, { fetch: fakeNodes(page).fetch }).append('x', { timeoutMs: 300 }));
   assert.match(error.message, /not a log node/);
 });
 

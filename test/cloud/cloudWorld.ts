@@ -52,7 +52,7 @@ export const missing = failure('ERROR: (gcloud.x) NOT_FOUND: it was not found');
 
 type Answer = (argv: readonly string[], stdin: string | undefined) => Outcome | undefined;
 
-export class PlayedWorld implements World {
+export class FakeCloudWorld implements World {
   readonly commands: (readonly string[])[] = [];
   readonly stdins: string[] = [];
   readonly said: string[] = [];

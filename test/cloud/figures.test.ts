@@ -3,14 +3,14 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { machineNamed } from '../../scripts/cloud/discover.ts';
 import { placesOf, zonesByDefault } from '../../scripts/cloud/layout.ts';
-import { nodeWordsOf } from '../../scripts/cloud/nodeWords.ts';
+import { parseReportedStatus } from '../../scripts/cloud/nodeWords.ts';
 import { lagOf, leaderAmong, outputLines, type Seen, statusLines, table } from '../../scripts/cloud/outputs.ts';
 import { nextOf, obstacles, unfinished } from '../../scripts/cloud/rolling.ts';
-import { digest, exitOf, fine, PlayedWorld, project } from './cloudWorld.ts';
-import { PlayedCluster, type Told, wordsOf } from './playedCluster.ts';
+import { digest, exitOf, fine, FakeCloudWorld, project } from './cloudWorld.ts';
+import { FakeCloudCluster, type FakeNodeReport, wordsOf } from './playedCluster.ts';
 
 const places = placesOf(zonesByDefault);
-const seenOf = (...told: readonly (Told | string)[]): readonly Seen[] =>
+const seenOf = (...told: readonly (FakeNodeReport | string)[]): readonly Seen[] =>
   told.map((one, i) => {
     const place = places[i]!;
     const machine = {
@@ -22,18 +22,18 @@ const seenOf = (...told: readonly (Told | string)[]): readonly Seen[] =>
       machineType: 'e2-micro',
       userData: null,
     };
-    const words = typeof one === 'string' ? one : (nodeWordsOf(wordsOf(place.id, one)) ?? 'nothing');
+    const words = typeof one === 'string' ? one : (parseReportedStatus(wordsOf(place.id, one)) ?? 'nothing');
     return { machine, balancer: 'HEALTHY', words };
   });
 
 const Figures = suite('cloud status');
 
 Figures("parses a node's report, and detects a missing one", () => {
-  const words = nodeWordsOf(wordsOf(8002, { rtts: { 8001: 99.5 }, last: 7 }));
+  const words = parseReportedStatus(wordsOf(8002, { rtts: { 8001: 99.5 }, last: 7 }));
   assert.equal([words?.nodeId, words?.leaderId, words?.role, words?.lastIndex], [8002, 8001, 'follower', 7]);
   assert.equal([...(words?.rtts ?? [])], [[8001, 99.5]]);
   assert.is(words?.image, digest);
-  assert.is(nodeWordsOf('bash: no such file'), undefined);
+  assert.is(parseReportedStatus('bash: no such file'), undefined);
 });
 Figures('shows who leads, who lags, and what each choice of leader would cost', () => {
   const rtts = { 8001: { 8002: 99, 8003: 154 }, 8002: { 8001: 99, 8003: 252 }, 8003: { 8001: 154, 8002: 252 } };
@@ -51,12 +51,12 @@ Figures('explains why a node is unreachable', () => {
   assert.is(leaderAmong(seenOf('x', 'y', 'z')), null);
 });
 Figures('reaches all nodes on the first ssh, when there is no key yet', async () => {
-  const { world } = new PlayedCluster();
+  const { world } = new FakeCloudCluster();
   assert.is(await exitOf(world, 'status'), 0);
   assert.not.match(world.said.join(), 'no response from');
 });
 Figures('shows the last output of a node that does not start', async () => {
-  const world = new PlayedWorld((argv) => {
+  const world = new FakeCloudWorld((argv) => {
     const line = argv.join(' ');
     if (line.includes('instances list'))
       return fine([{ name: 'log-node-1', zone: 'x/us-central1-a', status: 'RUNNING', networkInterfaces: [{}] }]);
@@ -111,13 +111,13 @@ Rolling('restarts followers first and the leader last, even if the leader change
   assert.is(nextOf(seenOf({}, {}, {}), new Set([8001, 8002, 8003])), undefined);
 });
 Rolling('considers a node done once it has restarted, is healthy and has caught up', () => {
-  const why = (told: Told | string): string | undefined => unfinished(seenOf({}, told, {}), 8002, 'b0');
+  const why = (told: FakeNodeReport | string): string | undefined => unfinished(seenOf({}, told, {}), 8002, 'b0');
   assert.is(why({}), undefined);
   assert.match(why({ boot: 'b0' }) ?? '', 'not restarted yet');
   assert.match(why({ health: 'unhealthy' }) ?? '', 'its health is unhealthy');
   assert.match(why({ last: 3 }) ?? '', '7 entries behind');
   assert.is(why('no answer'), 'no answer');
-  assert.is(lagOf(seenOf({}, {}), nodeWordsOf(wordsOf(8002, { last: 12 }))!), 0);
+  assert.is(lagOf(seenOf({}, {}), parseReportedStatus(wordsOf(8002, { last: 12 }))!), 0);
 });
 Rolling('does not start while a node is missing or receives no requests', () => {
   assert.equal(obstacles(seenOf({}, {}, {})), []);

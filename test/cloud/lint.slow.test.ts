@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { placesOf, zonesByDefault } from '../../scripts/cloud/layout.ts';
 import { loopbackCommand, sshCommand, tunnelCommand } from '../../scripts/cloud/reach.ts';
 import { commandsOf, digest, everything, exitOf, project, stepsOf } from './cloudWorld.ts';
-import { PlayedCluster } from './playedCluster.ts';
+import { FakeCloudCluster } from './playedCluster.ts';
 import { hasGcloud, lint } from './realGcloud.ts';
 
 const Lint = suite('gcloud');
@@ -21,7 +21,7 @@ when('accepts every command that may be run', async () => {
   // One node is enough, because all nodes have similar commands.
   const planned = stepsOf('--zones', 'us-central1-a', ...everything).flatMap(commandsOf);
   // Add the commands that run outside the plan.
-  const { world } = new PlayedCluster();
+  const { world } = new FakeCloudCluster();
   for (const given of [['update', '--image', 'v1'], ['update', '--image', digest], ['status'], ['logs']])
     await exitOf(world, ...given);
   const asked = world.commands.filter(([program]) => program === 'gcloud');

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { logFilter } from '../../scripts/cloud/logs.ts';
-import { exitOf, failure, fine, PlayedWorld } from './cloudWorld.ts';
+import { exitOf, failure, fine, FakeCloudWorld } from './cloudWorld.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -36,8 +36,8 @@ function read(all: readonly Entry[], argv: readonly string[]): readonly Entry[] 
 }
 
 const machine = { name: 'log-node-1', zone: 'x/us-central1-a', status: 'RUNNING', networkInterfaces: [{}] };
-const aWorld = (entries: readonly Entry[]): PlayedWorld =>
-  new PlayedWorld((argv) => {
+const aWorld = (entries: readonly Entry[]): FakeCloudWorld =>
+  new FakeCloudWorld((argv) => {
     const line = argv.join(' ');
     if (line.includes('instances list')) return fine([machine]);
     if (line.includes('logging read')) return fine(read(entries, argv));

@@ -8,9 +8,9 @@
 import type { ClusterView, MemberView } from '../../http/figures/clusterView.ts';
 import { placesOf, zonesByDefault } from '../../scripts/cloud/layout.ts';
 import type { Outcome } from '../../scripts/cloud/world.ts';
-import { digest, failure, fine, missing, PlayedWorld } from './cloudWorld.ts';
+import { digest, failure, fine, missing, FakeCloudWorld } from './cloudWorld.ts';
 
-export interface Told {
+export interface FakeNodeReport {
   readonly boot?: string;
   readonly health?: string;
   readonly leader?: number;
@@ -22,7 +22,7 @@ export interface Told {
 /** A node's report, in the format of gcp/ask-node.sh. */
 export const wordsOf = (
   id: number,
-  { boot = 'b1', health = 'healthy', leader = 8001, last = 10, commit = 10, rtts = {}, cluster }: Told,
+  { boot = 'b1', health = 'healthy', leader = 8001, last = 10, commit = 10, rtts = {}, cluster }: FakeNodeReport,
 ): string =>
   [
     `boot ${boot}`,
@@ -62,14 +62,14 @@ const restartMs = 45_000;
 const noticedAfterMs = { dead: 30_000, alive: 20_000 };
 const obeyedAfterMs = 45_000;
 
-export class PlayedCluster {
+export class FakeCloudCluster {
   readonly vms: ReadonlyMap<string, Vm>;
   /** The disruptions that clients would have noticed. */
   readonly harm: string[] = [];
   readonly newest = 'cos-129-2';
   /** The agreed log format. */
   format = 3;
-  readonly world: PlayedWorld;
+  readonly world: FakeCloudWorld;
 
   /** `refusal` can override Google's response to a command. */
   constructor(
@@ -96,7 +96,7 @@ export class PlayedCluster {
         },
       ]),
     );
-    this.world = new PlayedWorld((argv) => refusal(argv.join(' ')) ?? this.#answer(argv));
+    this.world = new FakeCloudWorld((argv) => refusal(argv.join(' ')) ?? this.#answer(argv));
   }
 
   #isUp({ isMade, downAt, upAt }: Vm): boolean {

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { planOf } from '../../scripts/cloud/plan.ts';
 import { Runner } from '../../scripts/cloud/run.ts';
 import type { Outcome } from '../../scripts/cloud/world.ts';
-import { digest, failure, fine, missing, optionsOf, PlayedWorld } from './cloudWorld.ts';
+import { digest, failure, fine, missing, optionsOf, FakeCloudWorld } from './cloudWorld.ts';
 
 interface Rule {
   readonly priority: number;
@@ -27,7 +27,7 @@ class Armor {
   rules: readonly Rule[] | undefined;
   /** The allowed addresses after each change. */
   readonly history: (readonly string[])[] = [];
-  readonly world: PlayedWorld = new PlayedWorld((argv) => this.#answer(argv));
+  readonly world: FakeCloudWorld = new FakeCloudWorld((argv) => this.#answer(argv));
 
   get allowed(): readonly string[] {
     const open = this.rules?.find(({ priority }) => priority === last)?.action === 'allow';

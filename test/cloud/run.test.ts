@@ -5,7 +5,7 @@ import { adviceFor, isMissing } from '../../scripts/cloud/advice.ts';
 import { Runner } from '../../scripts/cloud/run.ts';
 import type { Step } from '../../scripts/cloud/step.ts';
 import { Stop } from '../../scripts/cloud/world.ts';
-import { digest, errors, exitOf, failure, fine, missing, PlayedWorld, project } from './cloudWorld.ts';
+import { digest, errors, exitOf, failure, fine, missing, FakeCloudWorld, project } from './cloudWorld.ts';
 
 const step = (title: string, more: Partial<Step> = {}): Step => ({
   title,
@@ -18,8 +18,8 @@ const step = (title: string, more: Partial<Step> = {}): Step => ({
 const held = (
   there: Set<string>,
   more?: (argv: readonly string[]) => ReturnType<typeof fine> | undefined,
-): PlayedWorld =>
-  new PlayedWorld((argv) => {
+): FakeCloudWorld =>
+  new FakeCloudWorld((argv) => {
     const [, verb, name = ''] = argv;
     const special = more?.(argv);
     if (special) return special;
@@ -28,7 +28,7 @@ const held = (
     if (verb === 'delete') there.delete(name);
     return fine();
   });
-const runner = (world: PlayedWorld): Runner => new Runner(world, () => Promise.resolve('s3cret'));
+const runner = (world: FakeCloudWorld): Runner => new Runner(world, () => Promise.resolve('s3cret'));
 const stopOf = async (act: Promise<unknown>): Promise<string> => {
   try {
     await act;
@@ -149,8 +149,8 @@ Words.run();
 
 const loggedIn = (
   more: (line: string, argv: readonly string[]) => ReturnType<typeof fine> | undefined = () => undefined,
-): PlayedWorld =>
-  new PlayedWorld((argv) => {
+): FakeCloudWorld =>
+  new FakeCloudWorld((argv) => {
     const line = argv.join(' ');
     const special = more(line, argv);
     if (special) return special;
@@ -190,7 +190,7 @@ Commands('exits with 2 for invalid options, and runs nothing', async () => {
   assert.equal(world.ran, []);
 });
 Commands('prints the whole plan in a dry run, runs nothing, and writes the files that it names', async () => {
-  const world = new PlayedWorld(() => failure('nothing may run'));
+  const world = new FakeCloudWorld(() => failure('nothing may run'));
   assert.is(await exitOf(world, 'deploy', '--api-token', '--dry-run'), 0);
   assert.equal(world.ran, []);
   const named = world.said.join('\n').match(/results\/cloud\/[\w./-]+/g) ?? [];
@@ -228,7 +228,7 @@ Commands('asks before it destroys, and does not treat silence as yes', async () 
   assert.equal(world.changes.filter((line) => line.includes(' delete ')).length, 1);
 });
 const sha = `sha256:${'a'.repeat(64)}`;
-const imageOfVm = (world: PlayedWorld): string =>
+const imageOfVm = (world: FakeCloudWorld): string =>
   /distributed-log-image=([^,]+)/.exec(
     world.ran.find((line) => line.includes('instances create log-node-1')) ?? '',
   )?.[1] ?? '';

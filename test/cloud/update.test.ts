@@ -2,18 +2,18 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { digest, errors, exitOf, failure } from './cloudWorld.ts';
-import { PlayedCluster } from './playedCluster.ts';
+import { FakeCloudCluster } from './playedCluster.ts';
 
-const update = (cluster: PlayedCluster, ...given: readonly string[]): Promise<number> =>
+const update = (cluster: FakeCloudCluster, ...given: readonly string[]): Promise<number> =>
   exitOf(cluster.world, 'update', '--image', digest, ...given);
 /** The node that each matching command was about, in order. */
-const about = (cluster: PlayedCluster, kinds: RegExp): readonly string[] =>
+const about = (cluster: FakeCloudCluster, kinds: RegExp): readonly string[] =>
   cluster.world.ran.filter((line) => kinds.test(line)).map((line) => /log-node-\d/.exec(line)?.[0] ?? '');
 
 const Update = suite('cloud update');
 
 Update("sets one node's image, restarts it and waits before it moves on", async () => {
-  const cluster = new PlayedCluster();
+  const cluster = new FakeCloudCluster();
   assert.is(await update(cluster), 0);
   assert.equal(about(cluster, /reboot|add-metadata/), [
     ...['log-node-2', 'log-node-2', 'log-node-3', 'log-node-3', 'log-node-1', 'log-node-1'],
@@ -21,19 +21,19 @@ Update("sets one node's image, restarts it and waits before it moves on", async 
   assert.match(cluster.world.said.at(-1) ?? '', 'all 3 nodes run it');
 });
 Update('stops a node only once it is drained, and the next only once this one serves again', async () => {
-  const cluster = new PlayedCluster();
+  const cluster = new FakeCloudCluster();
   await update(cluster);
   assert.equal(cluster.harm, []);
   for (const { share } of cluster.vms.values()) assert.is(share, 1);
 });
 Update('of a single node sends no request that Google refuses, and ends when the node serves again', async () => {
-  const cluster = new PlayedCluster(['us-central1-a']);
+  const cluster = new FakeCloudCluster(['us-central1-a']);
   assert.is(await update(cluster), 0);
   assert.not.ok(cluster.world.ran.some((line) => line.includes('capacity-scaler')));
   assert.ok(cluster.world.now() >= 65_000);
 });
 Update('recreates a VM if there is a newer OS image, with its previous settings', async () => {
-  const cluster = new PlayedCluster();
+  const cluster = new FakeCloudCluster();
   for (const name of ['log-node-1', 'log-node-2']) cluster.vms.get(name)!.system = 'cos-129-1';
   assert.is(await update(cluster), 0);
   assert.equal(cluster.harm, []);
@@ -46,7 +46,7 @@ Update('recreates a VM if there is a newer OS image, with its previous settings'
     assert.match(create, word);
 });
 Update('keeps the OS image with --keep-system', async () => {
-  const cluster = new PlayedCluster();
+  const cluster = new FakeCloudCluster();
   for (const vm of cluster.vms.values()) vm.system = 'cos-129-1';
   assert.is(await update(cluster, '--keep-system'), 0);
   assert.equal(about(cluster, /instances (?:create|delete)/), []);
@@ -54,7 +54,7 @@ Update('keeps the OS image with --keep-system', async () => {
 });
 Update('resumes after a zone ran out of capacity', async () => {
   let hasRoom = false;
-  const cluster = new PlayedCluster(undefined, (line) =>
+  const cluster = new FakeCloudCluster(undefined, (line) =>
     !hasRoom && line.includes('instances create') ? failure('ZONE_RESOURCE_POOL_EXHAUSTED') : undefined,
   );
   for (const vm of cluster.vms.values()) vm.system = 'cos-129-1';
@@ -71,7 +71,7 @@ Update('resumes after a zone ran out of capacity', async () => {
     assert.equal([system, isMade, share], [cluster.newest, true, 1]);
 });
 Update('stops no node if another has died in the meantime', async () => {
-  const cluster = new PlayedCluster(undefined, (line) => {
+  const cluster = new FakeCloudCluster(undefined, (line) => {
     if (line.includes('--capacity-scaler=0')) cluster.vms.get('log-node-3')!.upAt = Infinity;
     return undefined;
   });
@@ -82,7 +82,7 @@ Update('stops no node if another has died in the meantime', async () => {
   assert.is(cluster.vms.get('log-node-2')?.share, 1, 'and it gets requests as before');
 });
 Update('suggests upgrading the log once all nodes support a newer format', async () => {
-  const cluster = new PlayedCluster();
+  const cluster = new FakeCloudCluster();
   cluster.format = 2;
   assert.is(await update(cluster), 0);
   assert.match(
@@ -91,7 +91,7 @@ Update('suggests upgrading the log once all nodes support a newer format', async
   );
 });
 Update('recreates a lost disk, and continues once its node is a voter again', async () => {
-  const cluster = new PlayedCluster();
+  const cluster = new FakeCloudCluster();
   const lost = cluster.vms.get('log-node-3')!;
   Object.assign(lost, { isMade: false, isMember: false, hasDisk: false });
   cluster.world.write('results/cloud/demo-project/log-node-3.yaml', lost.settings);
@@ -107,7 +107,7 @@ Update('recreates a lost disk, and continues once its node is a voter again', as
   assert.equal(cluster.harm, []);
 });
 Update('prints what it would run, and runs none of it', async () => {
-  const cluster = new PlayedCluster();
+  const cluster = new FakeCloudCluster();
   cluster.vms.get('log-node-1')!.system = 'cos-129-1';
   assert.is(await update(cluster, '--dry-run'), 0);
   assert.equal(cluster.world.changes, []);

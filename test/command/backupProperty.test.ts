@@ -7,32 +7,32 @@
 import { existsSync, statSync, truncateSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { seeds } from '../support/seeds.ts';
 import { type BackupWorld, inBackupWorld } from './backupWorld.ts';
 
 const stepCount = 30;
 const sizeOf = (path: string): number => (existsSync(path) ? statSync(path).size : 0);
 
-async function runHistory(world: BackupWorld, dice: SeededDice): Promise<void> {
+async function runHistory(world: BackupWorld, random: SeededRandom): Promise<void> {
   const lost = new Set<number>();
   /** The last id of the last successful backup, while nothing has happened that could justify a failure of the next one. */
   let savedUpTo: number | undefined;
   const newestId = (): number => [...world.given.keys()].at(-1) ?? 0;
 
-  const append = (): Promise<void> => world.append(1 + dice.int(5));
+  const append = (): Promise<void> => world.append(1 + random.int(5));
   const trim = async (): Promise<void> => {
     const ids = (await world.node.messages()).map(([id]) => id);
     // The hardest case is a trim that removes exactly what the backup has.
-    const wanted = ids.find((id) => id === (savedUpTo ?? 0) + 1 && dice.chance(0.6));
-    if (ids.length > 0) await world.node.change({ first_id: wanted ?? dice.pick(ids) });
+    const wanted = ids.find((id) => id === (savedUpTo ?? 0) + 1 && random.chance(0.6));
+    if (ids.length > 0) await world.node.change({ first_id: wanted ?? random.pick(ids) });
   };
   const expire = (): Promise<void> => world.node.expireAll();
   const rescue = (): Promise<void> =>
     world.rescue(async () => {
       const before = newestId();
-      if (dice.chance(0.7)) await append();
-      if (dice.chance(0.3)) await backup();
+      if (random.chance(0.7)) await append();
+      if (random.chance(0.3)) await backup();
       for (const id of world.given.keys()) if (id > before) lost.add(id);
     });
   const replace = async (): Promise<void> => {
@@ -40,19 +40,19 @@ async function runHistory(world: BackupWorld, dice: SeededDice): Promise<void> {
     await world.replace();
     await world.append(count + 1);
     lost.clear();
-    if (dice.chance(0.7)) await trim();
+    if (random.chance(0.7)) await trim();
     savedUpTo = undefined;
   };
 
   async function backup(): Promise<void> {
     const [before, givenUpTo, size] = [await world.node.messages(), newestId(), sizeOf(world.path)];
-    const [isStale, isDisturbed] = [dice.chance(0.15), dice.chance(0.5)];
+    const [isStale, isDisturbed] = [random.chance(0.15), random.chance(0.5)];
     let isInterrupted = false;
     const disturbance = {
-      linesBeforeBreak: () => 1 + dice.int(6),
+      linesBeforeBreak: () => 1 + random.int(6),
       beforeRequest: async (interrupt: () => void) => {
-        if (dice.chance(0.3)) await dice.pick([append, append, trim, trim, trim, expire])();
-        if (!dice.chance(0.05)) return;
+        if (random.chance(0.3)) await random.pick([append, append, trim, trim, trim, expire])();
+        if (!random.chance(0.05)) return;
         isInterrupted = true;
         interrupt();
       },
@@ -71,7 +71,7 @@ async function runHistory(world: BackupWorld, dice: SeededDice): Promise<void> {
     await world.restored(); // A failure must leave a file that can be restored.
     if (!isInterrupted) world.path = world.newPath();
     // A killed process can leave any part of what it was writing.
-    else if (sizeOf(world.path) > size) truncateSync(world.path, size + dice.int(sizeOf(world.path) - size));
+    else if (sizeOf(world.path) > size) truncateSync(world.path, size + random.int(sizeOf(world.path) - size));
     if (isInterrupted && (await world.backup()) !== undefined) world.path = world.newPath();
   }
 
@@ -94,14 +94,14 @@ async function runHistory(world: BackupWorld, dice: SeededDice): Promise<void> {
   }
 
   const steps = [append, trim, backup].flatMap((step) => Array<typeof step>(step === trim ? 3 : 6).fill(step));
-  for (let i = 0; i < stepCount; i++) await dice.pick([...steps, expire, rescue, replace])();
+  for (let i = 0; i < stepCount; i++) await random.pick([...steps, expire, rescue, replace])();
 }
 
 const Property = suite('a successful backup restores the same messages and ids, and no id is given twice');
 for (const seed of process.env.SEED?.split(',') ?? seeds(12)) {
   Property(
     `seed ${seed}`,
-    inBackupWorld((world) => runHistory(world, new SeededDice(seed))),
+    inBackupWorld((world) => runHistory(world, new SeededRandom(seed))),
   );
 }
 Property.run();

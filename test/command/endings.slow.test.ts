@@ -104,9 +104,9 @@ Write(
 );
 Write.run();
 
-const Trouble = suite('a command that cannot proceed');
+const RequestError = suite('a command that cannot proceed');
 
-Trouble('exits with 3 if no node answers, with a reason for each address and how to start a cluster', async () => {
+RequestError('exits with 3 if no node answers, with a reason for each address and how to start a cluster', async () => {
   const url = `http://127.0.0.1:${await freePort()}`;
   const file = join(tmpdir(), 'none');
   const each = [['status'], ['append'], ['backup', file]];
@@ -117,7 +117,7 @@ Trouble('exits with 3 if no node answers, with a reason for each address and how
   }
   assert.not.ok(existsSync(file), 'no file that looks like a backup');
 });
-Trouble('recognizes an address where something other than a node answers', async () => {
+RequestError('recognizes an address where something other than a node answers', async () => {
   const other = createServer((_, response) => response.end('hello')).listen(0, '127.0.0.1');
   await untilTrue('a server', () => other.listening);
   const { code, out } = await run([`http://127.0.0.1:${(other.address() as AddressInfo).port}`], ['status']);
@@ -125,7 +125,7 @@ Trouble('recognizes an address where something other than a node answers', async
   assert.is(code, 3);
   assert.match(out, 'answers 200, but is not a distributed-log node');
 });
-Trouble(
+RequestError(
   'exits with 3 if there is no leader',
   inWorld(async ({ node, url }) => {
     node.statusPatch = { leaderId: null, role: 'follower' };
@@ -137,7 +137,7 @@ Trouble(
     );
   }),
 );
-Trouble(
+RequestError(
   'exits with 2 if its arguments are invalid',
   inWorld(async ({ url }) => {
     const { code, err } = await run([url], ['read', '--last', 'x', '--after', '1']);
@@ -148,7 +148,7 @@ Trouble(
     );
   }),
 );
-Trouble.run();
+RequestError.run();
 
 const Token = suite('the token of a command');
 Token(

@@ -6,7 +6,7 @@ import { createNode } from '../../actors/node.ts';
 import type { Change } from '../../actors/protocol/changes.ts';
 import { createHttpServer } from '../../http/server.ts';
 import { readConfig } from '../../scripts/node/config.ts';
-import { noFailpoints, realClock, realDice, realWallClock } from '../../scripts/node/realPorts.ts';
+import { noFailpoints, realClock, realRandom, realWallClock } from '../../scripts/node/realPorts.ts';
 import { openFolder } from '../../scripts/rescue/folder.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
 import { memoryDisk } from '../../storage/memoryDisk.ts';
@@ -45,7 +45,7 @@ export async function aLocalNode(folder?: string): Promise<LocalNode> {
     ports: {
       clock: { ...realClock, now: () => realClock.now() + skippedMs },
       wallClock: realWallClock,
-      dice: realDice,
+      random: realRandom,
       failpoints: noFailpoints,
       disk: folder === undefined ? memoryDisk() : fileDisk(folder),
       // The node has no peers, so the links never listen or dial.

@@ -1,13 +1,13 @@
 /** Input files in various encodings. test/docs/savedFiles.test.ts runs docs/append.mjs on the same ones. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LineCutter } from '../../scripts/command/lines.ts';
+import { LineSplitter } from '../../scripts/command/lines.ts';
 import { piecesOf } from '../../scripts/command/pieces.ts';
 import { visible } from '../../scripts/command/read.ts';
 import { jsonTexts, plainTexts, type TextReader } from '../../scripts/command/texts.ts';
 
 function textsIn(file: Buffer, readerOf: (name: string) => TextReader, pieceBytes = file.length): string[] {
-  const cutter = new LineCutter('x.txt');
+  const cutter = new LineSplitter('x.txt');
   const read = readerOf('x.txt');
   const texts: string[] = [];
   for (let at = 0; at < file.length; at += pieceBytes)

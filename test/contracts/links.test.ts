@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import type { CloseReason, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { SimulatedNetwork } from '../support/simulatedNetwork.ts';
 import { VirtualClock } from '../support/virtualClock.ts';
 
@@ -27,8 +27,8 @@ interface World {
 
 function simulatedWorld(): World {
   const clock = new VirtualClock();
-  const dice = new SeededDice('contract');
-  const network = new SimulatedNetwork({ clock, dice, maxFrameBytes, greetingDeadlineMs });
+  const random = new SeededRandom('contract');
+  const network = new SimulatedNetwork({ clock, random, maxFrameBytes, greetingDeadlineMs });
   const boundMs = 10_000;
   return {
     links: async (id) => network.linksFor(id),

@@ -10,10 +10,10 @@ import {
   encodeChallenge,
   encodeWelcome,
   highestVersion,
-  judgeAnswer,
+  verifyAnswer,
   proofOf,
 } from '../../transport/handshake.ts';
-import { addressOf, inTown, nonce, type Stranger, secret, type Town, until } from '../support/peerTown.ts';
+import { addressOf, withPeerTestbed, nonce, type RawPeerSocket, secret, type PeerTestbed, until } from '../support/peerTown.ts';
 import { anyDamage, type Damage, damaged, holds, record } from './property.ts';
 
 const damages = fc.array(anyDamage, { minLength: 1, maxLength: 3 });
@@ -37,7 +37,7 @@ const Listener = suite('any handshake: a listener');
 
 Listener(
   'admits only a dialler whose first message answers its challenge with the secret',
-  inTown(async (town) => {
+  withPeerTestbed(async (town) => {
     const one = await town.node(1, { greetingDeadlineMs: 10_000 });
     const recorded = await (await town.stranger(addressOf(town, 1))).greet(2, 1);
     await holds(
@@ -64,7 +64,7 @@ Listener(
   }),
 );
 
-async function say({ webSocket, socket }: Stranger, line: Line, challenge: Buffer, recorded: Buffer): Promise<void> {
+async function say({ webSocket, socket }: RawPeerSocket, line: Line, challenge: Buffer, recorded: Buffer): Promise<void> {
   if (webSocket.readyState !== webSocket.OPEN) return;
   const answer = (id: number, theirSecret: string): Buffer => {
     const answered = answerChallenge({ id, secret: theirSecret, nonce }, 1, challenge);
@@ -120,7 +120,7 @@ const Dialler = suite('any handshake: a dialler');
 
 Dialler(
   'accepts no listener that lacks the secret, and its dial ends with a reason',
-  inTown(async (town) => {
+  withPeerTestbed(async (town) => {
     let act: (socket: WebSocket) => Promise<void> = async () => {};
     await town.impostor((socket) => void act(socket));
     const two = await town.node(2, { greetingDeadlineMs: 10_000 });
@@ -176,7 +176,7 @@ async function play(socket: WebSocket, trick: Trick, heard: readonly Buffer[]): 
     case 'noise':
       return socket.send(trick.bytes);
     case 'raw':
-      return void (socket as unknown as { _socket: Town['socket'] & { write(bytes: Uint8Array): void } })._socket.write(
+      return void (socket as unknown as { _socket: PeerTestbed['socket'] & { write(bytes: Uint8Array): void } })._socket.write(
         trick.bytes,
       );
     case 'listen':
@@ -206,7 +206,7 @@ Verdicts('accept the one correct answer to the challenge, and no other bytes', (
       const proof = proofOf(theirSecret, 'dialler', covered);
       const honest = encodeAnswer({ version: 1, dialler, listener, nonce: theirs, proof });
       const answer = damaged(honest, what);
-      const verdict = judgeAnswer({ id: 1, secret, nonce: mine }, (peer) => peer <= 3, answer, 1);
+      const verdict = verifyAnswer({ id: 1, secret, nonce: mine }, (peer) => peer <= 3, answer, 1);
       const isRight = answer.equals(honest) && listener === 1 && dialler > 1 && dialler <= 3 && theirSecret === secret;
       assert.is(verdict.ok, isRight, verdict.ok ? 'let in' : verdict.refusal);
     }),

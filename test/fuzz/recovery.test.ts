@@ -12,7 +12,7 @@ import type { Position } from '../../actors/protocol/epoch.ts';
 import { type Identity, slotBytes } from '../../actors/protocol/identityRecord.ts';
 import { findFrames, frameHeaderBytes, segmentHeaderBytes } from '../../actors/protocol/record.ts';
 import {
-  Author,
+  BatchGenerator,
   aDiskWorld,
   call,
   type DiskWorld,
@@ -44,7 +44,7 @@ const step: fc.Arbitrary<Step> = record({
 });
 
 /** A disk fault. It selects its segment by a fraction of the list of segments. */
-type Blow =
+type DiskFault =
   | { readonly kind: 'rot'; readonly segment: number; readonly damage: Damage }
   /** Overwrites exactly this frame, or everything from this frame to the end of the segment. */
   | {
@@ -60,7 +60,7 @@ type Blow =
   | { readonly kind: 'lost'; readonly segment: number }
   | { readonly kind: 'swapped'; readonly segment: number; readonly other: number };
 const fill = fc.constantFrom(0, 0, 0xd1, 0xff);
-const blow: fc.Arbitrary<Blow> = fc.oneof(
+const blow: fc.Arbitrary<DiskFault> = fc.oneof(
   { weight: 6, arbitrary: record({ kind: fc.constant('rot' as const), segment: part, damage: damageInPlace }) },
   {
     weight: 4,
@@ -73,12 +73,12 @@ const blow: fc.Arbitrary<Blow> = fc.oneof(
 );
 
 interface Story extends DiskWorld {
-  readonly author: Author;
+  readonly author: BatchGenerator;
 }
 
 function written(steps: readonly Step[]): Story {
   const world = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(world.clock, world.platter.restart());
   let commit = 0;
   for (const { batches, bytes, replaced, isMarker } of steps) {
@@ -123,7 +123,7 @@ function framesOn(story: Story): Kept[] {
   });
 }
 
-function strike(story: Story, blows: readonly Blow[], frames: readonly Kept[]): void {
+function strike(story: Story, blows: readonly DiskFault[], frames: readonly Kept[]): void {
   const { platter } = story;
   for (const blow of blows) {
     const names = segmentNames(story);

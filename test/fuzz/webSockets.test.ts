@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { fitting } from '../../http/door/upgrades.ts';
+import { truncateReason } from '../../http/door/upgrades.ts';
 import type { HttpOptions } from '../../http/server.ts';
 import { anHttpWorld, type HttpWorld, RawClient } from '../support/httpWorld.ts';
 import { frameOf, handshake } from '../support/streamClient.ts';
@@ -227,7 +227,7 @@ Reasons(
 Reasons('is truncated at a character boundary to fit into a close frame', () => {
   holds(
     fc.property(fc.oneof(longText, anyText), (reason) => {
-      const bytes = fitting(reason);
+      const bytes = truncateReason(reason);
       assert.ok(bytes.length <= 123);
       const whole = Buffer.from(reason);
       assert.ok(whole.subarray(0, bytes.length).equals(bytes));

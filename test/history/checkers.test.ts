@@ -28,7 +28,7 @@ import type { Event, Read, ShownMessage } from './history.ts';
 
 const Checkers = suite('history checkers');
 
-const { finds, letsBe } = about(Checkers);
+const { finds, accepts: letsBe } = about(Checkers);
 
 Checkers('find nothing wrong with a valid history', () => {
   assert.equal(violationsIn({}), []);

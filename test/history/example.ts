@@ -124,14 +124,14 @@ export const about = (
   checkers: Test,
 ): {
   finds(what: string, change: Change, expected: string): void;
-  letsBe(what: string, change: Change): void;
+  accepts(what: string, change: Change): void;
 } => ({
   finds: (what, change, expected) => {
     checkers(`find ${what}`, () => {
       assert.is(found(change).join(' '), expected, JSON.stringify(violationsIn(change), null, 1));
     });
   },
-  letsBe: (what, change) => {
+  accepts: (what, change) => {
     checkers(`accept ${what}`, () => {
       assert.equal(violationsIn(change), []);
     });

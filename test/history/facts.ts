@@ -2,7 +2,7 @@
 import type { Append, Event, FinalLogs, History, List, ShownMessage } from './history.ts';
 
 /** A message that differs from the reference log. `by` is the read or live tail that returned it, or the node that has it. */
-export interface Strange {
+export interface Deviation {
   readonly message: ShownMessage;
   readonly by: List | number;
 }
@@ -20,7 +20,7 @@ export interface Facts {
   /** The first occurrence of each text. */
   readonly byText: ReadonlyMap<string, ShownMessage>;
   readonly writerOf: ReadonlyMap<string, Append>;
-  readonly strange: readonly Strange[];
+  readonly strange: readonly Deviation[];
 }
 
 export const isDone = (append: Append): append is Append & { readonly outcome: { readonly kind: 'done' } } =>
@@ -68,8 +68,8 @@ export function factsOf(history: History, logs: FinalLogs): Facts {
   const byText = new Map<string, ShownMessage>();
   for (const message of log) if (!byText.has(message.text)) byText.set(message.text, message);
 
-  const strange: Strange[] = [];
-  const sift = (messages: readonly ShownMessage[], by: Strange['by']): void => {
+  const strange: Deviation[] = [];
+  const sift = (messages: readonly ShownMessage[], by: Deviation['by']): void => {
     for (const message of messages) {
       // A message is at position id - 1, unless the log has gaps.
       const { id } = message;

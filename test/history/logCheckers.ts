@@ -1,10 +1,10 @@
 /** Checks the final logs, the responses to appends, and the messages that reads returned. checkers.ts lists the H numbers. */
-import { type Facts, isDone, named, type Strange } from './facts.ts';
+import { type Facts, isDone, named, type Deviation } from './facts.ts';
 import type { Append, List, ShownMessage } from './history.ts';
 
 const inWords = (message: ShownMessage): string =>
   `message ${message.id} (${message.text}, Lamport time ${message.lamport}, origin ${message.origin}, seen ${message.seen})`;
-const whose = (by: Strange['by']): string => (typeof by === 'number' ? `the log of node ${by}` : named(by));
+const whose = (by: Deviation['by']): string => (typeof by === 'number' ? `the log of node ${by}` : named(by));
 
 /** H1: every acknowledged message is in the final log. */
 export function lost({ appends, byText }: Facts): string[] {
@@ -82,7 +82,7 @@ interface Sighting {
   readonly lamport: number;
   readonly origin?: number;
   readonly seen?: number;
-  readonly by: Strange['by'] | Append;
+  readonly by: Deviation['by'] | Append;
 }
 
 function* sightings({ appends, log, logOf, strange }: Facts): Generator<Sighting> {

@@ -1,17 +1,17 @@
 /** Generates hundreds of valid histories. The checkers must accept all of them, and must detect every mutation. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { invariants, judge } from './checkers.ts';
 import type { Violation } from './history.ts';
 import { mutations, type World } from './mutations.ts';
-import { rightHistory } from './reference.ts';
+import { validHistory } from './reference.ts';
 
 const Right = suite('valid histories');
 const Wrong = suite('mutated histories');
 
-const worldOf = (dice: SeededDice): World => {
-  const { history, logs } = rightHistory(dice, { steps: 20 + dice.int(250), clients: 2 + dice.int(8) });
+const worldOf = (random: SeededRandom): World => {
+  const { history, logs } = validHistory(random, { steps: 20 + random.int(250), clients: 2 + random.int(8) });
   return { events: history.events, log: logs.get(1) ?? [] };
 };
 const judged = ({ events, log, otherLog = log }: World): readonly Violation[] =>
@@ -25,7 +25,7 @@ const judged = ({ events, log, otherLog = log }: World): readonly Violation[] =>
   );
 
 Right('are accepted', () => {
-  for (let seed = 0; seed < 120; seed++) assert.equal(judged(worldOf(new SeededDice(seed))), [], `seed ${seed}`);
+  for (let seed = 0; seed < 120; seed++) assert.equal(judged(worldOf(new SeededRandom(seed))), [], `seed ${seed}`);
 });
 
 for (const { id, name } of invariants)
@@ -33,9 +33,9 @@ for (const { id, name } of invariants)
     Wrong(`are rejected: ${id} ${name}, mutation ${i + 1}`, () => {
       let made = 0;
       for (let seed = 0; seed < 20; seed++) {
-        const dice = new SeededDice(`${id} ${i} ${seed}`);
-        const world = worldOf(dice);
-        const wrong = world.log.length > 3 ? mutate(world, dice) : undefined;
+        const random = new SeededRandom(`${id} ${i} ${seed}`);
+        const world = worldOf(random);
+        const wrong = world.log.length > 3 ? mutate(world, random) : undefined;
         if (!wrong) continue;
         made++;
         const violations = judged(wrong);

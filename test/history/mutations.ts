@@ -2,7 +2,7 @@
  * Mutations that make a valid history invalid, one for each anomaly that a checker must detect. Each picks a place where the
  * change certainly violates the invariant as stated, or returns undefined if there is none.
  */
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import type { Append, Event, List, Outcome, Read, ShownMessage, Told } from './history.ts';
 
 export interface World {
@@ -12,7 +12,7 @@ export interface World {
   readonly otherLog?: readonly ShownMessage[];
 }
 /** Returns an invalid copy of the world, or undefined if the mutation does not apply to it. */
-export type Mutation = (world: World, dice: SeededDice) => World | undefined;
+export type Mutation = (world: World, random: SeededRandom) => World | undefined;
 
 type Done = Append & { readonly outcome: Extract<Outcome, { kind: 'done' }> };
 const isDone = (event: Event): event is Done => event.kind === 'append' && event.outcome.kind === 'done';
@@ -22,8 +22,8 @@ const isRead = (event: Event): event is Read => event.kind === 'read';
 const isTold = (event: Event): event is Told => event.kind === 'told';
 const lastIdOf = ({ outcome, texts }: Done): number => outcome.firstId + texts.length - 1;
 
-const someOf = <T>(dice: SeededDice, values: readonly T[]): T | undefined =>
-  values.length === 0 ? undefined : dice.pick(values);
+const someOf = <T>(random: SeededRandom, values: readonly T[]): T | undefined =>
+  values.length === 0 ? undefined : random.pick(values);
 const changed = <T extends Event>(world: World, event: T, change: Partial<T>): World => ({
   ...world,
   events: world.events.map((each) => (each === event ? { ...event, ...change } : each)),
@@ -41,22 +41,22 @@ const to =
   <T extends Event>(
     kind: (event: Event) => event is T,
     fits: (event: T, world: World) => boolean,
-    change: (event: T, world: World, dice: SeededDice) => Partial<T>,
+    change: (event: T, world: World, random: SeededRandom) => Partial<T>,
   ): Mutation =>
-  (world, dice) => {
+  (world, random) => {
     const event = someOf(
-      dice,
+      random,
       world.events.filter(kind).filter((each) => fits(each, world)),
     );
-    return event && changed(world, event, change(event, world, dice));
+    return event && changed(world, event, change(event, world, random));
   };
 /** Builds a mutation that changes one message in a read or live tail. */
 const toShown = (change: (message: ShownMessage) => Partial<ShownMessage>): Mutation =>
   to<List>(
     isList,
     ({ shown }) => shown.length > 0,
-    ({ shown }, _, dice) => {
-      const at = dice.int(shown.length);
+    ({ shown }, _, random) => {
+      const at = random.int(shown.length);
       return { shown: changedIn(shown, at, change(shown[at] as ShownMessage)) };
     },
   );
@@ -64,12 +64,12 @@ const toShown = (change: (message: ShownMessage) => Partial<ShownMessage>): Muta
 /** Builds a mutation that truncates a complete read just before one of the ids that `owed` says it must return. */
 const cut =
   (owed: (read: Read, world: World) => readonly number[]): Mutation =>
-  (world, dice) => {
+  (world, random) => {
     const choices = world.events
       .filter(isRead)
       .filter(({ complete }) => complete)
       .flatMap((read) => owed(read, world).flatMap((id) => (id > read.afterId ? [{ read, id }] : [])));
-    const choice = someOf(dice, choices);
+    const choice = someOf(random, choices);
     if (!choice) return undefined;
     return changed(world, choice.read, { shown: choice.read.shown.filter(({ id }) => id < choice.id) });
   };
@@ -95,14 +95,14 @@ const toldBefore = (read: Read, { events }: World): Told[] =>
 /** The mutations for each invariant. */
 export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
   H1: [
-    (world, dice) => {
-      const append = someOf(dice, world.events.filter(isDone));
+    (world, random) => {
+      const append = someOf(random, world.events.filter(isDone));
       return append && { ...world, log: world.log.filter(({ text }) => text !== append.texts.at(-1)) };
     },
   ],
   H2: [
-    (world, dice) => {
-      const message = someOf(dice, world.log);
+    (world, random) => {
+      const message = someOf(random, world.log);
       return message && { ...world, log: [...world.log, { ...next(world), text: message.text }] };
     },
     to(
@@ -112,14 +112,14 @@ export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
     ),
   ],
   H3: [
-    (world, dice) => {
+    (world, random) => {
       const present = new Set(world.log.map(({ text }) => text));
       const absent = someOf(
-        dice,
+        random,
         world.events.filter(isAppend).filter(({ texts }) => !present.has(texts[0] ?? '')),
       );
       const list = someOf(
-        dice,
+        random,
         world.events.filter(isList).filter(({ shown }) => shown.length > 0),
       );
       if (!absent || !list) return undefined;
@@ -137,12 +137,12 @@ export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
   H4: [
     toShown(() => ({ text: 'nobody' })),
     (world) => ({ ...world, log: [...world.log, next(world)] }),
-    (world, dice) => {
+    (world, random) => {
       const list = someOf(
-        dice,
+        random,
         world.events.filter(isList).filter(({ shown }) => shown.length > 0),
       );
-      const text = list && someOf(dice, list.shown)?.text;
+      const text = list && someOf(random, list.shown)?.text;
       const append = world.events.filter(isAppend).find(({ texts }) => texts.includes(text ?? ''));
       return list && append && changed(world, append, { beganAt: list.endedAt + 1, endedAt: list.endedAt + 2 });
     },
@@ -161,38 +161,38 @@ export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
   ],
   H6: [
     (world) => ({ ...world, otherLog: world.log.slice(0, -1) }),
-    (world, dice) => ({ ...world, otherLog: changedIn(world.log, dice.int(world.log.length), { text: 'nobody' }) }),
-    (world, dice) => ({ ...world, otherLog: changedIn(world.log, dice.int(world.log.length), { seen: -1 }) }),
-    (world, dice) => {
-      const at = dice.int(world.log.length - 1);
+    (world, random) => ({ ...world, otherLog: changedIn(world.log, random.int(world.log.length), { text: 'nobody' }) }),
+    (world, random) => ({ ...world, otherLog: changedIn(world.log, random.int(world.log.length), { seen: -1 }) }),
+    (world, random) => {
+      const at = random.int(world.log.length - 1);
       const [one, two] = world.log.slice(at, at + 2) as [ShownMessage, ShownMessage];
       return { ...world, otherLog: world.log.with(at, two).with(at + 1, one) };
     },
   ],
   H7: [
-    (world, dice) => {
-      const at = dice.int(world.log.length - 1);
+    (world, random) => {
+      const at = random.int(world.log.length - 1);
       return { ...world, log: world.log.filter((_, i) => i !== at) };
     },
     (world) => ({ ...world, log: changedIn(world.log, world.log.length - 1, { id: world.log.length + 1 }) }),
   ],
   H8: [
-    (world, dice) => {
+    (world, random) => {
       const batches = world.events
         .filter(isAppend)
         .filter((each) => each.texts.length > 1 && placeOf(world, each) >= 0);
-      const batch = someOf(dice, batches);
+      const batch = someOf(random, batches);
       if (!batch) return undefined;
       const at = placeOf(world, batch);
       const [one, two] = batch.texts;
-      return dice.chance(0.5)
+      return random.chance(0.5)
         ? { ...world, log: changedIn(changedIn(world.log, at, { text: two ?? '' }), at + 1, { text: one ?? '' }) }
         : { ...world, log: world.log.filter(({ text }) => text !== two) };
     },
   ],
   H9: [
-    (world, dice) => {
-      const at = 1 + dice.int(world.log.length - 1);
+    (world, random) => {
+      const at = 1 + random.int(world.log.length - 1);
       return { ...world, log: changedIn(world.log, at, { lamport: world.log[at - 1]?.lamport ?? 0 }) };
     },
     to<List>(
@@ -220,21 +220,21 @@ export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
   ],
   H11: [
     // Move an append so that it begins after a later message was acknowledged.
-    (world, dice) => {
-      const one = someOf(dice, world.events.filter(isDone));
+    (world, random) => {
+      const one = someOf(random, world.events.filter(isDone));
       const two =
         one &&
         someOf(
-          dice,
+          random,
           world.events.filter(isDone).filter((each) => lastIdOf(each) > lastIdOf(one)),
         );
       return two && changed(world, one, { beganAt: two.endedAt + 1, endedAt: two.endedAt + 2 });
     },
     // Move an append so that it begins after a later message was read.
-    (world, dice) => {
-      const one = someOf(dice, world.events.filter(isDone));
+    (world, random) => {
+      const one = someOf(random, world.events.filter(isDone));
       const lists = one && world.events.filter(isList).filter(({ shown }) => (shown.at(-1)?.id ?? 0) > lastIdOf(one));
-      const list = someOf(dice, lists ?? []);
+      const list = someOf(random, lists ?? []);
       return one && list && changed(world, one, { beganAt: list.endedAt + 1, endedAt: list.endedAt + 2 });
     },
   ],
@@ -274,18 +274,18 @@ export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
     ),
   ],
   H16: [
-    (world, dice) => {
+    (world, random) => {
       const bound = world.events.filter(isAppend).flatMap((append) => {
         const place = placeOf(world, append);
         const known = coveredBy(append.client, append.token, append, world).flatMap(idsIn);
         return place >= 0 && known.length > 0 ? [{ place, known: Math.max(...known) }] : [];
       });
-      const choice = someOf(dice, bound);
+      const choice = someOf(random, bound);
       return choice && { ...world, log: changedIn(world.log, choice.place, { seen: choice.known - 1 }) };
     },
-    (world, dice) => {
-      const at = dice.int(world.log.length);
-      return { ...world, log: changedIn(world.log, at, { seen: at + 1 + dice.int(2) }) };
+    (world, random) => {
+      const at = random.int(world.log.length);
+      return { ...world, log: changedIn(world.log, at, { seen: at + 1 + random.int(2) }) };
     },
   ],
   H17: [
@@ -351,22 +351,22 @@ export const mutations: Readonly<Record<string, readonly Mutation[]>> = {
         .slice(-1)
         .map(({ id }) => id),
     ),
-    (world, dice) => {
+    (world, random) => {
       const bound = world.events.filter(isAppend).flatMap(({ token = 0, texts }) => {
         const place = world.log.findIndex(({ text }) => text === texts[0]);
         const asked = world.log.findLast(({ lamport }) => lamport <= token)?.id ?? 0;
         return place >= 0 && asked > 0 ? [{ place, asked }] : [];
       });
-      const choice = someOf(dice, bound);
+      const choice = someOf(random, bound);
       return choice && { ...world, log: changedIn(world.log, choice.place, { seen: choice.asked - 1 }) };
     },
   ],
   H21: [
-    (world, dice) => {
+    (world, random) => {
       const stand = world.log.flatMap(({ text }) =>
         world.events.filter(isDone).filter(({ texts }) => texts[0] === text),
       );
-      const place = 1 + dice.int(stand.length);
+      const place = 1 + random.int(stand.length);
       const [one, other] = [stand[place - 1], stand[place]];
       if (!one || !other) return undefined;
       const lane = (event: Event, at: number): Event => ({ ...event, lane: { name: 'l', place: at } }) as Append;

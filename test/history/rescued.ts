@@ -11,12 +11,12 @@ export interface Gap {
 }
 
 /** The input of the checkers. */
-interface Told {
+interface CheckerInput {
   readonly events: readonly Event[];
   readonly logs: FinalLogs;
 }
 
-export function withoutGap({ events, logs }: Told, { firstId, nextId }: Gap): Told {
+export function withoutGap({ events, logs }: CheckerInput, { firstId, nextId }: Gap): CheckerInput {
   const isLost = (id: number): boolean => id >= firstId && id < nextId;
   const closed = (id: number): number => (id >= nextId ? id - nextId + firstId : Math.min(id, firstId - 1));
   // Lamport times also jump. A token of a lost message is mapped to the time of the last surviving message.

@@ -23,7 +23,7 @@ import type { Append, Read, ShownMessage, Tail } from './history.ts';
 
 const Checkers = suite('session checkers');
 
-const { finds, letsBe } = about(Checkers);
+const { finds, accepts: letsBe } = about(Checkers);
 
 // ----------------------------------------------------------------------------------------------------- sessions
 

@@ -10,10 +10,10 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { allowed } from '../support/needs.ts';
-import { tell, until } from '../support/realCluster.ts';
+import { printNote, until } from '../support/realCluster.ts';
 import { writeBaseImage } from './baseImage.ts';
 import { LoopbackRegistry } from './loopbackRegistry.ts';
-import { OwnPodman, reasonAgainstContainers } from './ownPodman.ts';
+import { IsolatedPodman, reasonAgainstContainers } from './ownPodman.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const imageScript = fileURLToPath(new URL('../../scripts/image/main.js', import.meta.url));
@@ -38,15 +38,15 @@ interface Inspected {
 const seconds = 1e9;
 
 /** Built once, for all tests. */
-let opened: OwnPodman | undefined;
-let built: Promise<OwnPodman> | undefined;
-const podmanWithImage = (): Promise<OwnPodman> => {
+let opened: IsolatedPodman | undefined;
+let built: Promise<IsolatedPodman> | undefined;
+const podmanWithImage = (): Promise<IsolatedPodman> => {
   built ??= build();
   return built;
 };
 
-async function build(): Promise<OwnPodman> {
-  const own = await OwnPodman.open();
+async function build(): Promise<IsolatedPodman> {
+  const own = await IsolatedPodman.open();
   opened = own;
   const base = join(own.folder, 'base');
   const based = await own.outside(['podman', 'build', '--quiet', '--tag=localhost/base:test', ...writeBaseImage(base)]);
@@ -58,13 +58,13 @@ async function build(): Promise<OwnPodman> {
   const options = ['--engine', 'podman', '--base', 'localhost/base:test', '--npmrc', npmrc];
   const { code, stdout, stderr } = await own.outside([process.execPath, imageScript, 'build', ...options]);
   assert.is(code, 0, stderr);
-  tell(
+  printNote(
     `${stdout.trim()}, on a base of this machine's node, in ${((performance.now() - startedAt) / 1000).toFixed(0)} s`,
   );
   return own;
 }
 
-const live = (own: OwnPodman, port: number): Promise<true> =>
+const live = (own: IsolatedPodman, port: number): Promise<true> =>
   until(
     `/health at ${port}`,
     async () => ((await own.call(port, '/health')).status === 200 ? true : undefined),
@@ -72,12 +72,12 @@ const live = (own: OwnPodman, port: number): Promise<true> =>
     200,
   );
 
-const write = async (own: OwnPodman, port: number, message: string): Promise<void> => {
+const write = async (own: IsolatedPodman, port: number, message: string): Promise<void> => {
   const { status, text } = await own.call(port, '/', '--data-urlencode', `message=${message}`);
   assert.is(status, 200, text);
 };
 /** Reads the log. Retries, because a read is refused while there is no leader. */
-const messages = async (own: OwnPodman, port: number): Promise<readonly string[]> => {
+const messages = async (own: IsolatedPodman, port: number): Promise<readonly string[]> => {
   const read = async (): Promise<string | undefined> => {
     const { status, text } = await own.call(port, '/messages?consistency=linearizable');
     return status === 200 ? text : undefined;
@@ -86,7 +86,7 @@ const messages = async (own: OwnPodman, port: number): Promise<readonly string[]
   return (JSON.parse(text) as { content: string }[]).map(({ content }) => content);
 };
 /** Waits for a passing health check. Retries, because a check can time out on a busy machine. */
-const healthy = (own: OwnPodman, name: string): Promise<true> =>
+const healthy = (own: IsolatedPodman, name: string): Promise<true> =>
   until(
     `${name} to be healthy`,
     async () => ((await own.inside(['podman', 'healthcheck', 'run', name])).code === 0 ? true : undefined),
@@ -97,14 +97,14 @@ interface Line {
   readonly event: string;
   readonly leader?: number;
 }
-const logged = async (own: OwnPodman, name: string): Promise<readonly Line[]> =>
+const logged = async (own: IsolatedPodman, name: string): Promise<readonly Line[]> =>
   (await own.podman('logs', name))
     .split('\n')
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line) as Line);
 
 /** Simulates a reboot: stops all containers, then runs the command of podman's own `podman-restart` service. */
-async function reboot(own: OwnPodman): Promise<void> {
+async function reboot(own: IsolatedPodman): Promise<void> {
   await own.podman('stop', '--all', '--time=30');
   const unit = readFileSync('/usr/lib/systemd/system/podman-restart.service', 'utf8');
   const [, start = ''] = /^ExecStart=\S+ \$LOGGING (.+)$/m.exec(unit) ?? [];
@@ -167,7 +167,7 @@ run('holds what a node needs in production, and nothing else', async () => {
   // The node can write only to the two volumes.
   assert.equal(await find('-user', '1000', '-o', '-type', 'f', '-perm', '/o+w'), ['/data', '/logs']);
   const app = await own.outside(['du', '--summarize', '--bytes', join(mounted, 'app')]);
-  tell(`on top of its base the image has ${(Number.parseInt(app.stdout, 10) / 1e6).toFixed(1)} MB`);
+  printNote(`on top of its base the image has ${(Number.parseInt(app.stdout, 10) / 1e6).toFixed(1)} MB`);
   assert.ok(Number.parseInt(app.stdout, 10) < 15e6);
 });
 
@@ -209,7 +209,7 @@ run('serves from a read-only root, stops cleanly on SIGTERM, and keeps its messa
 
   const startedAt = performance.now();
   await own.podman('stop', '--time=30', 'alone');
-  tell(`stopped in ${(performance.now() - startedAt).toFixed(0)} ms`);
+  printNote(`stopped in ${(performance.now() - startedAt).toFixed(0)} ms`);
   assert.is(await own.podman('inspect', '--format={{.State.ExitCode}}', 'alone'), '0');
   assert.is((await logged(own, 'alone')).at(-1)?.event, 'node_stopped');
   await own.podman('rm', 'alone');
@@ -265,7 +265,7 @@ run('runs on a dedicated machine as docs/operations.md describes, and survives a
 // --------------------------------------------------------------------------------------------------------- compose
 
 /** Copies compose.yaml to a new folder, away from any .env that the user keeps next to it. */
-function composeFolder({ folder }: OwnPodman): string {
+function composeFolder({ folder }: IsolatedPodman): string {
   const own = join(folder, 'three');
   mkdirSync(own, { recursive: true });
   copyFileSync(join(root, 'compose.yaml'), join(own, 'compose.yaml'));
@@ -353,7 +353,7 @@ run('is pushed to a registry, and identified by its digest there', async () => {
       layers: { digest: string; size: number }[];
     };
     for (const { digest } of [config, ...layers]) assert.ok(registry.blobs.has(digest), digest);
-    tell(`pushed ${(layers.reduce((sum, { size }) => sum + size, 0) / 1e6).toFixed(0)} MB, compressed`);
+    printNote(`pushed ${(layers.reduce((sum, { size }) => sum + size, 0) / 1e6).toFixed(0)} MB, compressed`);
   } finally {
     await registry.close();
   }

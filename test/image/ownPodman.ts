@@ -14,7 +14,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { lacking } from '../support/needs.ts';
-import { reasonAgainst } from '../torture/root/room.ts';
+import { whyNamespaceFails } from '../torture/root/room.ts';
 
 export interface Ended {
   readonly code: number;
@@ -34,7 +34,7 @@ export function reasonAgainstContainers(): string | undefined {
   }
   const absent = network.filter((command) => !existsSync(join(networkFolder, command)));
   if (absent.length > 0) return `${absent.join(', ')} not installed (apt-get install ${absent.join(' ')})`;
-  return reasonAgainst('net', 'ip link add name bridge0 type bridge', 'ip');
+  return whyNamespaceFails('net', 'ip link add name bridge0 type bridge', 'ip');
 }
 
 function execute(command: readonly string[], env: NodeJS.ProcessEnv): Promise<Ended> {
@@ -64,10 +64,10 @@ cat
 function driverIn(folder: string): 'overlay' | 'vfs' {
   const of = (name: string): string => join(folder, 'try', name);
   const line = `mkdir -p ${['a', 'b', 'c', 'd'].map(of).join(' ')}; mount -t overlay overlay -o lowerdir=${of('a')},upperdir=${of('b')},workdir=${of('c')} ${of('d')}`;
-  return reasonAgainst('mount', line) === undefined ? 'overlay' : 'vfs';
+  return whyNamespaceFails('mount', line) === undefined ? 'overlay' : 'vfs';
 }
 
-export class OwnPodman {
+export class IsolatedPodman {
   readonly folder: string;
   readonly env: NodeJS.ProcessEnv;
   readonly #holder: ChildProcess;
@@ -114,8 +114,8 @@ export class OwnPodman {
     });
   }
 
-  static async open(): Promise<OwnPodman> {
-    const made = new OwnPodman();
+  static async open(): Promise<IsolatedPodman> {
+    const made = new IsolatedPodman();
     const holder = made.#holder;
     holder.on('error', () => {});
     if (holder.stdout === null) throw new Error('no pipe');

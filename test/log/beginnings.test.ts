@@ -5,7 +5,7 @@ import type { LogItem, ReadOutcome, SegmentedLog, WriteOutcome } from '../../act
 import type { Index } from '../../actors/protocol/epoch.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import {
-  Author,
+  BatchGenerator,
   aDiskWorld,
   call,
   type DiskWorld,
@@ -20,14 +20,14 @@ import { quarantine, segment } from '../support/recoveryStory.ts';
 const Beginnings = suite('trimming and replacing a log');
 
 interface Story extends DiskWorld {
-  readonly author: Author;
+  readonly author: BatchGenerator;
   readonly log: SegmentedLog;
 }
 
 /** A log of several segments with occasional truncations. Everything but the last batch is committed. */
 function aLog(seed = 1, groups = 60): Story {
   const world = aDiskWorld(seed);
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(world.clock, world.platter.disk);
   for (let i = 0; i < groups; i++) {
     const commit = author.end.index;
@@ -99,8 +99,8 @@ Beginnings('a power cut at any point of a drop leaves the old start, the new sta
 });
 
 /** A batch that starts a log far beyond the end of `aLog`, and an author for the batches after it. */
-function far(): { readonly first: LogItem; readonly author: Author } {
-  const author = new Author();
+function far(): { readonly first: LogItem; readonly author: BatchGenerator } {
+  const author = new BatchGenerator();
   author.group(400);
   author.cut(0);
   const { previous, batch } = author.next(5, 200);

@@ -128,10 +128,10 @@ Damage('corruption in the padding or in the unused rest of a sealed segment is h
 Damage('any flipped bit yields the whole log, a torn last write or damage, but never a silently wrong log', () => {
   for (let seed = 0; seed < 120; seed++) {
     const story = aLogOf(30);
-    const dice = aDiskWorld(`flip ${seed}`).dice;
+    const random = aDiskWorld(`flip ${seed}`).random;
     const numbers = [1, 2, 3].filter((number) => story.platter.names.includes(segment(number)));
-    const number = dice.pick(numbers);
-    story.platter.flip(segment(number), dice.int(smallSegments.segmentBytes), dice.int(8));
+    const number = random.pick(numbers);
+    story.platter.flip(segment(number), random.int(smallSegments.segmentBytes), random.int(8));
     const { recovered, reported } = open(story);
     const all = namesOf(story.author.batches);
     assert.equal(namesOf(reported), all.slice(0, reported.length));
@@ -144,15 +144,15 @@ Damage('a crash at any point of the quarantine leaves a log that can be opened o
   for (let seed = 0; seed < 60; seed++) {
     const story = aLogOf(60);
     const { platter, clock } = story;
-    const dice = aDiskWorld(`quarantine ${seed}`).dice;
+    const random = aDiskWorld(`quarantine ${seed}`).random;
     const frames = framesOf(story, 2);
-    const frame = dice.pick(frames.slice(0, -3));
+    const frame = random.pick(frames.slice(0, -3));
     platter.flip(segment(2), frame.offset + 30);
     const rotten = platter.content(segment(2));
     let opened = open(story);
     for (let crash = 0; crash < 3 && opened.recovered.verdict.kind === 'damaged'; crash++) {
       opened.log.quarantine(() => {});
-      clock.advance(dice.between(0, 30));
+      clock.advance(random.between(0, 30));
       platter.crash('power');
       opened = open(story);
     }

@@ -163,7 +163,7 @@ Identities('a crash at any point of the first save leaves an empty disk or the i
     file.save(virgin, () => {
       saved = true;
     });
-    world.clock.advance(world.dice.between(0, 2));
+    world.clock.advance(world.random.between(0, 2));
     world.platter.crash('power');
     const { outcome } = read(world);
     assert.ok(outcome.kind === 'found' || (outcome.kind === 'empty disk' && !saved), `seed ${seed}: ${outcome.kind}`);
@@ -178,7 +178,7 @@ Identities('if one slot is corrupt, a crash during the next save still leaves a 
     world.platter.flip('identity', (seed % 2) * slotBytes + 50);
     const { file } = read(world);
     file.save({ ...virgin, ...ofSeven, promised: 21 }, () => {});
-    world.clock.advance(world.dice.between(0, 1));
+    world.clock.advance(world.random.between(0, 1));
     world.platter.crash('power');
     const found = promiseOf(read(world).outcome);
     assert.ok(found === 20 || found === 21, `seed ${seed}: ${found}`);
@@ -190,12 +190,12 @@ Identities('a power cut soon after a kill leaves one slot intact, because the pa
     const world = aPromise(seed);
     const { file } = read(world);
     file.save({ ...virgin, ...ofSeven, promised: 21 }, () => {});
-    world.clock.advance(world.dice.between(0, 1));
+    world.clock.advance(world.random.between(0, 1));
     world.platter.crash('kill');
     const next = read(world);
     const found = promiseOf(next.outcome) as number;
     next.file.save({ ...virgin, ...ofSeven, promised: 22 }, () => {});
-    world.clock.advance(world.dice.between(0, 1));
+    world.clock.advance(world.random.between(0, 1));
     world.platter.crash('power');
     const kept = promiseOf(read(world).outcome);
     assert.ok(kept === found || kept === 22, `seed ${seed}: ${found}, then ${kept}`);
@@ -218,8 +218,8 @@ Identities('a promise never goes backwards over 500 crashes, each followed by a 
         });
       };
       promise();
-      world.clock.advance(world.dice.between(0, 3));
-      world.platter.crash(world.dice.chance(0.5) ? 'power' : 'kill');
+      world.clock.advance(world.random.between(0, 3));
+      world.platter.crash(world.random.chance(0.5) ? 'power' : 'kill');
       // Corrupt a slot only between saves. While one slot is being written, the other is the only copy.
       const opened = read(world);
       const found = promiseOf(opened.outcome) as number;
@@ -227,7 +227,7 @@ Identities('a promise never goes backwards over 500 crashes, each followed by a 
       file = opened.file;
       save(world, file, { ...virgin, promised: found });
       made = found;
-      world.platter.flip('identity', world.dice.int(2) * slotBytes + 30);
+      world.platter.flip('identity', world.random.int(2) * slotBytes + 30);
       const again = read(world);
       assert.is(promiseOf(again.outcome), made, `seed ${seed}, after rot`);
       file = again.file;

@@ -8,16 +8,16 @@ import { start as nothing } from '../../actors/protocol/epoch.ts';
 import { type KeyMemory, KeyTable } from '../../actors/protocol/keyTable.ts';
 import { keyedWrites } from '../../actors/protocol/telling.ts';
 import { aBatch, aWrite, e, noFailpoints, nothingBefore } from '../support/actorWorld.ts';
-import { Author, aDiskWorld, call, type DiskWorld, smallSegments, writeGroup } from '../support/logWorld.ts';
+import { BatchGenerator, aDiskWorld, call, type DiskWorld, smallSegments, writeGroup } from '../support/logWorld.ts';
 
 const Keys = suite('idempotency keys after a restart');
 
 /** Batches of three writes each, some of which have keys. */
-function aLog({ dice }: DiskWorld, batches: number): Batch[] {
+function aLog({ random }: DiskWorld, batches: number): Batch[] {
   const made: Batch[] = [];
   for (let i = 0; i < batches; i++) {
     const writes = Array.from({ length: 3 }, (_, w) =>
-      aWrite({ n: i * 3 + w, ...(dice.chance(0.4) && { key: `${i}/${w}` }) }),
+      aWrite({ n: i * 3 + w, ...(random.chance(0.4) && { key: `${i}/${w}` }) }),
     );
     made.push(aBatch(made.at(-1) ?? nothingBefore, e(1, 1), writes));
   }
@@ -26,11 +26,11 @@ function aLog({ dice }: DiskWorld, batches: number): Batch[] {
 
 /** Starts a node from the contents of this disk. */
 function start(
-  { clock, platter, dice }: DiskWorld,
+  { clock, platter, random }: DiskWorld,
   keyMemory: KeyMemory,
   log: LogLines = { write: () => {} },
 ): StartOutcome & { readonly kind: 'recovered' } {
-  const outside = { disk: platter.restart(), dice, log, failpoints: noFailpoints };
+  const outside = { disk: platter.restart(), random, log, failpoints: noFailpoints };
   const sizes = { segmentBytes: smallSegments.segmentBytes, tailBytes: smallSegments.cacheBytes, memory: false };
   const input = { nodeId: 1, voters: [1], ...outside, ...sizes, keyMemory };
   const outcome = call<StartOutcome>(clock, (done) => recoverNode(input, done));
@@ -40,7 +40,7 @@ function start(
 
 /** Writes each batch separately, with a commit index that trails it by `lag` batches. */
 function store(world: DiskWorld, batches: readonly Batch[], lag: number): void {
-  const { segments } = start(world, { volumes: 1, marks: 1, lastMs: 1 }).desk;
+  const { segments } = start(world, { volumes: 1, marks: 1, lastMs: 1 }).queue;
   batches.forEach((batch, i) => {
     const previous = batches[i - 1]?.end ?? nothing;
     writeGroup(world.clock, segments, [{ previous, batch }], batches[i - lag]?.endIndex ?? 0);
@@ -72,8 +72,8 @@ for (const memory of [
 
 Keys('startup logs its progress while it reads a long log', () => {
   const world = aDiskWorld();
-  const { segments } = start(world, { volumes: 1, marks: 1, lastMs: 1 }).desk;
-  const author = new Author();
+  const { segments } = start(world, { volumes: 1, marks: 1, lastMs: 1 }).queue;
+  const author = new BatchGenerator();
   while (segments.segments < 101) writeGroup(world.clock, segments, author.group(1, 15_000), author.end.index - 1);
   const told: string[] = [];
   start(world, { volumes: 1, marks: 1, lastMs: 1 }, { write: (_, event, words) => told.push(`${event}: ${words}`) });

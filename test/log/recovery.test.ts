@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type LogItem, SegmentedLog } from '../../actors/log/segments.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
-import { Author, aDiskWorld, readAll, smallSegments, writeGroup } from '../support/logWorld.ts';
+import { BatchGenerator, aDiskWorld, readAll, smallSegments, writeGroup } from '../support/logWorld.ts';
 import { aLogOf, expectTorn, framesOf, imageOf, open, segment } from '../support/recoveryStory.ts';
 
 // ------------------------------------------------------------------------------------------------------ torn tails
@@ -87,7 +87,7 @@ Torn('a client that stores a log inside the log cannot forge proof of damage', (
 Torn('data that a killed process left in the page cache is durable once the log is open', () => {
   for (let seed = 0; seed < 40; seed++) {
     const world = aDiskWorld(seed);
-    const author = new Author();
+    const author = new BatchGenerator();
     const { log } = open(world);
     writeGroup(world.clock, log, author.group(2));
     log.write(author.group(3), 0, () => assert.unreachable());
@@ -102,13 +102,13 @@ Torn('zeros that a killed recovery left in the page cache are durable once the l
   let killed = 0;
   for (let seed = 0; seed < 700; seed++) {
     const world = aDiskWorld(seed, { createMs: [0.1, 0.2] });
-    const { clock, dice, platter } = world;
-    const author = new Author();
+    const { clock, random, platter } = world;
+    const author = new BatchGenerator();
     const { log } = open(world);
     writeGroup(clock, log, author.group(12, 984));
     // This write spills into the next segment, which may lose its header but keep the frames after it.
     log.write(author.group(9, 600), 0, () => {});
-    clock.advance(dice.between(0.3, 0.9));
+    clock.advance(random.between(0.3, 0.9));
     platter.crash('power');
     const isTorn = (): boolean => platter.has(segment(2)) && framesOf(world, 2).length > 0;
     if (!isTorn() || platter.content(segment(2))[0] !== 0) continue;
@@ -128,7 +128,7 @@ Torn('zeros that a killed recovery left in the page cache are durable once the l
 Torn('data that a failed fsync left in the page cache is durable once the log is open', () => {
   for (let seed = 0; seed < 40; seed++) {
     const world = aDiskWorld(seed);
-    const author = new Author();
+    const author = new BatchGenerator();
     const { log } = open(world);
     writeGroup(world.clock, log, author.group(2));
     world.platter.faults.failingFsync = true;
@@ -184,8 +184,8 @@ PowerCuts('1,000 power cuts during group commits lose nothing acknowledged and a
   let torn = 0;
   for (let seed = 0; seed < 50; seed++) {
     const world = aDiskWorld(`cuts ${seed}`, { createMs: [0.5, 3] });
-    const { clock, dice, platter } = world;
-    const author = new Author();
+    const { clock, random, platter } = world;
+    const author = new BatchGenerator();
     let commit = 0;
     let durableCommit = 0;
     let { log } = open(world);
@@ -195,14 +195,14 @@ PowerCuts('1,000 power cuts during group commits lose nothing acknowledged and a
       const write = (): void => {
         durable = [...author.items];
         inFlight = [];
-        commit = dice.chance(0.7) ? dice.pick([commit, author.end.index]) : commit;
-        if (dice.chance(0.2)) {
+        commit = random.chance(0.7) ? random.pick([commit, author.end.index]) : commit;
+        if (random.chance(0.2)) {
           log.mark(commit, write);
           return;
         }
         const replaceable = author.items.filter(({ previous }) => previous.index >= commit).length;
-        if (dice.chance(0.3)) author.cut(dice.int(replaceable + 1));
-        for (let i = dice.int(6); i >= 0; i--) inFlight.push(author.next(1 + dice.int(3), dice.int(750)));
+        if (random.chance(0.3)) author.cut(random.int(replaceable + 1));
+        for (let i = random.int(6); i >= 0; i--) inFlight.push(author.next(1 + random.int(3), random.int(750)));
         const sent = commit;
         log.write(inFlight, commit, ({ kind }) => {
           assert.is(kind, 'written');
@@ -211,12 +211,12 @@ PowerCuts('1,000 power cuts during group commits lose nothing acknowledged and a
         });
       };
       write();
-      clock.advance(dice.between(0, 6));
-      platter.crash(dice.chance(0.8) ? 'power' : 'kill');
-      if (dice.chance(0.3)) {
+      clock.advance(random.between(0, 6));
+      platter.crash(random.chance(0.8) ? 'power' : 'kill');
+      if (random.chance(0.3)) {
         // Cut the power again during the recovery.
         new SegmentedLog(platter.restart(), smallSegments).recover({}, () => {});
-        clock.advance(dice.between(0, 3));
+        clock.advance(random.between(0, 3));
         platter.crash('power');
       }
       const opened = open(world);

@@ -4,7 +4,7 @@ import { type LogItem, SegmentedLog, type WriteOutcome } from '../../actors/log/
 import type { Disk, DiskFile } from '../../actors/ports.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { encodeFrameHeader, findFrames, frameHeaderBytes } from '../../actors/protocol/record.ts';
-import { Author, aDiskWorld, call, namesOf, openLog, readAll, smallSegments, writeGroup } from '../support/logWorld.ts';
+import { BatchGenerator, aDiskWorld, call, namesOf, openLog, readAll, smallSegments, writeGroup } from '../support/logWorld.ts';
 
 const Segments = suite('segmented log');
 
@@ -57,7 +57,7 @@ Segments('an empty data directory opens as an empty log, and its first segment i
 
 Segments('everything written survives a restart, across many segments', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   for (let i = 0; i < 60; i++) {
     const before = author.end.index;
@@ -82,7 +82,7 @@ Segments('everything written survives a restart, across many segments', () => {
 
 Segments('recovery returns all uncommitted batches, and as many older ones as the cache allows', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   for (let i = 0; i < 100; i++) writeGroup(clock, log, [author.next(1, 300)], Math.min(i, 60));
   const { recovered } = openLog(clock, platter.restart(), { ...smallSegments, cacheBytes: 1000 });
@@ -98,7 +98,7 @@ Segments('recovery returns all uncommitted batches, and as many older ones as th
 
 Segments('a marker preserves the commit index across a restart', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   writeGroup(clock, log, author.group(5), 0);
   assert.is(call(clock, (done: Parameters<SegmentedLog['mark']>[1]) => log.mark(4, done)).kind, 'written');
@@ -110,7 +110,7 @@ Segments('a marker preserves the commit index across a restart', () => {
 
 Segments('a group commit is a single disk write', () => {
   const { clock, platter } = aDiskWorld(1, { writeMs: [1, 1] });
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   writeGroup(clock, log, author.group(1));
   const before = clock.now();
@@ -120,7 +120,7 @@ Segments('a group commit is a single disk write', () => {
 
 Segments('replaced batches are neither recovered nor read, even across segments', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   let { log } = openLog(clock, platter.disk);
   let seed = 7;
   let commit = 0;
@@ -151,7 +151,7 @@ Segments('replaced batches are neither recovered nor read, even across segments'
 
 Segments('a reader that continues after a truncation does not see the truncated batches', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   writeGroup(clock, log, author.group(10));
   const first = call(clock, (done: Parameters<SegmentedLog['read']>[2]) => log.read(5, 1, done));
@@ -163,7 +163,7 @@ Segments('a reader that continues after a truncation does not see the truncated 
 
 Segments('a valid frame that holds the wrong batch is damage', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   writeGroup(clock, log, author.group(10), 0);
   writeGroup(clock, log, author.group(1), 10);
@@ -180,7 +180,7 @@ Segments('a valid frame that holds the wrong batch is damage', () => {
 
 Segments('a read from the middle of a batch starts with the batch that holds the next entry', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   for (let i = 0; i < 20; i++) writeGroup(clock, log, [author.next(10, 100)], author.end.index);
   assert.is(readAll(clock, log, 54)[0]?.baseIndex, 51);
@@ -189,7 +189,7 @@ Segments('a read from the middle of a batch starts with the batch that holds the
 
 Segments('the sparse index locates a message id within a short scan', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const options = { segmentBytes: 256 * 1024, cacheBytes: 4096 };
   const { log } = openLog(clock, platter.disk, options);
   for (let i = 0; i < 400; i++) writeGroup(clock, log, [author.barrier(), author.next(4, 500)], author.end.index);
@@ -203,7 +203,7 @@ Segments('the sparse index locates a message id within a short scan', () => {
 
 Segments('a batch that is larger than the read block is returned whole', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk, { segmentBytes: 8 * 1024 * 1024, cacheBytes: 0 });
   writeGroup(clock, log, [author.next(), author.next(1, 5_000_000), author.next()], 1);
   assert.equal(namesOf(readAll(clock, log, 0, 1)), namesOf(author.batches));
@@ -214,7 +214,7 @@ Segments('a batch that is larger than the read block is returned whole', () => {
 
 Segments('a group that does not fit into the segment continues in the next one', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   writeGroup(clock, log, author.group(10, 1000));
   assert.is(log.segments, 1);
@@ -225,7 +225,7 @@ Segments('a group that does not fit into the segment continues in the next one',
 
 Segments('a log created with smaller segments accepts groups of the new, larger size', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   while (log.bytes < 10_000) writeGroup(clock, log, author.group(1, 500));
   clock.advance(100); // The next segment now exists, still with the small size.
@@ -236,7 +236,7 @@ Segments('a log created with smaller segments accepts groups of the new, larger 
 
 Segments('the next segment is preallocated, so no write waits for it', () => {
   const { clock, platter } = aDiskWorld(1, { createMs: [20, 20], writeMs: [1, 1] });
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   let longest = 0;
   for (let i = 0; i < 200; i++) {
@@ -252,7 +252,7 @@ Segments(
   'a full disk refuses a write that needs a new segment, changes nothing, and accepts it once there is room',
   () => {
     const { clock, platter } = aDiskWorld(1, { totalBytes: 20 * 1024 });
-    const author = new Author();
+    const author = new BatchGenerator();
     const { log } = openLog(clock, platter.disk);
     while (log.bytes < 14_000) writeGroup(clock, log, author.group(1, 1000));
     const before = log.bytes;
@@ -268,7 +268,7 @@ Segments(
 
 Segments('a full disk is reported while half a segment is still free, and so is the return of free space', () => {
   const { clock, platter } = aDiskWorld(1, { totalBytes: 20 * 1024 });
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   const heard: boolean[] = [];
   log.onRoomChanged = () => heard.push(log.hasRoom);
@@ -284,7 +284,7 @@ Segments('a full disk is reported while half a segment is still free, and so is 
 
 Segments('a full disk reserves room for the markers that are needed to delete segments', () => {
   const { clock, platter } = aDiskWorld(1, { totalBytes: 40 * 1024 });
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   let group = author.group(1, 1);
   for (; writeGroup(clock, log, group).kind === 'written'; group = author.group(1, 1)) clock.advance(10);
@@ -300,7 +300,7 @@ Segments('a full disk reserves room for the markers that are needed to delete se
 
 Segments('a failed fsync is permanent', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   platter.faults.failingFsync = true;
   assert.is(writeGroup(clock, log, author.group(1)).kind, 'failed');
@@ -310,7 +310,7 @@ Segments('a failed fsync is permanent', () => {
 
 Segments('corruption found by a read is reported, never skipped', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   for (let i = 0; i < 20; i++) writeGroup(clock, log, [author.next(1, 100)], author.end.index);
   platter.flip('segment-0000000001', 2000);
@@ -322,7 +322,7 @@ Segments('corruption found by a read is reported, never skipped', () => {
 
 Segments('open files and reads in flight stay bounded however many readers there are', () => {
   const { clock, platter } = aDiskWorld(1, { readMs: [1, 5] });
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log: writing } = openLog(clock, platter.disk);
   while (writing.segments < 40) writeGroup(clock, writing, author.group(10, 1000), author.end.index);
   const [open, reads] = [new Gauge(), new Gauge()];
@@ -343,7 +343,7 @@ Segments('open files and reads in flight stay bounded however many readers there
 
 Segments('a write that would replace committed entries stops the node', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = openLog(clock, platter.disk);
   writeGroup(clock, log, author.group(5), 0);
   writeGroup(clock, log, author.group(1), 5);
@@ -355,7 +355,7 @@ Segments('a write that would replace committed entries stops the node', () => {
 
 Segments('two concurrent writes, or a write before recovery, violate an invariant', () => {
   const { clock, platter } = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const early = new SegmentedLog(platter.disk, smallSegments);
   assert.throws(() => early.write(author.group(1), 0, () => {}), /log state:/);
   const { log } = openLog(clock, platter.disk);

@@ -1,15 +1,15 @@
 /** Segment summaries: startup recovers the same state with them as without them, but reads much less. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Keeper } from '../../actors/log/keeper.ts';
+import { Scrubber } from '../../actors/log/keeper.ts';
 import { type LogItem, type Recovered, SegmentedLog, type WriteOutcome } from '../../actors/log/segments.ts';
 import type { Disk, LogLines } from '../../actors/ports.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 import { epochOf } from '../../actors/protocol/epoch.ts';
 import { KeyTable } from '../../actors/protocol/keyTable.ts';
-import { keyedWrites, Telling } from '../../actors/protocol/telling.ts';
+import { keyedWrites, KeyCheckpoint } from '../../actors/protocol/telling.ts';
 import {
-  Author,
+  BatchGenerator,
   aDiskWorld,
   call,
   type DiskWorld,
@@ -75,31 +75,31 @@ function start({ clock }: DiskWorld, disk: Disk, stamp: number | null = 7): Star
 
 /** Runs the scrubber until it has nothing left to do. */
 function keep({ clock }: DiskWorld, { log, keys }: Started, lines = noLog): void {
-  const keeper = new Keeper(log, keys, clock, lines);
+  const keeper = new Scrubber(log, keys, clock, lines);
   clock.advance(20_000);
   keeper.stop();
 }
 
 interface Story extends DiskWorld {
-  readonly author: Author;
+  readonly author: BatchGenerator;
 }
 
 /** A log with keys, truncations, leader changes and configurations. The last few batches are uncommitted. */
 function aStory(seed: number, groups = 150): Story {
   const world = aDiskWorld(seed);
-  const { clock, dice, platter } = world;
-  const author = new Author();
+  const { clock, random, platter } = world;
+  const author = new BatchGenerator();
   const { log } = start(world, platter.disk);
   let commit = 0;
   for (let i = 0; i < groups; i++) {
-    const items = Array.from({ length: 1 + dice.int(4) }, () =>
-      dice.chance(0.1) ? author.barrier() : author.next(1 + dice.int(3), dice.int(500), 97, dice.chance(0.4)),
+    const items = Array.from({ length: 1 + random.int(4) }, () =>
+      random.chance(0.1) ? author.barrier() : author.next(1 + random.int(3), random.int(500), 97, random.chance(0.4)),
     );
-    if (dice.chance(0.05)) items.push(author.configuration());
+    if (random.chance(0.05)) items.push(author.configuration());
     assert.is(writeGroup(clock, log, items, commit).kind, 'written');
     const open = author.batches.filter(({ endIndex }) => endIndex > commit);
-    if (dice.chance(0.15)) author.cut(dice.int(open.length + 1));
-    else commit = dice.pick(open)?.endIndex ?? commit;
+    if (random.chance(0.15)) author.cut(random.int(open.length + 1));
+    else commit = random.pick(open)?.endIndex ?? commit;
   }
   writeGroup(clock, log, author.group(2), commit);
   return { ...world, author };
@@ -149,13 +149,13 @@ Summaries('startup recovers the same state with summaries as without, but reads 
 
 Summaries('a summary with a flipped bit, another key stamp or from another log is ignored', () => {
   const story = aStory(3);
-  const { platter, dice } = story;
+  const { platter, random } = story;
   keep(story, start(story, platter.restart()));
   const without = start(story, platter.restart(), null);
   assert.is(start(story, platter.restart(), 8).read, without.read, 'another stamp');
   for (let i = 0; i < 60; i++) {
-    const name = dice.pick(summariesOf(story));
-    platter.flip(name, dice.int(platter.content(name).length), dice.int(8));
+    const name = random.pick(summariesOf(story));
+    platter.flip(name, random.int(platter.content(name).length), random.int(8));
     same(story, start(story, platter.restart()), without);
   }
   // Use the summaries of another node, whose log is laid out differently.
@@ -168,10 +168,10 @@ Summaries('a summary with a flipped bit, another key stamp or from another log i
 Summaries('the data directory survives a downgrade to an older release and an upgrade back', () => {
   for (let seed = 0; seed < 10; seed++) {
     const story = aStory(seed, 60);
-    const { clock, platter, author, dice } = story;
+    const { clock, platter, author, random } = story;
     keep(story, start(story, platter.restart()));
     // The older release truncates a torn or damaged part, and then writes other entries to the same files.
-    if (dice.chance(0.5)) platter.flip(segment(1 + dice.int(4)), 100 + dice.int(9000));
+    if (random.chance(0.5)) platter.flip(segment(1 + random.int(4)), 100 + random.int(9000));
     const old = start(story, platter.restart(), null);
     if (old.recovered.verdict.kind === 'damaged') call<WriteOutcome>(clock, (done) => old.log.quarantine(done));
     author.resume(old.recovered.last);
@@ -229,7 +229,7 @@ Summaries('key checkpoints give the same key table with summaries as without', (
       for (const { batch } of items) keys.commit(batch);
     };
     const first = 150;
-    const telling = new Telling(keys);
+    const telling = new KeyCheckpoint(keys);
     for (const batch of author.batches) if (batch.baseIndex < first) telling.add(batch);
     telling.finish();
     for (let told = telling.next(); told; told = telling.next()) write([author.keys(told)]);
@@ -273,7 +273,7 @@ Summaries('stopping the scrubber in the middle of a segment leaves no file open'
   };
   const { log, keys } = start(story, counted);
   const before = open;
-  const keeper = new Keeper(log, keys, clock, noLog);
+  const keeper = new Scrubber(log, keys, clock, noLog);
   while (open === before) clock.runNext();
   keeper.stop();
   clock.advance(5000);
@@ -285,7 +285,7 @@ Summaries('a power cut while summaries are being written is harmless', () => {
     const story = aStory(6, 60);
     const { clock, platter } = story;
     const before = start(story, platter.restart());
-    const keeper = new Keeper(before.log, before.keys, clock, noLog);
+    const keeper = new Scrubber(before.log, before.keys, clock, noLog);
     clock.advance(1000 + seed * 14);
     platter.crash('power');
     keeper.stop();

@@ -160,14 +160,14 @@ class Search<State> {
 
 const thousands = (n: number): string => Math.round(n).toLocaleString('en-US');
 
-export function figures({ states, transitions, depth, seconds, bytes }: Statistics): string {
+export function formatStatistics({ states, transitions, depth, seconds, bytes }: Statistics): string {
   const speed = `${thousands(states / Math.max(seconds, 0.001))} states/s`;
   const size = `${thousands(bytes / 2 ** 20)} MiB`;
   return `${thousands(states)} states, ${thousands(transitions)} transitions, ${depth} steps deep, ${seconds.toFixed(1)} s, ${speed}, ${size}`;
 }
 
 export function describe(outcome: Outcome): string {
-  const all = figures(outcome.statistics);
+  const all = formatStatistics(outcome.statistics);
   if (outcome.kind !== 'violated')
     return `nothing found ${outcome.kind === 'exhausted' ? 'in all states that there are' : 'up to the bound'}: ${all}`;
   const steps = outcome.steps.map((step, i) => `${String(i + 1).padStart(4)}. ${step}`);

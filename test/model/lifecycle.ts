@@ -15,14 +15,14 @@
  */
 import type { Model, Take } from './checker.ts';
 import { changeSteps } from './lifecycle/changes.ts';
-import { copyingSteps } from './lifecycle/copying.ts';
+import { replicationSteps } from './lifecycle/copying.ts';
 import { electionSteps } from './lifecycle/elections.ts';
 import { violationOf } from './lifecycle/invariants.ts';
 import type { LifecycleRules, LifecycleWorld } from './lifecycle/rules.ts';
 import { name, Setting } from './lifecycle/setting.ts';
 import { candidate, decodeWorld, emptyWorld, encodeWorld, leading, lost, type World } from './lifecycle/state.ts';
 import { trimmingSteps } from './lifecycle/trimming.ts';
-import { troubleSteps } from './lifecycle/troubles.ts';
+import { faultSteps } from './lifecycle/troubles.ts';
 import { showEpoch } from './logs.ts';
 import type { StateReader, StateWriter } from './stateStore.ts';
 
@@ -46,10 +46,10 @@ export class LifecycleModel implements Model<World> {
     for (const i of this.#setting.disks) {
       if (world.disk(i).role === lost) continue;
       electionSteps(this.#setting, world, i, next);
-      copyingSteps(this.#setting, world, i, next);
+      replicationSteps(this.#setting, world, i, next);
       changeSteps(this.#setting, world, i, next);
       trimmingSteps(this.#setting, world, i, next);
-      troubleSteps(this.#setting, world, i, next);
+      faultSteps(this.#setting, world, i, next);
     }
   }
 

@@ -9,7 +9,7 @@
  */
 import { ownerOf } from '../../actors/protocol/epoch.ts';
 import type { Model, Take } from './checker.ts';
-import { copyingSteps } from './replication/copying.ts';
+import { replicationSteps } from './replication/copying.ts';
 import { electionSteps } from './replication/elections.ts';
 import { violationOf } from './replication/invariants.ts';
 import { readSteps } from './replication/reads.ts';
@@ -29,7 +29,7 @@ import {
   showWorld,
   type World,
 } from './replication/state.ts';
-import { troubleSteps } from './replication/troubles.ts';
+import { faultSteps } from './replication/troubles.ts';
 import type { StateReader, StateWriter } from './stateStore.ts';
 
 export class ReplicationModel implements Model<World> {
@@ -50,9 +50,9 @@ export class ReplicationModel implements Model<World> {
     for (let i = 0; i < world.nodes.length; i++) {
       if (world.node(i).health === refused) continue;
       electionSteps(setting, world, i, next);
-      copyingSteps(setting, world, i, next);
+      replicationSteps(setting, world, i, next);
       if (setting.size.reads > 0) readSteps(setting, world, i, next);
-      troubleSteps(setting, world, i, next);
+      faultSteps(setting, world, i, next);
     }
   }
 

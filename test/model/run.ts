@@ -10,7 +10,7 @@
  * It exits with 0 if nothing was violated, with 1 after printing a counterexample, and with 2 if the arguments are invalid.
  */
 import { isMain } from '../../scripts/main.ts';
-import { check, describe, figures, type Model, type Progress } from './checker.ts';
+import { check, describe, formatStatistics, type Model, type Progress } from './checker.ts';
 import { type ForwardingWorld, forwardingRules, smallForwardingWorld } from './forwarding/rules.ts';
 import { ForwardingModel } from './forwarding.ts';
 import { type LifecycleWorld, lifecycleRules, smallLifecycleWorld } from './lifecycle/rules.ts';
@@ -78,10 +78,10 @@ export function planOf(args: readonly string[]): Plan | 'help' | { readonly faul
   const kind = (named ? first : 'replication') as KindName;
   if (!Object.hasOwn(kinds, kind))
     return { faults: [`${first}: no such model; there are ${Object.keys(kinds).join(', ')}`] };
-  return new Reading(kind, named ? others : args).plan();
+  return new ArgumentParser(kind, named ? others : args).plan();
 }
 
-class Reading {
+class ArgumentParser {
   readonly #kind: KindName;
   readonly #args: string[];
   readonly #world: Record<string, Setting>;
@@ -186,7 +186,7 @@ function main(): number {
   const { kind, world, broken, states, depth, quiet } = plan;
   const rules = Object.fromEntries(broken.map((rule) => [rule, false]));
   const bounds = { states, ...(depth !== undefined && { depth }) };
-  const report = (progress: Progress): void => say(`  ${figures(progress)}; ${progress.waiting} wait`);
+  const report = (progress: Progress): void => say(`  ${formatStatistics(progress)}; ${progress.waiting} wait`);
   say(`${kind}${broken.length > 0 ? ` without ${broken.join(', ')}` : ''}: ${describeWorld(world)}`);
   const outcome = check(kinds[kind].make(world, rules), bounds, quiet ? undefined : report);
   say(describe(outcome));

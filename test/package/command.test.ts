@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { freePort, heard, run } from '../support/clusterScript.ts';
+import { freePort, captureOutput, run } from '../support/clusterScript.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const command = join(root, 'scripts', 'command.mjs');
@@ -35,7 +35,7 @@ Command('starts a cluster in its own folder, and leaves no node running when npx
   const port = await freePort();
   const words = ['distributed-log', '--json', '--port', `${port}`];
   const env = { ...process.env, npm_config_update_notifier: 'false' }; // The update check would contact the registry.
-  const told = heard(spawn('npx', words, { cwd: folder, env, stdio: 'pipe' }));
+  const told = captureOutput(spawn('npx', words, { cwd: folder, env, stdio: 'pipe' }));
   try {
     await told.says(/"event":"ready"/);
 

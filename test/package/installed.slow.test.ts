@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { freePort, heard } from '../support/clusterScript.ts';
+import { freePort, captureOutput } from '../support/clusterScript.ts';
 import { call } from '../support/httpCall.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -48,7 +48,7 @@ Installed('installs from the tarball that npm run package builds, as instructed'
 
 Installed('starts three nodes, appends at one, reads at another, and stops them', async () => {
   const port = await freePort();
-  const told = heard(spawn('npx', ['distributed-log', '--port', `${port}`], { cwd: folder, env, stdio: 'pipe' }));
+  const told = captureOutput(spawn('npx', ['distributed-log', '--port', `${port}`], { cwd: folder, env, stdio: 'pipe' }));
   try {
     await told.says(/ready in .*leads/);
     const at = (node: number): string => `--urls=http://127.0.0.1:${node}`;
@@ -77,7 +77,7 @@ Installed('lets a command finish after Ctrl-C, even through npx and its shell', 
   const url = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;
   const words = ['distributed-log', 'append', `--urls=${url}`, 'lines.txt'];
   // A terminal sends its signal to the whole process group.
-  const told = heard(spawn('npx', words, { cwd: folder, env, stdio: 'pipe', detached: true }));
+  const told = captureOutput(spawn('npx', words, { cwd: folder, env, stdio: 'pipe', detached: true }));
   await isAsked;
   process.kill(-(told.child.pid ?? Number.NaN), 'SIGINT');
   await told.ends();

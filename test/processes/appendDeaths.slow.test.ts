@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { logOf, numbers, same, sendSlowly } from '../support/numbered.ts';
-import { tell, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 import { StreamClient } from '../support/streamClient.ts';
 
 const Append = suite('append streams');
@@ -28,7 +28,7 @@ Append('survive a leader crash and resume at another node, with every message on
     await first.closed;
     const { answered } = first;
     cluster.start(3);
-    tell(`killed the leader at ${atKill}, broke the connection at ${answered}`);
+    printNote(`killed the leader at ${atKill}, broke the connection at ${answered}`);
 
     const second = new StreamClient(cluster.node(2).port, `?session=s&from=${answered + 1}&timeout=20000`);
     await sendSlowly(second, messages, answered + 1);

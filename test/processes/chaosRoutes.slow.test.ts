@@ -6,16 +6,16 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { WebSocket } from 'ws';
 import type { ActiveFault } from '../../http/live/protocol.ts';
-import { aCluster, type Told } from '../support/clusterScript.ts';
+import { aCluster, type ScriptProcess } from '../support/clusterScript.ts';
 import { LiveClient } from '../support/liveClient.ts';
-import { call, freePort, type HttpAnswer, NodeProcess, patient, untilTrue } from '../support/realCluster.ts';
+import { call, freePort, type HttpAnswer, NodeProcess, longTimeouts, untilTrue } from '../support/realCluster.ts';
 
 const Routes = suite('chaos routes');
 
-Object.assign(process.env, patient); // Applies to all nodes started in this file.
+Object.assign(process.env, longTimeouts); // Applies to all nodes started in this file.
 
 interface Town {
-  readonly cluster: Told;
+  readonly cluster: ScriptProcess;
   readonly ids: readonly number[];
   readonly logDir: string;
 }
@@ -32,7 +32,7 @@ function theTown(): Promise<Town> {
   shared ??= aTown();
   return shared;
 }
-const started = new Set<Told>();
+const started = new Set<ScriptProcess>();
 Routes.after(() => {
   for (const { child } of started) child.kill('SIGKILL'); // Left over from a failed test. Its nodes exit with it.
 });

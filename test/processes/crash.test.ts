@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { isDone } from '../history/checkers.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { needs } from '../support/needs.ts';
-import { tell, until, withRunningCluster } from '../support/realCluster.ts';
+import { printNote, until, withRunningCluster } from '../support/realCluster.ts';
 
 const Crash = suite('kill -9 of all nodes');
 const Disk = suite('an acknowledgement');
@@ -19,7 +19,7 @@ Crash('under load keeps every acknowledged message, once', async () => {
     const operations = await load.stop();
     cluster.start();
     const ms = await cluster.ready();
-    tell(`ready again after ${ms.toFixed(0)} ms, ${operations.filter(isDone).length} messages acknowledged`);
+    printNote(`ready again after ${ms.toFixed(0)} ms, ${operations.filter(isDone).length} messages acknowledged`);
     assert.equal(await cluster.faults(operations), []);
     assert.is(await cluster.violations(), 0);
     assert.is((await cluster.node(1).post('goes on')).status, 200);
@@ -116,7 +116,7 @@ Traced('comes only after two nodes have finished writing the message through to 
         assert.ok(first >= beganAt, `${text} was durable at ${first}, and sent only at ${beganAt}`);
         waitedMs += (second - beganAt) * 1000;
       }
-      tell(
+      printNote(
         `${answered.length} answers, each after the second disk, ${(waitedMs / answered.length).toFixed(1)} ms after the request`,
       );
     },

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser } from '../support/browser.ts';
-import { run, type Told } from '../support/clusterScript.ts';
+import { run, type ScriptProcess } from '../support/clusterScript.ts';
 import { builtPage } from '../support/fakeFeed.ts';
 import { allowed } from '../support/needs.ts';
 import { untilTrue } from '../support/waiting.ts';
@@ -22,7 +22,7 @@ const script = fileURLToPath(new URL('../../scripts/demo/main.js', import.meta.u
 const withinMs = 180_000;
 
 /** Runs the demo with `folder` as its temporary directory, so that leftovers can be found. */
-async function played(args: readonly string[], body: (told: Told, folder: string) => Promise<void>): Promise<void> {
+async function played(args: readonly string[], body: (told: ScriptProcess, folder: string) => Promise<void>): Promise<void> {
   builtPage();
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
   const told = run(script, args, { TMPDIR: folder });

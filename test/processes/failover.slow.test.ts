@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startLoad } from '../support/loadClient.ts';
-import { tell, withRunningCluster } from '../support/realCluster.ts';
+import { printNote, withRunningCluster } from '../support/realCluster.ts';
 
 const Failover = suite('kill -9 of the leader, further cases');
 
@@ -29,7 +29,7 @@ Failover('yields the same answer and only one message when clients retry with th
 
     const faults = await cluster.faults(operations, 1, 2);
     assert.equal(faults, []);
-    tell(`${operations.length} writes by key: ${JSON.stringify(load.counts)}`);
+    printNote(`${operations.length} writes by key: ${JSON.stringify(load.counts)}`);
     // Retry again at other nodes, including writes that were answered before the kill.
     for (const { texts, outcome } of [...operations.slice(0, 20), ...operations.slice(-20)]) {
       const [text = ''] = texts;

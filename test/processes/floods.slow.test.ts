@@ -5,7 +5,7 @@ import { WebSocket } from 'ws';
 import { answerChallenge } from '../../transport/handshake.ts';
 import { Flood, underLoad } from '../support/flood.ts';
 import { startLoad } from '../support/loadClient.ts';
-import { patient, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { longTimeouts, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const host = '127.0.0.1';
 const clusterSecret = 'a-secret-of-this-test-run';
@@ -14,7 +14,7 @@ const Clients = suite('a flood of the client port');
 
 Clients('beyond the connection limit does not affect peers, the log or established connections', async () => {
   const fewFiles = () => ['sh', '-c', 'ulimit -n 400; exec "$0" "$@"'];
-  await withRunningCluster({ env: patient, under: fewFiles }, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts, under: fewFiles }, async (cluster) => {
     const asked = 'GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n';
     const sayings = [
       '',
@@ -54,7 +54,7 @@ Clients('beyond the connection limit does not affect peers, the log or establish
 const Strangers = suite('a flood of the peer port');
 
 Strangers('with silence, partial upgrades and noise leaves peers connected, and lets a restarted peer in', async () => {
-  await withRunningCluster({ env: patient }, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
     const upgrade =
       'GET /peer HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n';
     const sayings = ['', upgrade.slice(0, 60), upgrade, `${upgrade}${'x'.repeat(500)}`, '\x16\x03\x01\x02\x00\x01'];
@@ -91,7 +91,7 @@ async function impersonate(port: number, id: number, frames: readonly Buffer[]):
 }
 
 Strangers('with garbage from an authenticated caller gets it disconnected each time, and the leader stays', async () => {
-  await withRunningCluster({ env: patient }, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
     const target = cluster.node(1);
     await underLoad(cluster, async () => {
       const nonsense = [

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { messagesIn } from '../history/messages.ts';
-import { freePort, NodeProcess, tell, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import { freePort, NodeProcess, printNote, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
 const Absent = suite('a data disk that is not mounted');
 const Taken = suite('a second process');
@@ -57,7 +57,7 @@ Taken('on a data directory in use is refused with a clear message, and the first
     assert.is(code, 1);
     assert.match(second.stderr, first.dataDir);
     assert.match(second.stderr, /in use|locked|another process/i);
-    tell(second.stderr.trim());
+    printNote(second.stderr.trim());
     assert.is((await first.post('still here')).status, 200);
   });
 });
@@ -80,7 +80,7 @@ Taken('on a port in use is refused with a clear message, for both ports', async 
       });
       assert.is((await second.ended).code, 1);
       assert.match(second.stderr, `${taken}`);
-      tell(second.stderr.trim());
+      printNote(second.stderr.trim());
     }
     assert.is((await first.post('still here')).status, 200);
   });

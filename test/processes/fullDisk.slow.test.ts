@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { filled, largeBytes, saysFull } from '../support/fullDisk.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
-import { tell, until, untilTrue } from '../support/realCluster.ts';
+import { printNote, until, untilTrue } from '../support/realCluster.ts';
 import { reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 
 const Disk = suite('a full disk, further cases');
@@ -17,7 +17,7 @@ Full('on the leader: another node takes over, and no acknowledged write is lost,
     await cluster.leads(3);
     const operations = [...(await filled(cluster, disks, 3))];
     const { id } = await cluster.leader(1, 2);
-    tell(`${id} leads while the disk of 3 is full`);
+    printNote(`${id} leads while the disk of 3 is full`);
     await Promise.all(cluster.nodes.map((node) => node.kill()));
     cluster.start();
     await until('the leader of the others', async () => (await cluster.leader(1, 2)).id);

@@ -14,7 +14,7 @@ import {
   freePort,
   type LogLine,
   NodeProcess,
-  patient,
+  longTimeouts,
   pause,
   untilTrue,
   withRunningCluster,
@@ -166,7 +166,7 @@ Wiped('on two nodes at once does not start a second history', async () => {
 Copied(
   'on a copied data directory gets no vote, does not disturb the original, and is reported by all nodes',
   async () => {
-    await withRunningCluster({ env: patient }, async (cluster) => {
+    await withRunningCluster({ env: longTimeouts }, async (cluster) => {
       const first = cluster.node(3);
       const folder = join(cluster.folder, 'copy');
       // Copy everything except the lock, which is a socket.

@@ -3,16 +3,16 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { longestGap } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
-import { byDefault, tell, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import { productionDefaults, printNote, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
 const Start = suite('cluster startup');
 const Failover = suite('kill -9 of the leader');
 
 Start('ends with all nodes ready, the highest id leading, and the same log at every node', async () => {
-  await withCluster({ env: byDefault }, async (cluster) => {
+  await withCluster({ env: productionDefaults }, async (cluster) => {
     cluster.start();
     const readyMs = await cluster.ready();
-    tell(`ready after ${readyMs.toFixed(0)} ms`);
+    printNote(`ready after ${readyMs.toFixed(0)} ms`);
     await cluster.leads(3);
     for (const [i, node] of cluster.nodes.entries()) {
       const { status, json, headers } = await node.post(`to ${node.id}`);
@@ -35,7 +35,7 @@ Start('ends with all nodes ready, the highest id leading, and the same log at ev
 });
 
 Failover('loses and duplicates nothing; the node restarts, catches up and leads again', async () => {
-  await withRunningCluster({ env: byDefault }, async (cluster) => {
+  await withRunningCluster({ env: productionDefaults }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets, connections: 64 });
     await load.progress(800);
 
@@ -55,10 +55,10 @@ Failover('loses and duplicates nothing; the node restarts, catches up and leads 
     assert.is(await cluster.violations(), 0);
     const failover = longestGap(operations, killedAt - 100, failedOverAt);
     const handover = longestGap(operations, failedOverAt, handedOverAt);
-    tell(
+    printNote(
       `longest gap: ${failover.ms.toFixed(0)} ms at the kill, ${handover.ms.toFixed(0)} ms from the restart to the hand-over`,
     );
-    tell(`${operations.length} writes: ${JSON.stringify(load.counts)}`);
+    printNote(`${operations.length} writes: ${JSON.stringify(load.counts)}`);
     // A tenth of this is typical. Above it, clients would time out.
     assert.ok(failover.ms < 10_000 && handover.ms < 10_000);
   });

@@ -2,7 +2,7 @@
 import { request } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { byDefault, type RealCluster, type RealNode, tell, withRunningCluster } from '../support/realCluster.ts';
+import { productionDefaults, type RealCluster, type RealNode, printNote, withRunningCluster } from '../support/realCluster.ts';
 
 const Million = suite('a million messages');
 
@@ -88,7 +88,7 @@ async function repeatEarly({ nodes }: RealCluster): Promise<void> {
 }
 
 Million('are written with flat memory use, are all stored, and reopen quickly', async () => {
-  await withRunningCluster({ env: byDefault }, async (cluster) => {
+  await withRunningCluster({ env: productionDefaults }, async (cluster) => {
     await repeatEarly(cluster);
     const memory = (): number[] => cluster.nodes.map((node) => node.rssMib());
     const most = [0, 0, 0];
@@ -104,8 +104,8 @@ Million('are written with flat memory use, are all stored, and reopen quickly', 
     const seconds = (performance.now() - beganAt) / 1000;
     const late = memory();
     await repeatEarly(cluster);
-    tell(`memory in MiB by messages written: ${marks.join(' | ')}; at most ${most.join(', ')}`);
-    tell(`${wanted} messages of 100 bytes in ${seconds.toFixed(1)} s: ${(wanted / seconds).toFixed(0)}/s`);
+    printNote(`memory in MiB by messages written: ${marks.join(' | ')}; at most ${most.join(', ')}`);
+    printNote(`${wanted} messages of 100 bytes in ${seconds.toFixed(1)} s: ${(wanted / seconds).toFixed(0)}/s`);
     for (const [i, mib] of late.entries()) {
       assert.ok(mib - (atFirst[i] ?? 0) < 150, `node ${i + 1} grew from ${atFirst[i]} to ${mib} MiB`);
     }
@@ -129,7 +129,7 @@ Million('are written with flat memory use, are all stored, and reopen quickly', 
     const openMs = performance.now() - startedAt;
     cluster.start(2, 3);
     const readyMs = await cluster.ready();
-    tell(
+    printNote(
       `one node serves its log ${openMs.toFixed(0)} ms after its start; then all ready after ${readyMs.toFixed(0)} ms`,
     );
     assert.ok(openMs < 30_000, `${openMs} ms`);
@@ -142,7 +142,7 @@ Million('are written with flat memory use, are all stored, and reopen quickly', 
       const ms = performance.now() - scannedAt;
       assert.is(wrong, undefined);
       assert.is(count, wanted + 1);
-      tell(
+      printNote(
         `${node.id} streamed ${(bytes / 1e6).toFixed(0)} MB in ${(ms / 1000).toFixed(1)} s; ${before} MiB before, ${node.rssMib()} after`,
       );
     }

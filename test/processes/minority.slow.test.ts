@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startLoad } from '../support/loadClient.ts';
 import { refusesAndReads, unhealthy, written } from '../support/minority.ts';
-import { patient, pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { longTimeouts, pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Minority = suite('a network partition');
 
@@ -35,7 +35,7 @@ Minority('that isolates the leader makes it refuse writes, and the majority cont
 const longerThanPatience = 1_500;
 
 Minority('between two followers affects no client and causes no election', async () => {
-  await withRunningCluster({ cables: true, env: patient }, async (cluster) => {
+  await withRunningCluster({ cables: true, env: longTimeouts }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets, connections: 8 });
     await load.progress(200);
     const elections = await cluster.node(2).metrics();
@@ -51,7 +51,7 @@ Minority('between two followers affects no client and causes no election', async
 });
 
 Minority('between the leader and one follower does not disturb the leader', async () => {
-  await withRunningCluster({ cables: true, env: patient }, async (cluster) => {
+  await withRunningCluster({ cables: true, env: longTimeouts }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets.slice(1), connections: 8 });
     await load.progress(200);
     const before = (await cluster.node(3).metrics()).leader_elections;

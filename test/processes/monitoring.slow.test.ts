@@ -12,7 +12,7 @@ import {
   freePort,
   pause,
   type RealCluster,
-  tell,
+  printNote,
   until,
   untilTrue,
   withRunningCluster,
@@ -263,7 +263,7 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
       for (const name of ['SplitBrain', 'CausalityViolation', 'NodeCannotVote']) {
         assert.equal(await prometheus.now(`ALERTS{alertname="${name}"}`), [], name);
       }
-      tell(`${queries.length} queries of ${data.size} panels, ${alertNames.length} alerts: all have data`);
+      printNote(`${queries.length} queries of ${data.size} panels, ${alertNames.length} alerts: all have data`);
     } catch (error) {
       process.stderr.write(`\n${prometheus.said.slice(-4_000)}\n`);
       throw error;

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { isDone } from '../history/checkers.ts';
 import { type Load, startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
-import { pause, type RealCluster, tell, until, untilTrue } from '../support/realCluster.ts';
+import { pause, type RealCluster, printNote, until, untilTrue } from '../support/realCluster.ts';
 import { rootFaults } from '../torture/root/faults.ts';
 import { reasonAgainstNamespaces, reasonAgainstNarrowLinks, withNamespaces } from '../torture/root/namespaces.ts';
 import { packetFaults } from '../torture/root/packetFaults.ts';
@@ -24,7 +24,7 @@ async function endsWell(cluster: RealCluster, load: Load): Promise<void> {
   const events = await load.stop();
   assert.equal(await cluster.faults(events), []);
   assert.is(await cluster.violations(), 0);
-  tell(`${events.filter(isDone).length} messages acknowledged, none lost; ${JSON.stringify(load.counts)}`);
+  printNote(`${events.filter(isDone).length} messages acknowledged, none lost; ${JSON.stringify(load.counts)}`);
 }
 
 Packets('dropped to and from the leader cost it the leadership; it refuses writes, and rejoins afterwards', async () => {
@@ -45,7 +45,7 @@ Packets('dropped to and from the leader cost it the leadership; it refuses write
     await until('the old leader to take part', async () =>
       (await cluster.node(3).health())?.status === 200 ? true : undefined,
     );
-    tell(`${next.id} led meanwhile`);
+    printNote(`${next.id} led meanwhile`);
     await cluster.ready();
     await load.progress(200);
     const events = await load.stop();
@@ -175,13 +175,13 @@ Packets(
       clients: 10,
       faults: [...packetFaults, ...rootFaults],
       length: { rounds: 1, orMs: 75_000 },
-      say: tell,
+      say: printNote,
       atEnd: (cluster, wrong) => {
         if (wrong.length > 0) reports.push(cluster.report());
       },
     });
     assert.equal([...violations, ...reports], []);
-    tell(`${episodes.length} episodes, ${messages} messages`);
+    printNote(`${episodes.length} episodes, ${messages} messages`);
   },
 );
 

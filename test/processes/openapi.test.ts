@@ -4,12 +4,12 @@ import * as assert from 'uvu/assert';
 import { openApiOf, templateOf } from '../../http/docs/openapi/document.ts';
 import { operationsOf } from '../../http/docs/openapi/operations.ts';
 import type { Example, Operation } from '../../http/docs/openapi/vocabulary.ts';
-import { DescribedApi, itemsOf, type OpenApi } from '../support/describedApi.ts';
+import { OpenApiValidator, itemsOf, type OpenApi } from '../support/describedApi.ts';
 import { type HttpAnswer, type RealNode, withRunningCluster } from '../support/realCluster.ts';
 import { StreamClient } from '../support/streamClient.ts';
 
 const Examples = suite('openapi examples');
-const api = new DescribedApi(openApiOf({ chaos: true, base: 'http://127.0.0.1' }) as unknown as OpenApi);
+const api = new OpenApiValidator(openApiOf({ chaos: true, base: 'http://127.0.0.1' }) as unknown as OpenApi);
 
 /** A value's members and their types. For an array, those of its first element. */
 function shapeOf(value: unknown): unknown {

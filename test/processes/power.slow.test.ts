@@ -5,10 +5,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isDone } from '../history/checkers.ts';
 import type { Append } from '../history/history.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { type Load, startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
-import { pause, type RealCluster, tell } from '../support/realCluster.ts';
+import { pause, type RealCluster, printNote } from '../support/realCluster.ts';
 import { type Disks, reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 import { reasonAgainstTracing, slowLateSyncs } from '../torture/root/tracing.ts';
 
@@ -16,7 +16,7 @@ const Power = suite('a power cut');
 const Cut = allowed(reasonAgainstDisks()) ? Power : Power.skip;
 const Torn = allowed(reasonAgainstTracing()) ? Cut : Power.skip;
 
-const dice = new SeededDice('power');
+const random = new SeededRandom('power');
 const lateSyncs = new URL('../torture/root/lateSyncs.js', import.meta.url).href;
 
 const loadOf = (cluster: RealCluster, name: string, bytes = 0): Load =>
@@ -46,7 +46,7 @@ async function cutUnderLoad(
   await load.progress(writes);
   await disks.cutPower(...cluster.ids);
   const operations = await load.stop();
-  await disks.restorePower(dice, ...cluster.ids);
+  await disks.restorePower(random, ...cluster.ids);
   return operations;
 }
 
@@ -60,7 +60,7 @@ Cut('really discards unsynced data, so the page cache cannot make these tests pa
     closeSync(fd);
     assert.is(readFileSync(file('synced'), 'utf8'), 'gone');
     await disks.cutPower(1);
-    await disks.restorePower(dice, 1);
+    await disks.restorePower(random, 1);
     assert.is(readFileSync(file('synced'), 'utf8'), 'kept');
     assert.not.ok(existsSync(file('written')));
     assert.ok(cluster.nodes.every(({ running }) => !running));
@@ -76,7 +76,7 @@ Cut('of all nodes under load loses nothing that was acknowledged', async () => {
       await started(cluster);
       assert.equal(await cluster.faults(operations), []);
     }
-    tell(`5 cuts, ${operations.filter(isDone).length} messages acknowledged, none lost`);
+    printNote(`5 cuts, ${operations.filter(isDone).length} messages acknowledged, none lost`);
     assert.is((await cluster.node(1).post('goes on')).status, 200);
   });
 });
@@ -92,7 +92,7 @@ Cut('while a segment is being created leaves a log that all nodes can read', asy
       await started(cluster);
       assert.equal(await cluster.faults(operations), []);
     }
-    tell(`3 cuts, ${operations.filter(isDone).length} messages of 100 kB acknowledged, none lost`);
+    printNote(`3 cuts, ${operations.filter(isDone).length} messages of 100 kB acknowledged, none lost`);
   });
 });
 
@@ -108,11 +108,11 @@ Torn(
         await load.progress(300);
         // Delay fsyncs so that writes pile up behind them. Otherwise hardly any would be in flight at the cut.
         const tracers = await Promise.all(cluster.nodes.map((node) => slowLateSyncs(node.process?.pid ?? 0, 900)));
-        await pause(dice.between(950, 1_300));
+        await pause(random.between(950, 1_300));
         await disks.cutPowerOfCaches(...cluster.ids);
         await Promise.all(tracers.map((tracer) => tracer.detach()));
         events.push(...(await load.stop()));
-        const { unsynced, kept } = await disks.restorePower(dice, ...cluster.ids);
+        const { unsynced, kept } = await disks.restorePower(random, ...cluster.ids);
         sum.unsynced += unsynced;
         sum.kept += kept;
         await started(cluster);
@@ -125,7 +125,7 @@ Torn(
         }
       }
       assert.ok(sum.kept > 0 && sum.kept < sum.unsynced, JSON.stringify(sum));
-      tell(`5 cuts; of ${sum.unsynced} sectors that were not synced ${sum.kept} got onto the disks`);
+      printNote(`5 cuts; of ${sum.unsynced} sectors that were not synced ${sum.kept} got onto the disks`);
     });
   },
 );
@@ -135,24 +135,24 @@ Cut('during recovery from the previous one loses nothing', async () => {
     // Begin with the very first start, so that power fails while the identity, cluster and log are being created.
     for (let n = 0; n < 4; n++) {
       cluster.start();
-      await pause(dice.between(200, 1_800));
+      await pause(random.between(200, 1_800));
       await disks.cutPower(...cluster.ids);
-      await disks.restorePower(dice, ...cluster.ids);
+      await disks.restorePower(random, ...cluster.ids);
     }
     await started(cluster);
     const operations: Append[] = [...(await cutUnderLoad(cluster, disks, 'first', { writes: 500 }))];
     for (let n = 0; n < 5; n++) {
       cluster.start();
-      await pause(dice.between(50, 2_500));
+      await pause(random.between(50, 2_500));
       await disks.cutPower(...cluster.ids);
-      await disks.restorePower(dice, ...cluster.ids);
+      await disks.restorePower(random, ...cluster.ids);
     }
     await started(cluster);
     assert.equal(await cluster.faults(operations), []);
     operations.push(...(await cutUnderLoad(cluster, disks, 'second', { writes: 500 })));
     await started(cluster);
     assert.equal(await cluster.faults(operations), []);
-    tell(`11 cuts, 9 of them while starting; ${operations.filter(isDone).length} messages acknowledged, none lost`);
+    printNote(`11 cuts, 9 of them while starting; ${operations.filter(isDone).length} messages acknowledged, none lost`);
   });
 });
 
@@ -166,14 +166,14 @@ Cut('of one node at a time never stops the others, and loses nothing', async () 
       await disks.cutPower(id);
       await cluster.leader(...cluster.ids.filter((other) => other !== id));
       await load.progress(300);
-      await disks.restorePower(dice, id);
+      await disks.restorePower(random, id);
       cluster.start(id);
       await cluster.ready(id);
       await load.progress(300);
     }
     const operations = await load.stop();
     assert.equal(await cluster.faults(operations), []);
-    tell(`4 cuts, ${operations.filter(isDone).length} messages acknowledged, none lost`);
+    printNote(`4 cuts, ${operations.filter(isDone).length} messages acknowledged, none lost`);
   });
 });
 

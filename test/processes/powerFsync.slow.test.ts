@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { isDone } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
-import { pause, tell, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { pause, printNote, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 import { failSyncs, reasonAgainstTracing, slowSyncs } from '../torture/root/tracing.ts';
 
 const Sync = suite('fsync');
@@ -35,7 +35,7 @@ Traced('that fails stops the node at once, leader or follower, and nothing ackno
     }
     const events = await load.stop();
     assert.equal(await cluster.faults(events), []);
-    tell(`${events.filter(isDone).length} messages acknowledged, none lost`);
+    printNote(`${events.filter(isDone).length} messages acknowledged, none lost`);
   });
 });
 
@@ -52,7 +52,7 @@ Traced('that takes two seconds costs a leader its leadership, and the others con
     const tracer = await slowSyncs(cluster.node(3).process?.pid ?? 0, 2_000);
     const slowAt = now();
     const next = await cluster.leader(1, 2);
-    tell(`${next.id} leads ${(now() - slowAt).toFixed(0)} ms after the disk of 3 got slow`);
+    printNote(`${next.id} leads ${(now() - slowAt).toFixed(0)} ms after the disk of 3 got slow`);
     await load.progress(500);
     await tracer.detach();
     await cluster.ready();
@@ -81,7 +81,7 @@ Traced('that is slow on one follower delays no client', async () => {
     await cluster.ready();
     await cluster.leads(3);
     assert.equal(await cluster.faults(await load.stop()), []);
-    tell(`${rate.toFixed(0)} answers a second`);
+    printNote(`${rate.toFixed(0)} answers a second`);
   });
 });
 

@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { run } from '../command/running.ts';
 import { commandIn, healthSays, statusSays, succeeds, troublesAt, urlsOf } from '../support/operator.ts';
-import { patient, type RealNode, untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import { longTimeouts, type RealNode, untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
 const Runbook = suite('the runbook');
 
@@ -17,7 +17,7 @@ const restartEmpty = (node: RealNode): Promise<void> =>
   restart(node, () => rmSync(node.dataDir, { recursive: true, force: true }));
 
 Runbook('leads from one lost disk to voters, and from two to a rescue and back to three voters', async () => {
-  await withRunningCluster({ env: patient }, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
     const { nodes } = cluster;
     const [one, two, three] = nodes as [RealNode, RealNode, RealNode];
     for (const text of ['a', 'b', 'c']) await one.post(text);
@@ -86,7 +86,7 @@ Runbook('leads from one lost disk to voters, and from two to a rescue and back t
 });
 
 Runbook('tells a split network, a wrong secret and a foreign folder from lost nodes', async () => {
-  await withRunningCluster({ env: patient, cables: true }, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts, cables: true }, async (cluster) => {
     const { nodes } = cluster;
     const [one, two] = nodes as [RealNode, RealNode, RealNode];
     cluster.cut(1);
@@ -116,7 +116,7 @@ Runbook('tells a split network, a wrong secret and a foreign folder from lost no
 });
 
 Runbook('goes on working with the old addresses after a move to new machines', async () => {
-  await withRunningCluster({ nodes: 1, env: patient }, async (cluster) => {
+  await withRunningCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
     const old = cluster.node(1);
     await old.post('a');
     await old.post('b');
@@ -136,7 +136,7 @@ Runbook('goes on working with the old addresses after a move to new machines', a
 });
 
 Runbook('says how to start again when a majority has lost a log that was kept in memory', async () => {
-  await withRunningCluster({ env: { ...patient, MEMORY: '1' } }, async (cluster) => {
+  await withRunningCluster({ env: { ...longTimeouts, MEMORY: '1' } }, async (cluster) => {
     const { nodes } = cluster;
     await cluster.node(1).post('a');
     await Promise.all([cluster.kill(2), cluster.kill(3)]);
@@ -150,7 +150,7 @@ Runbook('says how to start again when a majority has lost a log that was kept in
 });
 
 Runbook('refuses a change at once while release 0.1.0 is in the way, and names the nodes to restart', async () => {
-  await withCluster({ env: patient }, async (cluster) => {
+  await withCluster({ env: longTimeouts }, async (cluster) => {
     const { nodes } = cluster;
     const [one, two, three] = nodes as [RealNode, RealNode, RealNode];
     const restartWith = async (node: RealNode, release?: string): Promise<void> => {

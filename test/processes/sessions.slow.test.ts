@@ -9,7 +9,7 @@ import {
   type HttpAnswer,
   type RealCluster,
   type RealNode,
-  tell,
+  printNote,
   until,
   withRunningCluster,
 } from '../support/realCluster.ts';
@@ -100,7 +100,7 @@ Sessions('reads its own writes on any node, and never sees less than before', as
     assert.equal(await cluster.faults(events), []);
     const steps = events.filter(({ kind }) => kind === 'read').length;
     assert.ok(steps > 200, `${steps} steps`);
-    tell(`${steps} steps of writing here and reading there`);
+    printNote(`${steps} steps of writing here and reading there`);
   });
 });
 
@@ -205,7 +205,7 @@ Tails('shows every message once and in order, whether its node dies or another',
       assert.equal(await cluster.faults([...operations, ...onFollower.tails, ...onLeader.tails], 1, 2), []);
       assert.is(onFollower.resumed, 0);
       assert.ok(onLeader.resumed >= 1);
-      tell(`${log.length} messages; the tail of the killed node went on at another`);
+      printNote(`${log.length} messages; the tail of the killed node went on at another`);
     } finally {
       onFollower.end();
       onLeader.end();

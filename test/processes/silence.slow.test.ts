@@ -3,12 +3,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isDone, longestGap } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
-import { patient, pause, tell, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { longTimeouts, pause, printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Follower = suite('a stopped follower');
 
 Follower('hardly slows the others down, and catches up', async () => {
-  await withRunningCluster({ env: patient }, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets.filter(({ id }) => id !== 1), connections: 32, thinkMs: 0 });
     await load.progress(1_000);
     const from = now();
@@ -33,7 +33,7 @@ Follower('hardly slows the others down, and catches up', async () => {
     };
     const gap = longestGap(operations, stoppedAt, resumedAt);
     const [ofThree, ofTwo] = [medianMs(from, stoppedAt), medianMs(stoppedAt, resumedAt)];
-    tell(
+    printNote(
       `a write takes ${ofThree.toFixed(1)} ms with three, ${ofTwo.toFixed(1)} ms with two; longest gap ${gap.ms.toFixed(0)} ms`,
     );
     assert.equal(await cluster.faults(operations), []);
@@ -42,7 +42,7 @@ Follower('hardly slows the others down, and catches up', async () => {
 });
 
 Follower('costs the leader no memory, however much it misses', async () => {
-  await withRunningCluster({ env: patient }, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
     const bytes = 60_000;
     const load = startLoad({ targets: cluster.targets.slice(2), connections: 16, bytes, keep: false, thinkMs: 0 });
     await load.progress(500);
@@ -58,7 +58,7 @@ Follower('costs the leader no memory, however much it misses', async () => {
     const missedMb = ((load.doneCount - doneBefore) * bytes) / 1e6;
     cluster.resume(1);
     await load.stop();
-    tell(`it missed ${missedMb.toFixed(0)} MB; the leader's memory: ${before} MiB, then at most ${most}`);
+    printNote(`it missed ${missedMb.toFixed(0)} MB; the leader's memory: ${before} MiB, then at most ${most}`);
     assert.ok(most - before < 80 + missedMb / 4, `${most - before} MiB more`);
     assert.equal(Object.keys(load.counts), ['done']);
     await untilTrue(
@@ -70,7 +70,7 @@ Follower('costs the leader no memory, however much it misses', async () => {
 });
 
 Follower('causes no election when it resumes', async () => {
-  await withRunningCluster({ env: patient }, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets.slice(1), connections: 8 });
     await load.progress(200);
     const elections = async (): Promise<unknown> => (await cluster.node(3).metrics()).leader_elections;

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { longestGap } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
 import { startReading } from '../support/readers.ts';
-import { type LogLine, type RealCluster, tell, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { type LogLine, type RealCluster, printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Leader = suite('a silent leader');
 
@@ -32,10 +32,10 @@ async function silenced(cluster: RealCluster): Promise<void> {
   assert.is(await cluster.violations(), 0);
   const fromOld = reads.filter(({ node }) => node === 3).length;
   const gap = longestGap(operations, silentAt - 100, silentAt + 3_000);
-  tell(
+  printNote(
     `longest gap ${gap.ms.toFixed(0)} ms; ${reads.length} reads, ${fromOld} of them by the old leader; now ${leaderAgain.id} leads`,
   );
-  tell(`${operations.length} writes: ${JSON.stringify(load.counts)}`);
+  printNote(`${operations.length} writes: ${JSON.stringify(load.counts)}`);
   assert.ok(reads.length > 50);
 }
 

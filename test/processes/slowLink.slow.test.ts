@@ -5,10 +5,10 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Trouble } from '../../scripts/wan/cable.ts';
+import type { RequestError } from '../../scripts/wan/cable.ts';
 import { longestGap } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
-import { patient, tell, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { longTimeouts, printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const SlowLink = suite('a follower that comes back over a slow link');
 
@@ -16,8 +16,8 @@ const missed = { writes: 600, bytes: 8_000 };
 const connections = 16;
 
 /** Node 1 misses the writes, then returns over links with this fault. With `everywhere`, the other link has it too. */
-async function comesBack(link: Trouble, everywhere: boolean): Promise<void> {
-  await withRunningCluster({ cables: true, env: patient }, async (cluster) => {
+async function comesBack(link: RequestError, everywhere: boolean): Promise<void> {
+  await withRunningCluster({ cables: true, env: longTimeouts }, async (cluster) => {
     const elections = (...ids: readonly number[]): Promise<unknown[]> =>
       Promise.all(ids.map(async (id) => (await cluster.node(id).metrics()).leader_elections));
     await cluster.kill(1);
@@ -42,7 +42,7 @@ async function comesBack(link: Trouble, everywhere: boolean): Promise<void> {
     const live = await load.stop();
 
     const gap = longestGap(live, startedAt, levelAt);
-    tell(
+    printNote(
       `${((missed.writes * missed.bytes) / 1e6).toFixed(1)} MB in ${((levelAt - startedAt) / 1000).toFixed(1)} s; ` +
         `${doneMeanwhile} live writes meanwhile, longest gap ${gap.ms.toFixed(0)} ms`,
     );

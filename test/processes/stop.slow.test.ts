@@ -2,12 +2,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startLoad } from '../support/loadClient.ts';
-import { patient, pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { longTimeouts, pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Stop = suite('SIGTERM of a follower');
 
 Stop('stops it without pausing the other nodes, and its clients move to them', async () => {
-  await withRunningCluster({ env: patient }, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
     const load = startLoad({ targets: cluster.targets.slice(1), connections: 16 });
     const own = startLoad({ targets: cluster.targets, connections: 16, name: 'own' });
     await own.progress(200);

@@ -3,13 +3,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { longestGap } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
-import { type LogLine, patient, tell, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { type LogLine, longTimeouts, printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Stop = suite('SIGTERM under load');
 
 const isHandover = ({ event, handover }: LogLine): boolean => event === 'election_started' && handover === true;
 /** Leaves enough time for a leadership transfer even if a disk stalls for a second. */
-const unhurried = { ...patient, HANDOVER_MS: '2500' };
+const unhurried = { ...longTimeouts, HANDOVER_MS: '2500' };
 
 /** Asserts that every write got a definite answer. A refused one is safe to retry. */
 function assertAnswered(counts: Readonly<Record<string, number>>): void {
@@ -35,7 +35,7 @@ Stop('makes the leader transfer leadership, drain, and exit with 0', async () =>
     assert.equal(await cluster.faults(operations, 1, 2), []);
     assertAnswered(load.counts);
     const gap = longestGap(operations, stoppedAt - 50, until);
-    tell(`longest gap ${gap.ms.toFixed(0)} ms; exit after ${tookMs.toFixed(0)} ms; ${JSON.stringify(load.counts)}`);
+    printNote(`longest gap ${gap.ms.toFixed(0)} ms; exit after ${tookMs.toFixed(0)} ms; ${JSON.stringify(load.counts)}`);
     assert.ok(gap.ms < 10_000, 'before clients see their time-outs');
     const events = cluster
       .node(3)

@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterView } from '../../http/figures/clusterView.ts';
 import { run } from '../command/running.ts';
-import { pause, type RealNode, tell, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { pause, type RealNode, printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Trims = suite('a log with time-based retention');
 
@@ -42,7 +42,7 @@ Trims('uses bounded disk space, and no reader silently skips trimmed messages', 
       most = Math.max(most, ...cluster.nodes.map(bytesOf));
       await pause(900);
     }
-    tell(`${3 * written} MiB written, at most ${Math.round(most / mib)} MiB on a disk`);
+    printNote(`${3 * written} MiB written, at most ${Math.round(most / mib)} MiB on a disk`);
     assert.ok(most < 0.75 * 3 * written * mib, `${most}`);
 
     const { first_id } = await viewOf(second);

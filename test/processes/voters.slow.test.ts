@@ -9,7 +9,7 @@ import { run } from '../command/running.ts';
 import { longestGap } from '../history/checkers.ts';
 import { messagesIn } from '../history/messages.ts';
 import { now, startLoad } from '../support/loadClient.ts';
-import { type RealCluster, type RealNode, tell, untilTrue, withCluster } from '../support/realCluster.ts';
+import { type RealCluster, type RealNode, printNote, untilTrue, withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
 import { begunBy } from '../support/upgrade.ts';
 
@@ -96,7 +96,7 @@ Voters('lose and duplicate nothing, and barely delay clients', async () => {
       [],
     );
     const gap = longestGap(operations, beganAt, endedAt);
-    tell(`longest gap: ${gap.ms.toFixed(0)} ms; ${operations.length} writes: ${JSON.stringify(load.counts)}`);
+    printNote(`longest gap: ${gap.ms.toFixed(0)} ms; ${operations.length} writes: ${JSON.stringify(load.counts)}`);
     assert.ok(gap.ms < 15_000, 'clients would see their time-outs');
   });
 });

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { freePort, run, type Told } from '../support/clusterScript.ts';
-import { call, tell, untilTrue } from '../support/realCluster.ts';
+import { freePort, run, type ScriptProcess } from '../support/clusterScript.ts';
+import { call, printNote, untilTrue } from '../support/realCluster.ts';
 
 const Wan = suite('npm run wan');
 
 const script = fileURLToPath(new URL('../../scripts/wan/main.js', import.meta.url));
 
-const started = new Set<Told>();
+const started = new Set<ScriptProcess>();
 Wan.after(() => {
   for (const { child } of started) child.kill('SIGKILL'); // Left over from a failed test. Its nodes exit with it.
 });
@@ -54,7 +54,7 @@ Wan('starts three regions with the chosen leader, survives a partition, and stop
   ] as const;
   for (const [at, floorMs] of floors) {
     const tookMs = await writeMs(at, eu);
-    tell(`a write at ${at} took ${tookMs.toFixed(0)} ms, ${floorMs} at least`);
+    printNote(`a write at ${at} took ${tookMs.toFixed(0)} ms, ${floorMs} at least`);
     assert.ok(tookMs >= floorMs - 2, `${tookMs} ms`);
   }
 

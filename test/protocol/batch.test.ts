@@ -19,22 +19,22 @@ import {
   type Write,
 } from '../../actors/protocol/write.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../support/actorWorld.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 
 const Batches = suite('batches');
 
-function randomWrite(dice: SeededDice): Write {
-  const bytes = (max: number): Buffer => Buffer.from(Array.from({ length: dice.int(max) }, () => dice.int(256)));
+function randomWrite(random: SeededRandom): Write {
+  const bytes = (max: number): Buffer => Buffer.from(Array.from({ length: random.int(max) }, () => random.int(256)));
   return {
-    tag: { origin: 1 + dice.int(65_535), boot: dice.int(2 ** 31), n: dice.int(2 ** 40) },
-    stream: dice.chance(0.5) ? 'messages' : 'ein Stream',
-    seen: dice.int(2 ** 45),
-    physicalSeconds: dice.next() * 1e10,
-    contents: Array.from({ length: 1 + dice.int(5) }, () => bytes(30)),
-    ...(dice.chance(0.5) && {
-      key: { key: `k${dice.int(1000)}ü`, bodyHash: Buffer.alloc(bodyHashBytes, dice.int(256)) },
+    tag: { origin: 1 + random.int(65_535), boot: random.int(2 ** 31), n: random.int(2 ** 40) },
+    stream: random.chance(0.5) ? 'messages' : 'ein Stream',
+    seen: random.int(2 ** 45),
+    physicalSeconds: random.next() * 1e10,
+    contents: Array.from({ length: 1 + random.int(5) }, () => bytes(30)),
+    ...(random.chance(0.5) && {
+      key: { key: `k${random.int(1000)}ü`, bodyHash: Buffer.alloc(bodyHashBytes, random.int(256)) },
     }),
-    ...(dice.chance(0.3) && { producer: { id: dice.int(2 ** 40), epoch: dice.int(9), sequence: dice.int(2 ** 33) } }),
+    ...(random.chance(0.3) && { producer: { id: random.int(2 ** 40), epoch: random.int(9), sequence: random.int(2 ** 33) } }),
   };
 }
 const encoded = (write: Write): EncodedWrite => ({
@@ -43,23 +43,23 @@ const encoded = (write: Write): EncodedWrite => ({
   count: write.contents.length,
   ...(write.key && { key: write.key }),
 });
-function randomBatch(dice: SeededDice): { batch: Batch; writes: readonly Write[] } {
-  const writes = Array.from({ length: 1 + dice.int(4) }, () => randomWrite(dice));
+function randomBatch(random: SeededRandom): { batch: Batch; writes: readonly Write[] } {
+  const writes = Array.from({ length: 1 + random.int(4) }, () => randomWrite(random));
   const header = {
-    epoch: e(1 + dice.int(1000), 1 + dice.int(65_535)),
+    epoch: e(1 + random.int(1000), 1 + random.int(65_535)),
     type: 'data' as const,
-    baseIndex: 1 + dice.int(2 ** 40),
-    baseLamport: 1 + dice.int(2 ** 50),
-    firstId: 1 + dice.int(2 ** 40),
+    baseIndex: 1 + random.int(2 ** 40),
+    baseLamport: 1 + random.int(2 ** 50),
+    firstId: 1 + random.int(2 ** 40),
     count: writes.reduce((sum, { contents }) => sum + contents.length, 0),
   };
   return { batch: encodeBatch(header, writes.map(encoded)), writes };
 }
 
 Batches('a write survives encoding and decoding', () => {
-  const dice = new SeededDice('write');
+  const random = new SeededRandom('write');
   for (let i = 0; i < 500; i++) {
-    const write = randomWrite(dice);
+    const write = randomWrite(random);
     const reader = new ByteReader(encodeWrite(write));
     assert.equal(readWrite(reader), write);
     assert.ok(reader.done);
@@ -69,9 +69,9 @@ Batches('a write survives encoding and decoding', () => {
 Batches(
   'a batch survives encoding and decoding byte for byte, including the ids and Lamport times of its messages',
   () => {
-    const dice = new SeededDice('batch');
+    const random = new SeededRandom('batch');
     for (let i = 0; i < 200; i++) {
-      const { batch, writes } = randomBatch(dice);
+      const { batch, writes } = randomBatch(random);
       const again = decodeBatch(Buffer.from(batch.bytes));
       if (again === 'malformed') throw new Error('malformed');
       assert.ok(again.bytes.equals(batch.bytes));
@@ -106,7 +106,7 @@ Batches('a barrier is one entry and holds no message', () => {
 });
 
 Batches('any single flipped bit makes a batch malformed', () => {
-  const { batch } = randomBatch(new SeededDice('flip'));
+  const { batch } = randomBatch(new SeededRandom('flip'));
   for (let bit = 0; bit < batch.bytes.length * 8; bit++) {
     const rotten = Buffer.from(batch.bytes);
     rotten[bit >> 3] = (rotten[bit >> 3] as number) ^ (1 << (bit & 7));
@@ -115,7 +115,7 @@ Batches('any single flipped bit makes a batch malformed', () => {
 });
 
 Batches('a truncated or extended batch is malformed', () => {
-  const { batch } = randomBatch(new SeededDice('cut'));
+  const { batch } = randomBatch(new SeededRandom('cut'));
   for (let length = 0; length < batch.bytes.length; length++)
     assert.is(decodeBatch(Buffer.from(batch.bytes.subarray(0, length))), 'malformed', `${length} bytes`);
   assert.is(decodeBatch(Buffer.concat([batch.bytes, Buffer.alloc(1)])), 'malformed');
@@ -152,11 +152,11 @@ Batches('an invalid header is malformed even with a correct checksum', () => {
 });
 
 Batches('decoding random bytes with a correct checksum neither throws nor hangs', () => {
-  const dice = new SeededDice('noise');
-  const { batch } = randomBatch(dice);
+  const random = new SeededRandom('noise');
+  const { batch } = randomBatch(random);
   for (let i = 0; i < 3000; i++) {
     const bytes = forged(batch, (b) => {
-      for (let k = 1 + dice.int(4); k > 0; k--) b[8 + dice.int(b.length - 8)] = dice.int(256);
+      for (let k = 1 + random.int(4); k > 0; k--) b[8 + random.int(b.length - 8)] = random.int(256);
     });
     const read = decodeBatch(bytes);
     if (read !== 'malformed') assert.is([...read.writes()].length, read.writeCount);
@@ -166,7 +166,7 @@ Batches('decoding random bytes with a correct checksum neither throws nor hangs'
 Batches('a write with no messages, or with too many, is malformed', () => {
   const contents = Array<Buffer>(maxMessagesInWrite + 1).fill(Buffer.alloc(0));
   for (const wrong of [[], contents]) {
-    const write = encoded({ ...randomWrite(new SeededDice(1)), contents: wrong });
+    const write = encoded({ ...randomWrite(new SeededRandom(1)), contents: wrong });
     const reader = new ByteReader(write.bytes);
     readWrite(reader);
     assert.not.ok(reader.ok);

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ByteReader, ByteWriter } from '../../actors/protocol/bytes.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 
 const Bytes = suite('bytes');
 
@@ -38,12 +38,12 @@ Bytes('a small number takes a small varint', () => {
 });
 
 Bytes('a writer grows as needed from any initial size', () => {
-  const dice = new SeededDice('grow');
+  const random = new SeededRandom('grow');
   for (const initial of [0, 1, 7, 256]) {
     const writer = new ByteWriter(initial);
     const parts: Buffer[] = [];
     for (let i = 0; i < 300; i++) {
-      const part = Buffer.alloc(dice.int(40), i);
+      const part = Buffer.alloc(random.int(40), i);
       parts.push(part);
       writer
         .bytes(part)

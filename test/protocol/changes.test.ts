@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Candidate, changeIn, judgeBeginning, judgeOrder, settled } from '../../actors/protocol/changes.ts';
+import { type Candidate, changeIn, judgeInitialFormat, judgeAdminRequest, settled } from '../../actors/protocol/changes.ts';
 import { Configuration, formedWith, newestFormat } from '../../actors/protocol/configuration.ts';
 
 const formed = formedWith(new Map([1, 2, 3].map((id) => [id, `disk ${id}`])));
@@ -11,17 +11,17 @@ const Formats = suite('agreeing on a format (R40)');
 
 Formats('an upgrade starts with the empty entry that the oldest release can store', () => {
   const order = { revision: 0, change: { format: 3 } };
-  const first = judgeOrder(order, formed, connected(3, 3, 3));
+  const first = judgeAdminRequest(order, formed, connected(3, 3, 3));
   assert.is(first.kind === 'append' && first.configuration(5), null);
-  const second = judgeOrder(order, new Configuration({ ...formed, format: 2 }), connected(3, 3, 3));
+  const second = judgeAdminRequest(order, new Configuration({ ...formed, format: 2 }), connected(3, 3, 3));
   const agreed = second.kind === 'append' && second.configuration(6);
   assert.equal(agreed, new Configuration({ ...formed, format: 3, revision: 6 }));
-  assert.is(judgeOrder(order, agreed as Configuration, connected(3, 3, 3)).kind, 'done');
+  assert.is(judgeAdminRequest(order, agreed as Configuration, connected(3, 3, 3)).kind, 'done');
 });
 
 Formats('an upgrade needs a connected majority, and every connected voter must support the format', () => {
   const refusal = (format: number, ...formats: readonly number[]): string => {
-    const verdict = judgeOrder({ revision: null, change: { format } }, formed, connected(...formats));
+    const verdict = judgeAdminRequest({ revision: null, change: { format } }, formed, connected(...formats));
     return verdict.kind === 'refused' ? verdict.reason : verdict.kind;
   };
   assert.match(refusal(3, 3, 2, 3), /^2 run an older release/);
@@ -33,21 +33,21 @@ Formats('an upgrade needs a connected majority, and every connected voter must s
 });
 
 Formats('a new cluster starts with the newest format unless a founder is absent or runs an older release', () => {
-  const begins = (...formats: readonly number[]): string => judgeBeginning(formed, connected(...formats), 3).kind;
+  const begins = (...formats: readonly number[]): string => judgeInitialFormat(formed, connected(...formats), 3).kind;
   assert.is(begins(3, 3, 3), 'append');
   for (const old of [1, 2]) assert.is(begins(3, old, 3), 'done');
   assert.is(begins(3, 3), 'done');
-  assert.is(judgeBeginning(new Configuration({ ...formed, format: 3 }), connected(3, 3, 3), 3).kind, 'done');
+  assert.is(judgeInitialFormat(new Configuration({ ...formed, format: 3 }), connected(3, 3, 3), 3).kind, 'done');
 });
 
 Formats('an empty cluster keeps its format when only a rolling restart made all nodes know a newer one', () => {
-  assert.is(judgeBeginning(formed, connected(4, 4, 4), 1).kind, 'done');
-  assert.is(judgeBeginning(new Configuration({ ...formed, format: 3 }), connected(4, 4, 4), 3).kind, 'done');
+  assert.is(judgeInitialFormat(formed, connected(4, 4, 4), 1).kind, 'done');
+  assert.is(judgeInitialFormat(new Configuration({ ...formed, format: 3 }), connected(4, 4, 4), 3).kind, 'done');
 });
 
 Formats('founders that run different releases start with the newest format that they all support', () => {
   const begins = (...formats: readonly number[]): number | undefined => {
-    const verdict = judgeBeginning(new Configuration({ ...formed, format: 2 }), connected(...formats), 1);
+    const verdict = judgeInitialFormat(new Configuration({ ...formed, format: 2 }), connected(...formats), 1);
     return verdict.kind === 'append' ? verdict.configuration(6)?.format : undefined;
   };
   assert.equal([begins(4, 3, 4), begins(4, 4, 4), begins(99, 99, 99)], [3, 4, newestFormat]);
@@ -60,7 +60,7 @@ const Ids = suite('the next id');
 Ids('a restore can set any next id in an empty log, and otherwise only one after a wide gap', () => {
   const agreed = new Configuration({ ...formed, format: 3 });
   const judged = (next_id: number, nextId: number, configuration = agreed) =>
-    judgeOrder({ revision: null, change: { next_id } }, configuration, [], nextId - 1, nextId);
+    judgeAdminRequest({ revision: null, change: { next_id } }, configuration, [], nextId - 1, nextId);
   const gapOf = (wanted: number, nextId: number): unknown => {
     const verdict = judged(wanted, nextId);
     return verdict.kind === 'append' ? verdict.configuration(9)?.gap : verdict.kind;
@@ -91,7 +91,7 @@ Ids.run();
 const Changing = suite('a membership change (R28)');
 
 Changing('needs a log that can hold configurations', () => {
-  const verdict = judgeOrder({ revision: null, change: { voters: [{ id: 1 }] } }, formed, connected(3, 3, 3));
+  const verdict = judgeAdminRequest({ revision: null, change: { voters: [{ id: 1 }] } }, formed, connected(3, 3, 3));
   assert.match(
     verdict.kind === 'refused' ? verdict.reason : verdict.kind,
     'requires format 2, which the cluster has not agreed on',
@@ -102,7 +102,7 @@ Changing('preserves the rest of the configuration', () => {
   const gap = { firstId: 10, nextId: 1000, wallTime: 5 };
   const before = new Configuration({ ...formed, format: 3, gap, keep: { bytes: 0, seconds: 60 } });
   const order = { revision: null, change: { voters: [{ id: 1 }] } };
-  const verdict = judgeOrder(order, before, connected(3, 3, 3));
+  const verdict = judgeAdminRequest(order, before, connected(3, 3, 3));
   const during = verdict.kind === 'append' && verdict.configuration(9);
   assert.ok(during && !during.isSettled && during.revision === 9);
   const after = settled(during);
@@ -113,14 +113,14 @@ Changing('preserves the rest of the configuration', () => {
 Changing('records the addresses of voters that were known only through PEERS', () => {
   const there = connected(3, 3).map((one) => ({ ...one, address: `host${one.id}:1` }));
   const order = { revision: null, change: { voters: [{ id: 1 }] } };
-  const verdict = judgeOrder(order, new Configuration({ ...formed, format: 3 }), there);
+  const verdict = judgeAdminRequest(order, new Configuration({ ...formed, format: 3 }), there);
   const during = verdict.kind === 'append' && verdict.configuration(9);
   assert.ok(during);
   const addressesOf = ({ voters }: Configuration): readonly string[] => voters.map(({ address }) => address);
   assert.equal(addressesOf(during), ['host1:1', 'host2:1', '']);
   assert.equal(addressesOf(settled(during)), ['host1:1']);
   const moved = there.map((one) => ({ ...one, address: 'elsewhere:1' }));
-  const next = judgeOrder({ revision: null, change: { voters: [{ id: 2 }] } }, settled(during), moved);
+  const next = judgeAdminRequest({ revision: null, change: { voters: [{ id: 2 }] } }, settled(during), moved);
   const known = next.kind === 'append' && next.configuration(12);
   assert.equal(known && addressesOf(known), ['host1:1', 'elsewhere:1'], 'what the log says stays');
 });

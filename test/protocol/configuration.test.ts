@@ -7,7 +7,7 @@ import {
   decodeConfiguration,
   encodeConfiguration,
   formedWith,
-  nobodyVotes,
+  emptyConfiguration,
   type Voter,
 } from '../../actors/protocol/configuration.ts';
 import { Configurations } from '../../actors/protocol/configurations.ts';
@@ -44,7 +44,7 @@ Counting('a decision needs a majority of the voters, and other nodes do not coun
     50,
   );
   assert.is(
-    nobodyVotes.reached(() => 5),
+    emptyConfiguration.reached(() => 5),
     0,
   );
 });
@@ -166,7 +166,7 @@ Entries('once committed, exclude the ids before the start and in a gap (R42)', (
 
 Entries('have no voters before the cluster is formed', () => {
   const log = new Configurations(null);
-  assert.is(log.newest, nobodyVotes);
+  assert.is(log.newest, emptyConfiguration);
   log.formed(new Map([[1, 'x']]));
   assert.ok(log.newest.hasVoter(1, 'x'));
 });

@@ -13,7 +13,7 @@ import {
   samePosition,
   start,
 } from '../../actors/protocol/epoch.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 
 const Epochs = suite('epochs (PROTOCOL §2)');
 
@@ -29,10 +29,10 @@ Epochs('an epoch encodes its round and its owner, up to the maximum of both', ()
 });
 
 Epochs('the next epoch is higher than every epoch seen and belongs to the node that opens it (R2)', () => {
-  const dice = new SeededDice('next');
+  const random = new SeededRandom('next');
   for (let i = 0; i < 5000; i++) {
-    const seen = dice.int(2) === 0 ? 0 : epochOf(dice.int(1000), 1 + dice.int(maxNodeId));
-    const owner = 1 + dice.int(maxNodeId);
+    const seen = random.int(2) === 0 ? 0 : epochOf(random.int(1000), 1 + random.int(maxNodeId));
+    const owner = 1 + random.int(maxNodeId);
     const next = nextEpoch(owner, seen);
     assert.ok(next > seen);
     assert.is(ownerOf(next), owner);
@@ -75,9 +75,9 @@ Epochs('any two majorities share a voter', () => {
 });
 
 Epochs('reachedByMajority returns the highest value that a majority has reached (R9)', () => {
-  const dice = new SeededDice('reached');
+  const random = new SeededRandom('reached');
   for (let i = 0; i < 2000; i++) {
-    const reached = Array.from({ length: 1 + dice.int(7) }, () => dice.int(10));
+    const reached = Array.from({ length: 1 + random.int(7) }, () => random.int(10));
     const before = [...reached];
     const value = reachedByMajority(reached);
     const having = (n: number): number => reached.filter((one) => one >= n).length;

@@ -14,23 +14,23 @@ import {
 } from '../../actors/protocol/frames.ts';
 import { maxOneOf, maxViewBytes } from '../../actors/protocol/watching.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../support/actorWorld.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 
 const Frames = suite('frames (PROTOCOL §3)');
 
-type Makers = { readonly [K in FrameKind]: (dice: SeededDice) => Omit<FrameOf<K>, 'kind'> };
+type Makers = { readonly [K in FrameKind]: (random: SeededRandom) => Omit<FrameOf<K>, 'kind'> };
 
-const whole = (dice: SeededDice): number => (dice.chance(0.1) ? Number.MAX_SAFE_INTEGER : dice.int(2 ** 40));
-const bool = (dice: SeededDice): boolean => dice.chance(0.5);
-const position = (dice: SeededDice): Position => ({ epoch: whole(dice), index: whole(dice) });
-const id = (dice: SeededDice): number => 1 + dice.int(65_535);
-const hex = (dice: SeededDice): string => dice.int(2 ** 40).toString(16);
-const list = <T>(dice: SeededDice, max: number, make: () => T): T[] => Array.from({ length: dice.int(max + 1) }, make);
-const batch = (dice: SeededDice) =>
-  dice.chance(0.2)
-    ? aBatch(nothingBefore, e(1 + dice.int(9), 1), 'barrier')
-    : aBatch(nothingBefore, e(1 + dice.int(9), 1), [
-        aWrite({ contents: list(dice, 3, () => hex(dice)).concat('x'), ...(bool(dice) && { key: hex(dice) }) }),
+const whole = (random: SeededRandom): number => (random.chance(0.1) ? Number.MAX_SAFE_INTEGER : random.int(2 ** 40));
+const bool = (random: SeededRandom): boolean => random.chance(0.5);
+const position = (random: SeededRandom): Position => ({ epoch: whole(random), index: whole(random) });
+const id = (random: SeededRandom): number => 1 + random.int(65_535);
+const hex = (random: SeededRandom): string => random.int(2 ** 40).toString(16);
+const list = <T>(random: SeededRandom, max: number, make: () => T): T[] => Array.from({ length: random.int(max + 1) }, make);
+const batch = (random: SeededRandom) =>
+  random.chance(0.2)
+    ? aBatch(nothingBefore, e(1 + random.int(9), 1), 'barrier')
+    : aBatch(nothingBefore, e(1 + random.int(9), 1), [
+        aWrite({ contents: list(random, 3, () => hex(random)).concat('x'), ...(bool(random) && { key: hex(random) }) }),
       ]);
 
 const makers: Makers = {
@@ -145,27 +145,27 @@ const makers: Makers = {
 };
 const kinds = Object.keys(makers) as FrameKind[];
 
-function aFrame(kind: FrameKind, dice: SeededDice): Frame {
-  return { kind, ...makers[kind](dice) } as Frame;
+function aFrame(kind: FrameKind, random: SeededRandom): Frame {
+  return { kind, ...makers[kind](random) } as Frame;
 }
 const encode = (frame: Frame, lamport = 77): Buffer => Buffer.from(encodeFrame(frame as never, lamport));
 
 Frames('every kind of frame round-trips with its Lamport time', () => {
-  const dice = new SeededDice('frames');
+  const random = new SeededRandom('frames');
   for (const kind of kinds) {
     for (let i = 0; i < 100; i++) {
-      const frame = aFrame(kind, dice);
-      const lamport = whole(dice);
+      const frame = aFrame(kind, random);
+      const lamport = whole(random);
       assert.equal(decodeFrame(encode(frame, lamport)), { frame, lamport }, kind);
     }
   }
 });
 
 Frames('any single flipped bit makes a frame malformed', () => {
-  const dice = new SeededDice('flips');
+  const random = new SeededRandom('flips');
   for (const kind of kinds) {
     for (let i = 0; i < 3; i++) {
-      const bytes = encode(aFrame(kind, dice));
+      const bytes = encode(aFrame(kind, random));
       for (let bit = 0; bit < bytes.length * 8; bit++) {
         bytes[bit >> 3] = (bytes[bit >> 3] as number) ^ (1 << (bit & 7));
         assert.is(decodeFrame(bytes), 'malformed', `${kind}, bit ${bit}`);
@@ -176,9 +176,9 @@ Frames('any single flipped bit makes a frame malformed', () => {
 });
 
 Frames('a frame whose kind was changed is malformed', () => {
-  const dice = new SeededDice('kinds');
+  const random = new SeededRandom('kinds');
   for (const kind of kinds) {
-    const bytes = encode(aFrame(kind, dice));
+    const bytes = encode(aFrame(kind, random));
     const code = bytes[0] as number;
     for (let other = 0; other < 256; other++) {
       if (other === code) continue;
@@ -189,10 +189,10 @@ Frames('a frame whose kind was changed is malformed', () => {
 });
 
 Frames('a truncated or extended frame is malformed', () => {
-  const dice = new SeededDice('cuts');
+  const random = new SeededRandom('cuts');
   for (const kind of kinds) {
     for (let i = 0; i < 3; i++) {
-      const bytes = encode(aFrame(kind, dice));
+      const bytes = encode(aFrame(kind, random));
       for (let length = 0; length < bytes.length; length++)
         assert.is(
           decodeFrame(Buffer.from(bytes.subarray(0, length))),
@@ -205,10 +205,10 @@ Frames('a truncated or extended frame is malformed', () => {
 });
 
 Frames('decoding random bytes neither throws nor hangs', () => {
-  const dice = new SeededDice('noise');
+  const random = new SeededRandom('noise');
   for (let i = 0; i < 20_000; i++) {
-    const bytes = Buffer.from(Array.from({ length: dice.int(80) }, () => dice.int(256)));
-    if (bytes.length > 0 && dice.chance(0.9)) bytes[0] = 1 + dice.int(41);
+    const bytes = Buffer.from(Array.from({ length: random.int(80) }, () => random.int(256)));
+    if (bytes.length > 0 && random.chance(0.9)) bytes[0] = 1 + random.int(41);
     assert.is(decodeFrame(bytes), 'malformed');
   }
 });
@@ -217,7 +217,7 @@ Frames('decoding random bytes neither throws nor hangs', () => {
 Frames('a frame with too long a list is malformed', () => {
   const write = { write: aWrite(), firstTry: 0 };
   const tooLong: readonly Frame[] = [
-    { kind: 'hello', ...makers.hello(new SeededDice(1)), membership: Array<number>(maxMembers + 1).fill(1) },
+    { kind: 'hello', ...makers.hello(new SeededRandom(1)), membership: Array<number>(maxMembers + 1).fill(1) },
     { kind: 'proposal', clusterId: 'c', roster: new Map(Array.from({ length: maxVoters + 1 }, (_, i) => [i, 'i'])) },
     { kind: 'voters', revision: 1, voters: Array(2 * maxVoters + 1).fill({ id: 1, address: 'a:1' }) },
     { kind: 'forward', epoch: 1, writes: Array(maxForwarded + 1).fill(write) },
@@ -228,7 +228,7 @@ Frames('a frame with too long a list is malformed', () => {
 });
 
 Frames('a frame with too long a string is malformed', () => {
-  const hello = makers.hello(new SeededDice(1));
+  const hello = makers.hello(new SeededRandom(1));
   const long = 'x'.repeat(65);
   assert.is(decodeFrame(encode({ kind: 'hello', ...hello, incarnation: long })), 'malformed');
   assert.is(decodeFrame(encode({ kind: 'hello', ...hello, clusterId: long })), 'malformed');

@@ -1,9 +1,9 @@
 /** The rate limit for new idempotency keys: no key is evicted too early, whichever node leads (R10c). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KeyRoom } from '../../actors/protocol/keyRoom.ts';
+import { KeyRateLimiter } from '../../actors/protocol/keyRoom.ts';
 import type { KeyMemory } from '../../actors/protocol/keyTable.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 
 const Room = suite('the rate limit for idempotency keys');
 
@@ -11,7 +11,7 @@ const memory: KeyMemory = { volumes: 5, marks: 1600, lastMs: 10_000 };
 const sure = (memory.volumes - 1) * memory.marks;
 
 Room('allows an initial burst, and then a steady rate', () => {
-  const room = new KeyRoom(memory, 0, 0);
+  const room = new KeyRateLimiter(memory, 0, 0);
   const take = (now: number): number => {
     let taken = 0;
     for (; room.isLeft(0, now); taken++) room.committed(1, now);
@@ -25,7 +25,7 @@ Room('allows an initial burst, and then a steady rate', () => {
 });
 
 Room('counts keys that are appended but not yet committed', () => {
-  const room = new KeyRoom(memory, 0, 0);
+  const room = new KeyRateLimiter(memory, 0, 0);
   assert.equal(
     [0, sure / 8 - 1, sure / 8].map((marks) => room.isLeft(marks, 0)),
     [true, true, false],
@@ -33,8 +33,8 @@ Room('counts keys that are appended but not yet committed', () => {
 });
 
 Room('allows no burst after a restart if the table already holds a burst of keys', () => {
-  assert.ok(new KeyRoom(memory, 10, 0).isLeft(100, 0));
-  const full = new KeyRoom(memory, sure, 0);
+  assert.ok(new KeyRateLimiter(memory, 10, 0).isLeft(100, 0));
+  const full = new KeyRateLimiter(memory, sure, 0);
   assert.equal([full.isLeft(0, 0), full.isLeft(0, 2)], [false, true]);
 });
 
@@ -44,27 +44,27 @@ Room('allows no burst after a restart if the table already holds a burst of keys
  */
 Room('never admits more keys than the table holds, across leader changes, delayed commits and restarts', () => {
   for (let seed = 1; seed <= 40; seed++) {
-    const dice = new SeededDice(`room ${seed}`);
-    const makesNews = dice.pick([0.2, 0.02, 0.002]);
-    const stepMs = dice.pick([0.5, 20, 400]);
+    const random = new SeededRandom(`room ${seed}`);
+    const makesNews = random.pick([0.2, 0.02, 0.002]);
+    const stepMs = random.pick([0.5, 20, 400]);
     /** When each mark was appended. */
     const log: number[] = [];
     let now = 0;
-    const nodes = Array.from({ length: 3 }, () => ({ room: new KeyRoom(memory, 0, 0), heard: 0 }));
+    const nodes = Array.from({ length: 3 }, () => ({ room: new KeyRateLimiter(memory, 0, 0), heard: 0 }));
     const hear = (node: (typeof nodes)[number]): void => {
       if (log.length > node.heard) node.room.committed(log.length - node.heard, now);
       node.heard = log.length;
     };
-    let leader = dice.pick(nodes);
+    let leader = random.pick(nodes);
     while (now < 35_000) {
-      now += dice.between(0, stepMs);
-      const other = dice.pick(nodes);
-      if (other !== leader && dice.chance(makesNews)) hear(other);
-      if (dice.chance(0.003)) other.room = new KeyRoom(memory, Math.min(other.heard, sure), now);
+      now += random.between(0, stepMs);
+      const other = random.pick(nodes);
+      if (other !== leader && random.chance(makesNews)) hear(other);
+      if (random.chance(0.003)) other.room = new KeyRateLimiter(memory, Math.min(other.heard, sure), now);
       // A node becomes leader only once it has everything that is committed.
-      if (dice.chance(0.01)) leader = other;
+      if (random.chance(0.01)) leader = other;
       hear(leader);
-      const wanted = dice.int(200);
+      const wanted = random.int(200);
       let taken = 0;
       while (taken < wanted && leader.room.isLeft(taken, now)) taken++;
       log.push(...Array<number>(taken).fill(now));

@@ -5,7 +5,7 @@ import { Configuration, formedWith } from '../../actors/protocol/configuration.t
 import { type Epoch, type Position, start } from '../../actors/protocol/epoch.ts';
 import { InvariantViolation, LogicalLog, logStart } from '../../actors/protocol/logicalLog.ts';
 import { aBatch, aLogOf, at, aWrite, type Before, e, emptyLog, nothingBefore } from '../support/actorWorld.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { runsOf } from '../support/pipelineWorld.ts';
 
 const Logs = suite('logical log (PROTOCOL §2)');
@@ -21,7 +21,7 @@ const logOf = (batches: readonly Batch[], commit = 0, tailBytes = big): LogicalL
 const breaks = (rule: string, act: () => unknown): void => {
   assert.throws(act, (error: unknown) => error instanceof InvariantViolation && error.message.startsWith(`${rule}:`));
 };
-const messages = (dice: SeededDice) => [aWrite({ n: 1, contents: Array.from({ length: 1 + dice.int(4) }, () => 'm') })];
+const messages = (random: SeededRandom) => [aWrite({ n: 1, contents: Array.from({ length: 1 + random.int(4) }, () => 'm') })];
 
 /** A reference model: all batches in one array, with every query answered by a linear scan. */
 class Model {
@@ -58,21 +58,21 @@ const isPrefix = (found: readonly Batch[], of: readonly Batch[]): boolean =>
 Logs('matches a plain array of batches under random appends, truncations and commits', () => {
   let cold = 0;
   for (let seed = 0; seed < 40; seed++) {
-    const dice = new SeededDice(`log ${seed}`);
-    const tailBytes = dice.pick([0, 300, 2000, big]);
+    const random = new SeededRandom(`log ${seed}`);
+    const tailBytes = random.pick([0, 300, 2000, big]);
     const log = new LogicalLog(emptyLog, tailBytes);
     const model = new Model();
     let round = 1;
     for (let step = 0; step < 150; step++) {
-      const what = dice.next();
+      const what = random.next();
       if (what < 0.55) {
-        const batch = aBatch(model.before, e(round, 1), dice.chance(0.2) ? 'barrier' : messages(dice));
+        const batch = aBatch(model.before, e(round, 1), random.chance(0.2) ? 'barrier' : messages(random));
         log.append(batch);
         model.batches.push(batch);
-        if (dice.chance(0.8)) log.durable = batch.endIndex;
+        if (random.chance(0.8)) log.durable = batch.endIndex;
       } else if (what < 0.7) {
         const ends = [...model.ends.filter((end) => end >= model.commit), model.commit];
-        const end = dice.pick(ends);
+        const end = random.pick(ends);
         log.cutAfter(end);
         model.batches = model.batches.filter((batch) => batch.endIndex <= end);
         log.durable = Math.min(log.durable, end);
@@ -80,7 +80,7 @@ Logs('matches a plain array of batches under random appends, truncations and com
       } else if (what < 0.85) {
         const ends = model.ends.filter((end) => end > model.commit);
         if (ends.length > 0) {
-          const end = dice.pick(ends);
+          const end = random.pick(ends);
           const newly = model.batches.filter((batch) => batch.endIndex > model.commit && batch.endIndex <= end);
           assert.equal(log.commitTo(end), newly);
           model.commit = end;
@@ -94,19 +94,19 @@ Logs('matches a plain array of batches under random appends, truncations and com
       const committed = model.batches.filter((batch) => batch.endIndex <= model.commit);
       assert.is(log.lastCommittedId, (committed.at(-1)?.nextId ?? 1) - 1);
       assert.is(log.commitLamport, committed.at(-1)?.endLamport ?? 0);
-      const index = dice.int(model.last.index + 3);
-      const epoch = e(dice.int(round + 2), 1 + dice.int(2));
+      const index = random.int(model.last.index + 3);
+      const epoch = e(random.int(round + 2), 1 + random.int(2));
       assert.is(log.epochAt(index), model.epochAt(index));
       assert.equal(log.hintBelow(at(epoch, index)), model.hintBelow(at(epoch, index)), `${seed}/${step}`);
       assert.is(log.holds(at(epoch, index)), epoch > 0 && model.epochAt(index) === epoch);
       assert.ok(log.holds(start));
       assert.ok(log.holds(log.positionAt(Math.min(index, model.last.index))));
-      const maxBytes = dice.pick([0, 200, big]);
+      const maxBytes = random.pick([0, 200, big]);
       const found = log.batchesAfter(index, maxBytes);
       if (found === 'cold') cold++;
       else assert.ok(isPrefix(found, model.after(index)), `after ${index}`);
       if (found !== 'cold' && maxBytes === big) assert.is(found.length, model.after(index).length);
-      const id = dice.int(log.lastCommittedId + 2);
+      const id = random.int(log.lastCommittedId + 2);
       const read = log.committedAfterId(id, maxBytes);
       if (read === 'cold') cold++;
       else {
@@ -215,22 +215,22 @@ Logs('finds the newest committed message, even if barriers follow it', () => {
 });
 
 Logs('answers like a full log when trimmed, and matches any leader before its start (R34, R35)', () => {
-  const dice = new SeededDice('beginnings');
+  const random = new SeededRandom('beginnings');
   for (let round = 0; round < 200; round++) {
     const shape = Array.from(
       { length: 8 },
-      (_, i) => [e(1 + Math.floor(i / (1 + dice.int(3))), 1), dice.int(3)] as const,
+      (_, i) => [e(1 + Math.floor(i / (1 + random.int(3))), 1), random.int(3)] as const,
     );
     shape.sort(([a], [b]) => a - b);
     const batches = aLogOf(...shape);
     const whole = logOf(batches, batches.at(-1)?.endIndex);
     const dropped = logOf(batches, batches.at(-1)?.endIndex);
-    const cut = 1 + dice.int(batches.length - 1);
+    const cut = 1 + random.int(batches.length - 1);
     const [first, ...rest] = batches.slice(cut) as [Batch, ...Batch[]];
     const previous = whole.positionAt(first.baseIndex - 1);
     dropped.beginAt(previous, first.firstId);
     const anew = logOf([]);
-    anew.beginAnew(previous, first);
+    anew.replaceLog(previous, first);
     for (const batch of rest) anew.append(batch);
     for (const log of [dropped, anew]) {
       assert.equal([log.beginning, log.last, log.nextId], [previous, whole.last, whole.nextId]);
@@ -252,7 +252,7 @@ Logs('answers like a full log when trimmed, and matches any leader before its st
 
 Logs('is never replaced from a point that it has already committed (R7)', () => {
   const [first, second] = aLogOf([e(1, 1), 2], [e(1, 1), 2]) as [Batch, Batch];
-  breaks('R7', () => logOf([first, second], 2).beginAnew(first.end, second));
+  breaks('R7', () => logOf([first, second], 2).replaceLog(first.end, second));
 });
 
 Logs.run();
@@ -260,21 +260,21 @@ Logs.run();
 const Search = suite('search for the common prefix (R5, R7)');
 
 /** Two logs with the Log Matching property, both taken from one tree of leader logs. */
-function twoLogs(dice: SeededDice): readonly [Batch[], Batch[]] {
+function twoLogs(random: SeededRandom): readonly [Batch[], Batch[]] {
   const logs: Batch[][] = [[], []];
   for (let round = 1; round <= 8; round++) {
     // This round's leader starts from a prefix of one log, and replicates part of its entries to one or both logs.
-    const owner = dice.pick(logs);
-    const base = owner.slice(0, dice.int(owner.length + 1));
+    const owner = random.pick(logs);
+    const base = owner.slice(0, random.int(owner.length + 1));
     const fits = base.every((batch) => batch.epoch < e(round, 1));
     if (!fits) continue;
     const log = [...base];
-    for (let i = 1 + dice.int(3); i > 0; i--) {
+    for (let i = 1 + random.int(3); i > 0; i--) {
       const before = log.at(-1) ?? nothingBefore;
-      log.push(aBatch(before, e(round, 1), dice.chance(0.3) ? 'barrier' : messages(dice)));
+      log.push(aBatch(before, e(round, 1), random.chance(0.3) ? 'barrier' : messages(random)));
     }
     for (const i of [0, 1]) {
-      if (dice.chance(0.6)) logs[i] = log.slice(0, base.length + dice.int(log.length - base.length + 1));
+      if (random.chance(0.6)) logs[i] = log.slice(0, base.length + random.int(log.length - base.length + 1));
     }
   }
   return logs as [Batch[], Batch[]];
@@ -292,7 +292,7 @@ Search('a leader finds the exact end of the prefix that it shares with a followe
   let steps = 0;
   let longest = 0;
   for (let seed = 0; seed < 3000; seed++) {
-    const [a, b] = twoLogs(new SeededDice(`pair ${seed}`));
+    const [a, b] = twoLogs(new SeededRandom(`pair ${seed}`));
     const [leader, follower] = [logOf(a), logOf(b)];
     let previous = leader.last;
     let tries = 0;
@@ -319,7 +319,7 @@ Search('a leader finds the exact end of the prefix that it shares with a followe
 Search('a candidate finds a position within the prefix that it shares with its donor', () => {
   let steps = 0;
   for (let seed = 0; seed < 3000; seed++) {
-    const [a, b] = twoLogs(new SeededDice(`donor ${seed}`));
+    const [a, b] = twoLogs(new SeededRandom(`donor ${seed}`));
     const [own, donor] = [logOf(a), logOf(b)];
     const target = donor.last;
     let after = own.hintBelow(target);

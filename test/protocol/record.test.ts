@@ -15,7 +15,7 @@ import {
   frameHeaderBytes,
   type Place,
 } from '../../actors/protocol/record.ts';
-import { Author } from '../support/logWorld.ts';
+import { BatchGenerator } from '../support/logWorld.ts';
 
 const Frames = suite('disk frames');
 
@@ -42,7 +42,7 @@ function readFrame(bytes: Buffer, at: Place = place): Batch | null | string {
 }
 
 Frames('a frame round-trips, with its batch unchanged byte for byte', () => {
-  const { batch } = new Author().next(7, 33);
+  const { batch } = new BatchGenerator().next(7, 33);
   const bytes = aFrame(batch);
   const header = decodeFrameHeader(bytes, 0, place);
   if (typeof header === 'string') throw new Error(header);
@@ -59,14 +59,14 @@ Frames('a marker has no batch', () => {
 
 Frames('every frame is padded to a multiple of 8 bytes', () => {
   for (let bytes = 1; bytes < 30; bytes++) {
-    const { batch } = new Author().next(1, bytes);
+    const { batch } = new BatchGenerator().next(1, bytes);
     assert.is(frameBytes(batch.bytes.length) % 8, 0);
     assert.ok(frameBytes(batch.bytes.length) - batch.bytes.length - frameHeaderBytes < 8);
   }
 });
 
 Frames('any flipped bit outside the padding makes a frame malformed', () => {
-  const { batch } = new Author().next(2, 5);
+  const { batch } = new BatchGenerator().next(2, 5);
   const bytes = aFrame(batch);
   for (let bit = 0; bit < (frameHeaderBytes + batch.bytes.length) * 8; bit++) {
     const rotten = Buffer.from(bytes);
@@ -76,7 +76,7 @@ Frames('any flipped bit outside the padding makes a frame malformed', () => {
 });
 
 Frames('a frame truncated to any length is malformed', () => {
-  const { batch } = new Author().next(2, 5);
+  const { batch } = new BatchGenerator().next(2, 5);
   const bytes = aFrame(batch);
   for (let length = 0; length < frameHeaderBytes + batch.bytes.length; length++) {
     assert.is(readFrame(Buffer.from(bytes.subarray(0, length))), 'malformed');
@@ -84,21 +84,21 @@ Frames('a frame truncated to any length is malformed', () => {
 });
 
 Frames('a valid batch under the header of another batch is malformed', () => {
-  const author = new Author();
+  const author = new BatchGenerator();
   const bytes = aFrame(author.next(1, 5, 97).batch);
-  const other = new Author().next(1, 5, 98).batch;
+  const other = new BatchGenerator().next(1, 5, 98).batch;
   other.bytes.copy(bytes, frameHeaderBytes);
   assert.is(readFrame(bytes), 'malformed');
 });
 
 Frames('a frame copied to another location is malformed', () => {
-  const bytes = aFrame(new Author().next().batch);
+  const bytes = aFrame(new BatchGenerator().next().batch);
   assert.is(readFrame(bytes, { segment: 3, offset: 4104 }), 'malformed');
   assert.is(readFrame(bytes, { segment: 4, offset: 4096 }), 'malformed');
 });
 
 Frames('a record from a newer release is unsupported, not malformed', () => {
-  const { batch } = new Author().next();
+  const { batch } = new BatchGenerator().next();
   const newer = Buffer.from(batch.bytes);
   newer[8] = 2; // The batch's version.
   const bytes = aFrame(null, place);
@@ -116,7 +116,7 @@ Frames('a record from a newer release is unsupported, not malformed', () => {
 });
 
 Frames('findFrames finds frames at any multiple of 8 among garbage', () => {
-  const author = new Author();
+  const author = new BatchGenerator();
   const offsets = [8, 800, 1000, 2048];
   const bytes = Buffer.alloc(4096, 0xd1);
   for (const offset of offsets) {

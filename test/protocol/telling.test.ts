@@ -9,13 +9,13 @@ import {
   type KeyedWrite,
   type LogPlace,
   shortHashBytes,
-  type ToldKeys,
+  type CheckpointEntry,
 } from '../../actors/protocol/keyedWrites.ts';
 import { KeyTable } from '../../actors/protocol/keyTable.ts';
-import { keyedWrites, Telling } from '../../actors/protocol/telling.ts';
+import { keyedWrites, KeyCheckpoint } from '../../actors/protocol/telling.ts';
 import { partsOfRun } from '../../actors/protocol/write.ts';
 import { aBatch, aRun, aWrite, e, nothingBefore } from '../support/actorWorld.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 
 const Told = suite('key checkpoints (R33)');
 
@@ -49,7 +49,7 @@ class TrimmedLog {
     for (const [key, write] of keyedWrites(aBatch(before, epoch, partsOfRun(run))))
       this.written.set(key, { ...write, bodyHash: write.bodyHash.slice(0, shortHashBytes) });
   }
-  tell(told: ToldKeys): void {
+  tell(told: CheckpointEntry): void {
     const { end, endLamport, nextId } = this.#last as Batch;
     const header = { epoch, type: 'keys', baseIndex: end.index + 1, baseLamport: endLamport + 1, count: 1 } as const;
     const batch = decodeBatch(encodeBatch({ ...header, firstId: nextId }, [], told).bytes);
@@ -58,13 +58,13 @@ class TrimmedLog {
   }
   /** Checkpoints the keys before `start`, and then trims those batches. */
   trim(start: Index, old = nowhere): void {
-    const telling = new Telling(this.keys, old);
+    const checkpoint = new KeyCheckpoint(this.keys, old);
     const first = this.batches.find(({ baseIndex }) => baseIndex >= start) as Batch;
-    const readTo = telling.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
-    for (const batch of this.batches) if (batch.baseIndex > readTo && batch.baseIndex < start) telling.add(batch);
-    telling.finish();
-    for (let told = telling.next(); told; told = telling.next()) this.tell(told);
-    this.tell(telling.remembered(this.keys.remembered(epoch)));
+    const readTo = checkpoint.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
+    for (const batch of this.batches) if (batch.baseIndex > readTo && batch.baseIndex < start) checkpoint.add(batch);
+    checkpoint.finish();
+    for (let told = checkpoint.next(); told; told = checkpoint.next()) this.tell(told);
+    this.tell(checkpoint.remembered(this.keys.remembered(epoch)));
     this.batches = this.batches.filter(({ baseIndex }) => baseIndex >= start);
     this.start = start;
   }
@@ -93,22 +93,22 @@ class TrimmedLog {
 
 Told('a node that has only the trimmed log knows the same keys, with the same details', () => {
   for (let seed = 0; seed < 25; seed++) {
-    const dice = new SeededDice(`told ${seed}`);
+    const random = new SeededRandom(`told ${seed}`);
     const log = new TrimmedLog();
     for (let step = 0; step < 60; step++) {
-      const session = `s${dice.int(3)}-`;
-      const from = dice.int(300);
-      const keys = Array.from({ length: 1 + dice.int(6) }, (_, i) =>
-        dice.chance(0.2) ? undefined : dice.chance(0.6) ? `${session}${step}${from + i}` : `é${step}.${i}`,
+      const session = `s${random.int(3)}-`;
+      const from = random.int(300);
+      const keys = Array.from({ length: 1 + random.int(6) }, (_, i) =>
+        random.chance(0.2) ? undefined : random.chance(0.6) ? `${session}${step}${from + i}` : `é${step}.${i}`,
       );
-      if (dice.chance(0.2)) log.appendRun(`run ${step}`, from, 1 + dice.int(12));
+      if (random.chance(0.2)) log.appendRun(`run ${step}`, from, 1 + random.int(12));
       log.append(keys);
       const most = log.batches.at(-1)?.baseIndex ?? 1;
       const starts = log.batches.map(({ baseIndex }) => baseIndex).filter((at) => at > log.start && at <= most);
-      const start = starts[dice.int(starts.length + 1)];
-      const oldest = log.batches[dice.int(log.batches.length)] as Batch;
-      const old = dice.chance(0.3) ? { index: oldest.endIndex, lamport: oldest.endLamport } : nowhere;
-      if (start !== undefined && dice.chance(0.2)) log.trim(start, old);
+      const start = starts[random.int(starts.length + 1)];
+      const oldest = log.batches[random.int(log.batches.length)] as Batch;
+      const old = random.chance(0.3) ? { index: oldest.endIndex, lamport: oldest.endLamport } : nowhere;
+      if (start !== undefined && random.chance(0.2)) log.trim(start, old);
     }
     if (log.start === 1) continue;
     const { learnt, keys } = log;

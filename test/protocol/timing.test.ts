@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { defaultTiming, type Measured, RecentMax, RoundTrips, timingFrom } from '../../actors/protocol/timing.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { nothingMeasured } from '../support/pipelineWorld.ts';
 
 const Waits = suite('election timeouts (PROTOCOL §5)');
@@ -12,8 +12,8 @@ Waits('are the defaults until something has been measured', () => {
 });
 
 Waits('are finite and respect their lower bounds for any configuration and measurements, including zeros', () => {
-  const dice = new SeededDice('timing');
-  const some = (max: number): number => (dice.chance(0.3) ? 0 : dice.next() * max);
+  const random = new SeededRandom('timing');
+  const some = (max: number): number => (random.chance(0.3) ? 0 : random.next() * max);
   for (let i = 0; i < 5000; i++) {
     const config = {
       heartbeatMs: some(500),

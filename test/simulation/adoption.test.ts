@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/timing.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
@@ -17,7 +17,7 @@ function fill(scenario: Scenario, at: NodeId, count: number, bytes = 400): void 
   for (let i = 0; i < count; i++) {
     const told = scenario.writeText(at, [`entry ${scenario.told.length} ${'x'.repeat(bytes)}`]);
     scenario.cluster.runUntil(() => told.answer !== null, 5000);
-    assert.is(told.answer?.kind, 'done', scenario.because('a write'));
+    assert.is(told.answer?.kind, 'done', scenario.withLogLines('a write'));
   }
 }
 /** Returns a cluster in which node 3, the preferred leader, was down while the others wrote `count` batches. */
@@ -33,14 +33,14 @@ function behind(count: number, options: ClusterOptions = {}, bytes?: number): Sc
 function assertAgrees(scenario: Scenario, what: string, nodes = scenario.cluster.voters): void {
   const { cluster } = scenario;
   cluster.network.heal();
-  cluster.undoom();
+  cluster.clearFailpoints();
   for (const id of nodes) if (!cluster.isUp(id)) cluster.start(id);
-  assert.is.not(cluster.settleLeader(undefined, 30_000), null, scenario.because(`${what}: no leader`));
+  assert.is.not(cluster.settleLeader(undefined, 30_000), null, scenario.withLogLines(`${what}: no leader`));
   assert.ok(
     cluster.runUntil(() => nodes.every((id) => cluster.node(id).facade.status().serving)),
     what,
   );
-  assert.is(scenario.written(nodes[0] as NodeId).kind, 'done', scenario.because(what));
+  assert.is(scenario.written(nodes[0] as NodeId).kind, 'done', scenario.withLogLines(what));
   assert.equal(scenario.verdict(nodes), [], what);
 }
 
@@ -52,7 +52,7 @@ Adoption('makes a candidate that missed everything adopt the log of a voter befo
     cluster.crash(2);
     cluster.start(3);
     const at = scenario.now;
-    assert.is(cluster.settleLeader(3), 3, scenario.because(`seed ${seed}`));
+    assert.is(cluster.settleLeader(3), 3, scenario.withLogLines(`seed ${seed}`));
     assert.ok(scenario.lines('log_adopting', at).length > 0, 'it had nothing to take over');
     assert.is(cluster.messages(3).length, 63);
     assert.equal(scenario.verdict([1, 3]), []);
@@ -63,20 +63,20 @@ Adoption('makes a candidate that missed everything adopt the log of a voter befo
 
 Adoption('keeps all acknowledged writes while the nodes take turns being down (R4, R5, L3)', () => {
   for (const seed of seeds(4)) {
-    const dice = new SeededDice(`turns ${seed}`);
+    const random = new SeededRandom(`turns ${seed}`);
     const scenario = Scenario.up({ seed });
     const { cluster } = scenario;
     scenario.writeAlways(15);
     for (let i = 0; i < 6; i++) {
       const away = cluster.voters[i % 3] as NodeId;
       cluster.crash(away);
-      scenario.run(dice.between(500, 1500));
+      scenario.run(random.between(500, 1500));
       const next = cluster.voters[(i + 1) % 3] as NodeId;
       cluster.crash(next);
       cluster.start(away);
-      scenario.run(dice.between(700, 1500));
+      scenario.run(random.between(700, 1500));
       cluster.start(next);
-      scenario.run(dice.between(100, 600));
+      scenario.run(random.between(100, 600));
     }
     assert.ok(scenario.done().length > 150, `${scenario.done().length} done`);
     assertAgrees(scenario, `seed ${seed}`);
@@ -91,11 +91,11 @@ Adoption('survives a power cut after any adopted batch (R5, L5)', () => {
     const scenario = behind(count, options, 60_000);
     const { cluster } = scenario;
     cluster.crash(2);
-    cluster.doom(3, 'adoption.batch', passage);
+    cluster.crashAtFailpoint(3, 'adoption.batch', passage);
     cluster.start(3);
     assert.ok(cluster.runUntil(() => cluster.leader === 3 || scenario.lines('log_adopting').length > 0, 10_000));
     const died = cluster.runUntil(() => !cluster.isUp(3), 3000);
-    assert.ok(died, scenario.because(`node 3 did not take over ${passage} batches`));
+    assert.ok(died, scenario.withLogLines(`node 3 did not take over ${passage} batches`));
     // The partly adopted log is valid. With node 2, node 3 may either elect a node that has more, or lead itself.
     const partner = passage % 2 ? 1 : 2;
     if (partner === 2) {
@@ -151,7 +151,7 @@ Adoption('adopts entries that the donor has to read from disk (R5)', () => {
   cluster.crash(2);
   cluster.start(3);
   const at = scenario.now;
-  assert.is(cluster.settleLeader(3, 20_000), 3, scenario.because('a log of 400 batches'));
+  assert.is(cluster.settleLeader(3, 20_000), 3, scenario.withLogLines('a log of 400 batches'));
   assert.ok(scenario.now - at < 5000, `${scenario.now - at} ms`);
   assert.is(cluster.messages(3).length, 403);
   assertAgrees(scenario, 'a long log', [1, 3]);
@@ -182,10 +182,10 @@ Adoption('chooses the more complete log, not the longer one: a newer entry beats
     cluster.crash(2);
     cluster.start(3);
     // Node 3 ranks higher and has the longer log, but node 1's log is more complete.
-    assert.is(cluster.settleLeader(3), 3, scenario.because(`a tail of ${tail}`));
+    assert.is(cluster.settleLeader(3), 3, scenario.withLogLines(`a tail of ${tail}`));
     const shown = cluster.messages(3).map((message) => message.text);
     for (const { texts } of unknown)
-      assert.not.ok(shown.includes(texts[0] as string), scenario.because(`${texts[0]} came back`));
+      assert.not.ok(shown.includes(texts[0] as string), scenario.withLogLines(`${texts[0]} came back`));
     cluster.start(2);
     assertAgrees(scenario, `a tail of ${tail}`);
   }
@@ -219,14 +219,14 @@ Adoption('replaces the tail of an isolated leader, and gives its clients correct
     fill(scenario, 1, 10 * seed);
     assert.ok(
       lonely.every(({ answer }) => answer?.kind !== 'done'),
-      scenario.because('a leader alone acknowledged something'),
+      scenario.withLogLines('a leader alone acknowledged something'),
     );
     cluster.network.heal();
     scenario.run(1500);
     // A later barrier was committed without its clients' writes, so they are certainly lost and can be resent (R10a).
     assert.ok(
       lonely.every(({ answer }) => answer?.kind === 'done'),
-      scenario.because('they were sent again, and done'),
+      scenario.withLogLines('they were sent again, and done'),
     );
     assertAgrees(scenario, `seed ${seed}`);
   }
@@ -250,29 +250,29 @@ Adoption('does not commit an entry of an old epoch by counting replicas: figure 
     cluster.crash(4);
     const old = electionOf(3).context.ballot.promised;
     const promised = (): boolean => [1, 2].every((id) => electionOf(id).context.ballot.promised > old);
-    assert.ok(cluster.runUntil(promised, 5000), scenario.because(`seed ${seed}`));
+    assert.ok(cluster.runUntil(promised, 5000), scenario.withLogLines(`seed ${seed}`));
     for (const id of [1, 2]) network.cut(3, id, { oneWay: true });
     assert.ok(
       cluster.runUntil(() => electionOf(3).matches({ inOffice: 'establishing' }), 1000),
-      scenario.because('not elected'),
+      scenario.withLogLines('not elected'),
     );
     scenario.run(10);
     cluster.crash(3);
     // (c) 4 restarts. The new leader among 1, 2 and 4 replicates x to the others, and dies as soon as it commits anything.
     const left: readonly NodeId[] = [1, 2, 4];
-    for (const id of left) cluster.doom(id, 'commit.advanced');
+    for (const id of left) cluster.crashAtFailpoint(id, 'commit.advanced');
     cluster.start(4);
     const hasCommitted = (): boolean => left.some((id) => !cluster.isUp(id));
-    assert.ok(cluster.runUntil(hasCommitted, 10_000), scenario.because('nothing was committed'));
+    assert.ok(cluster.runUntil(hasCommitted, 10_000), scenario.withLogLines('nothing was committed'));
     // (d) 3 and 5 rejoin the survivor with the oldest log. If x was committed by counting, 3's newer entry overwrites it.
-    cluster.undoom();
+    cluster.clearFailpoints();
     const last = (id: NodeId): number =>
       cluster.node(id).root.system.get('pipeline').getSnapshot().context.core.log.last.epoch;
     const [, most] = left.filter((id) => cluster.isUp(id)).sort((a, b) => last(a) - last(b));
     cluster.crash(most as NodeId);
     network.heal();
     cluster.start(3, 5);
-    assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.because(`seed ${seed}`));
+    assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines(`seed ${seed}`));
     scenario.run(300);
     assertAgrees(scenario, `seed ${seed}`);
     assert.is(cluster.messages(1).filter(({ text: one }) => one.startsWith('x ')).length, 1, 'it was committed');
@@ -303,7 +303,7 @@ Adoption('loses nothing when the candidate is preempted during the adoption (R3,
     // The candidate pauses during the adoption. Another node is elected, and then the candidate resumes.
     cluster.pause(5);
     scenario.run(800);
-    assert.is(cluster.leader, 3, scenario.because(`seed ${seed}`));
+    assert.is(cluster.leader, 3, scenario.withLogLines(`seed ${seed}`));
     cluster.resume(5);
     scenario.run(200);
     assertAgrees(scenario, `seed ${seed}`);

@@ -26,7 +26,7 @@ function fill(scenario: Scenario, at: NodeId, messages: number): void {
     const texts = Array.from({ length: 20 }, (_, i) => `${scenario.told.length} ${i} ${'x'.repeat(1000)}`);
     const told = scenario.writeText(at, texts);
     scenario.cluster.runUntil(() => told.answer !== null, 5000);
-    assert.is(told.answer?.kind, 'done', scenario.because('a write'));
+    assert.is(told.answer?.kind, 'done', scenario.withLogLines('a write'));
   }
 }
 const endOf = (scenario: Scenario, id: NodeId): number => scenario.cluster.node(id).facade.status().commitIndex;
@@ -37,7 +37,7 @@ function catchesUp(scenario: Scenario, id: NodeId, ms: number): number {
     const { leader } = cluster;
     return leader !== null && cluster.isUp(id) && endOf(scenario, id) >= endOf(scenario, leader) - 2;
   };
-  assert.ok(cluster.runUntil(isLevel, ms), scenario.because(`node ${id} has ${endOf(scenario, id)}`));
+  assert.ok(cluster.runUntil(isLevel, ms), scenario.withLogLines(`node ${id} has ${endOf(scenario, id)}`));
   return scenario.now - since;
 }
 
@@ -61,7 +61,7 @@ Catchup("sends a follower 4,000 missed messages from the leader's disk during li
     assert.ok(tookMs < 10_000, `${tookMs} ms`);
     assert.ok(most < 4 * tailBytes, `the leader held ${most} bytes of its log in memory`);
     scenario.run(500);
-    assert.equal(scenario.leaderships(at), [], scenario.because('an election'));
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines('an election'));
     assert.equal(scenario.lines('election_started', at), []);
     assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
     assert.equal(scenario.verdict(), []);
@@ -79,7 +79,7 @@ Catchup('does not depose a leader with one follower dead and the other one far b
     else cluster.disk(1).faults.slowFsyncMs = 60;
     cluster.start(1);
     const follows = (): boolean => cluster.node(1).facade.status().leaderId === 3;
-    assert.ok(cluster.runUntil(follows, 5000), scenario.because(`${why}: node 1 does not follow`));
+    assert.ok(cluster.runUntil(follows, 5000), scenario.withLogLines(`${why}: node 1 does not follow`));
     scenario.run(200);
     // From now on, nothing commits until node 1 has caught up. A majority keeps answering node 3's pings throughout.
     cluster.crash(2);
@@ -87,15 +87,15 @@ Catchup('does not depose a leader with one follower dead and the other one far b
     const told = scenario.write(3, { timeoutMs: 60_000 });
     const at = scenario.now;
     const isAnswered = (): boolean => told.answer !== null;
-    assert.ok(cluster.runUntil(isAnswered, 60_000), scenario.because(`${why}: it never commits`));
-    assert.is(told.answer?.kind, 'done', scenario.because(`${why}: the write`));
+    assert.ok(cluster.runUntil(isAnswered, 60_000), scenario.withLogLines(`${why}: it never commits`));
+    assert.is(told.answer?.kind, 'done', scenario.withLogLines(`${why}: the write`));
     assert.ok(scenario.now - at > 2000, `${why}: it took ${scenario.now - at} ms: too fast to show anything`);
     assert.equal(
       scenario.lines('leader_stepped_down', at),
       [],
-      scenario.because(`${why}: honest catch-up is no failure`),
+      scenario.withLogLines(`${why}: honest catch-up is no failure`),
     );
-    assert.equal(scenario.leaderships(at), [], scenario.because(why));
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(why));
     cluster.disk(1).faults.slowFsyncMs = 0;
     cluster.start(2);
     scenario.run(1000);
@@ -120,7 +120,7 @@ Catchup('does not delay heartbeats behind data, so a slow link is not considered
     scenario.run(20);
     catchesUp(scenario, 1, 30_000);
     scenario.run(500);
-    assert.equal(scenario.leaderships(at), [], scenario.because(`${bytesPerSecond} bytes a second`));
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`${bytesPerSecond} bytes a second`));
     // On slower links, node 1 may suspect the leader until it has measured the link. Pre-vote keeps that harmless (R12, R13).
     if (bytesPerSecond >= 10_000_000) assert.equal(scenario.lines('leader_lost', at), []);
     assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
@@ -160,7 +160,7 @@ Catchup('resumes where it left off when the connection breaks (R7, R9)', () => {
       if (i === 4) cluster.start(1);
     }
     catchesUp(scenario, 1, 20_000);
-    assert.equal(scenario.leaderships(at), [], scenario.because(`seed ${seed}`));
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`seed ${seed}`));
     assert.equal(scenario.verdict(), [], `seed ${seed}`);
   }
 });
@@ -183,7 +183,7 @@ Catchup('sends a learner each message about once, despite repeated disconnects a
   for (const trouble of ['cut', 'reset', 'crash', 'cut', 'crash']) {
     const before = copied;
     const isUnderWay = (): boolean => copied > before + 300;
-    assert.ok(cluster.runUntil(isUnderWay, 10_000), scenario.because(`it copies before ${trouble}`));
+    assert.ok(cluster.runUntil(isUnderWay, 10_000), scenario.withLogLines(`it copies before ${trouble}`));
     if (trouble === 'reset') cluster.network.reset(3, 4);
     else if (trouble === 'cut') cluster.network.cut(3, 4);
     else cluster.crash(4);

@@ -1,10 +1,10 @@
 /** Tests the outcome of client writes when nodes or connections fail (R10, PROTOCOL §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Appended, AppendRequest, Trouble } from '../../actors/facade.ts';
+import type { Appended, AppendRequest, RequestError } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededDice } from '../support/dice.ts';
-import { Scenario, type Told } from '../support/scenario.ts';
+import { SeededRandom } from '../support/dice.ts';
+import { Scenario, type RecordedWrite } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
 
@@ -17,15 +17,15 @@ Clients('get 64 writes at the followers resolved without duplicates when the lea
   let done = 0;
   for (const seed of seeds(12))
     for (const kind of ['kill', 'power'] as const) {
-      const dice = new SeededDice(`forward ${seed}`);
+      const random = new SeededRandom(`forward ${seed}`);
       const scenario = Scenario.up({ seed, timing: calm });
       const { cluster } = scenario;
       for (let i = 0; i < 64; i++) {
-        cluster.clock.setTimeout(() => scenario.write(1 + (i % 2), { timeoutMs: 8000 }), dice.between(0, 6));
+        cluster.clock.setTimeout(() => scenario.write(1 + (i % 2), { timeoutMs: 8000 }), random.between(0, 6));
       }
       // Kill the leader while the writes are in progress, including between its commit and its responses.
-      if (seed % 2) cluster.doom(3, seed % 4 === 1 ? 'commit.advanced' : 'batch.sent', dice.int(5) + 1);
-      scenario.run(dice.between(1, 6));
+      if (seed % 2) cluster.crashAtFailpoint(3, seed % 4 === 1 ? 'commit.advanced' : 'batch.sent', random.int(5) + 1);
+      scenario.run(random.between(1, 6));
       if (kind === 'kill') cluster.kill(3);
       else cluster.crash(3);
       scenario.run(9000);
@@ -42,16 +42,16 @@ Clients('get 64 writes at the followers resolved without duplicates when the lea
 
 Clients('learn the outcome of their writes from the handshake when only the connection broke (R10a, R24)', () => {
   for (const seed of seeds(12)) {
-    const dice = new SeededDice(`greeting ${seed}`);
+    const random = new SeededRandom(`greeting ${seed}`);
     const scenario = Scenario.up({ seed, jitterMs: 2 });
     const { cluster } = scenario;
     for (let i = 0; i < 60; i++) {
       scenario.write(1 + (i % 2), { timeoutMs: 5000 });
-      scenario.run(dice.between(0, 4));
-      if (dice.chance(0.2)) {
-        const id = 1 + dice.int(2);
-        if (dice.chance(0.5)) cluster.network.strand(id, 3, dice.between(1, 60));
-        if (dice.chance(0.5)) cluster.network.strand(3, id, dice.between(1, 60));
+      scenario.run(random.between(0, 4));
+      if (random.chance(0.2)) {
+        const id = 1 + random.int(2);
+        if (random.chance(0.5)) cluster.network.strand(id, 3, random.between(1, 60));
+        if (random.chance(0.5)) cluster.network.strand(3, id, random.between(1, 60));
         cluster.network.reset(id, 3);
       }
     }
@@ -59,7 +59,7 @@ Clients('learn the outcome of their writes from the handshake when only the conn
     assert.equal(
       scenario.told.filter(({ answer }) => answer?.kind !== 'done'),
       [],
-      scenario.because(`seed ${seed}: with a leader all the time everything can be done`),
+      scenario.withLogLines(`seed ${seed}: with a leader all the time everything can be done`),
     );
     assert.equal(scenario.verdict(), [], `seed ${seed}`);
   }
@@ -67,13 +67,13 @@ Clients('learn the outcome of their writes from the handshake when only the conn
 
 Clients('get one message and the same id for a key sent to several nodes while the leader dies (§8)', () => {
   for (const seed of seeds(20)) {
-    const dice = new SeededDice(`keys ${seed}`);
+    const random = new SeededRandom(`keys ${seed}`);
     const scenario = Scenario.up({ seed, timing: calm });
     const { cluster } = scenario;
-    const tries: Told[][] = [];
+    const tries: RecordedWrite[][] = [];
     for (let k = 0; k < 12; k++) {
       const more = { key: { key: `key ${k}`, bodyHash: hash(k) }, timeoutMs: 9000 };
-      const mine: Told[] = [];
+      const mine: RecordedWrite[] = [];
       tries.push(mine);
       for (let i = 0; i < 3; i++)
         cluster.clock.setTimeout(
@@ -81,11 +81,11 @@ Clients('get one message and the same id for a key sent to several nodes while t
             const at = three[(i + k) % 3] as NodeId;
             if (cluster.isUp(at)) mine.push(scenario.writeText(at, [`keyed ${k}`], more));
           },
-          dice.between(0, 8) + 2 * k,
+          random.between(0, 8) + 2 * k,
         );
     }
-    if (seed % 3 === 0) cluster.doom(3, 'batch.persisted', 4 + dice.int(6));
-    if (seed % 3 === 1) cluster.doom(3, 'commit.advanced', 1 + dice.int(6));
+    if (seed % 3 === 0) cluster.crashAtFailpoint(3, 'batch.persisted', 4 + random.int(6));
+    if (seed % 3 === 1) cluster.crashAtFailpoint(3, 'commit.advanced', 1 + random.int(6));
     scenario.run(30);
     cluster.crash(3, { silent: seed % 2 === 0 });
     scenario.run(10_000);
@@ -95,7 +95,7 @@ Clients('get one message and the same id for a key sent to several nodes while t
       assert.is(new Set(done.map(({ firstId }) => firstId)).size <= 1, true, `seed ${seed}, key ${k}`);
       assert.ok(
         done.length > 0 || mine.every(({ at }) => at === 3),
-        scenario.because(`seed ${seed}, key ${k} was not done`),
+        scenario.withLogLines(`seed ${seed}, key ${k} was not done`),
       );
       // Retry much later, at every node.
       for (const at of three) {
@@ -108,8 +108,8 @@ Clients('get one message and the same id for a key sent to several nodes while t
     assert.equal(scenario.verdict(), [], `seed ${seed}`);
   }
 });
-function waited(scenario: Scenario): Appended | Trouble | null {
-  const told = scenario.told[scenario.told.length - 1] as Told;
+function waited(scenario: Scenario): Appended | RequestError | null {
+  const told = scenario.told[scenario.told.length - 1] as RecordedWrite;
   scenario.cluster.runUntil(() => told.answer !== null, 15_000);
   return told.answer;
 }
@@ -202,7 +202,7 @@ Clients('get an unknown outcome for a write whose key expired in flight (§8: KE
   for (let i = 0; i < 100; i++) writeOther(scenario, 2);
   cluster.network.heal();
   cluster.runUntil(() => told.answer !== null, 20_000);
-  assert.is(codeOf(told.answer), 'KEY_EXPIRED', scenario.because('its first try is older than the table'));
+  assert.is(codeOf(told.answer), 'KEY_EXPIRED', scenario.withLogLines('its first try is older than the table'));
   assert.is(told.answer?.kind === 'trouble' && told.answer.outcome, 'unknown');
   assert.equal(scenario.verdict(), []);
 });

@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util';
 import { type FaultName, faultNames } from './faults.ts';
 
-export interface Wanted {
+export interface SimulateOptions {
   /** The seed to replay. */
   readonly seed?: string;
   /** The first seed of a range. */
@@ -19,8 +19,8 @@ export interface Wanted {
   readonly storyLines: number;
   readonly json?: string;
 }
-export type Understood =
-  | { readonly kind: 'wanted'; readonly wanted: Wanted }
+export type ParsedArguments =
+  | { readonly kind: 'wanted'; readonly wanted: SimulateOptions }
   | { readonly kind: 'help' }
   | { readonly kind: 'faulty'; readonly faults: readonly string[] };
 
@@ -57,7 +57,7 @@ const options = {
 } as const;
 
 /** `randomSeed` supplies the first seed if --from is not given. */
-export function understand(args: readonly string[], seed: string | undefined, randomSeed: () => number): Understood {
+export function parseArguments(args: readonly string[], seed: string | undefined, randomSeed: () => number): ParsedArguments {
   let values: { readonly [name in Exclude<keyof typeof options, 'help' | 'calm'>]?: string } & {
     readonly help?: boolean;
     readonly calm?: boolean;
@@ -121,7 +121,7 @@ export function understand(args: readonly string[], seed: string | undefined, ra
 /** Returns the command that replays this seed. */
 export function replayCommand(
   seed: string,
-  { nodes, faults, calm }: Pick<Wanted, 'nodes' | 'faults' | 'calm'>,
+  { nodes, faults, calm }: Pick<SimulateOptions, 'nodes' | 'faults' | 'calm'>,
 ): string {
   const more = [
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),

@@ -7,18 +7,18 @@
  *   once the other nodes are gone: after a rescue, the ids would refer to that leader's messages.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Place } from './faults.ts';
+import type { FaultContext } from './faults.ts';
 
 /** The first rescue attempts are interrupted by a power cut. The time allowed starts here and doubles with each attempt. */
 const firstTryMs = 1;
 
-export function loseAllButOne({ cluster, dice, fragile, wiped, rotten, replaced, held }: Place): string | null {
+export function loseAllButOne({ cluster, random, fragile, wiped, rotten, replaced, held }: FaultContext): string | null {
   const { invariants } = cluster;
   const { deciding, diskOf } = invariants;
   const mayBeLeft = (id: NodeId): boolean =>
     ![...fragile, ...wiped, ...rotten].includes(id) &&
     deciding.every((one) => one.hasVoter(id, diskOf(id)) && !one.decides((voter) => voter.id === id));
-  const found = dice.shuffle(cluster.voters).filter(mayBeLeft);
+  const found = random.shuffle(cluster.voters).filter(mayBeLeft);
   if (found.length === 0) return null;
 
   for (const id of [...cluster.nodes, ...replaced.values()]) cluster.crash(id);
@@ -34,9 +34,9 @@ export function loseAllButOne({ cluster, dice, fragile, wiped, rotten, replaced,
   }
   for (const those of [wiped, rotten, replaced]) those.clear();
   Object.assign(cluster.disk(left).faults, { slowFsyncMs: 0, failingFsync: false });
-  cluster.undoom();
+  cluster.clearFailpoints();
   held.add(left);
-  for (let ms = firstTryMs; !cluster.rescue(left, ms * (1 + dice.next())); ms *= 2);
+  for (let ms = firstTryMs; !cluster.rescue(left, ms * (1 + random.next())); ms *= 2);
   held.delete(left);
   cluster.resume(left);
   cluster.start(left);

@@ -14,7 +14,7 @@ Disks('deposes a leader whose disk stalls for seconds, and restores it later (R2
     cluster.disk(3).faults.slowFsyncMs = 20_000;
     const at = scenario.now;
     scenario.run(4000);
-    assert.is(cluster.leader, 2, scenario.because(`seed ${seed}`));
+    assert.is(cluster.leader, 2, scenario.withLogLines(`seed ${seed}`));
     assert.ok(scenario.longestPauseMs(at) < 2500, `${scenario.longestPauseMs(at)} ms without a write`);
     scenario.settled(4000, [2]);
     assert.equal(
@@ -35,7 +35,7 @@ Disks('continues with a quorum and without an election when one follower has a s
     cluster.disk(slow).faults.slowFsyncMs = 900;
     const at = scenario.now;
     scenario.settled(6000, [3], 60);
-    assert.equal(scenario.leaderships(at), [], scenario.because(`node ${slow} is slow`));
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`node ${slow} is slow`));
     assert.ok(scenario.longestPauseMs(at) < 100, `${scenario.longestPauseMs(at)} ms without a write`);
     assertAgrees(scenario, `node ${slow} was slow`);
   }
@@ -51,7 +51,7 @@ Disks('elects a leader promptly even if all disks are as slow as spinning disks 
     cluster.kill(3);
     scenario.run(1000 + 20 * slowFsyncMs);
     const [first, ...others] = scenario.leaderships(at);
-    assert.ok(first, scenario.because(`nobody leads when a write takes ${slowFsyncMs} ms`));
+    assert.ok(first, scenario.withLogLines(`nobody leads when a write takes ${slowFsyncMs} ms`));
     assert.equal(others, [], `${slowFsyncMs} ms`);
     assertAgrees(scenario, `${slowFsyncMs} ms`);
   }
@@ -65,7 +65,7 @@ Disks('elects a leader even if the only other voter has a much slower disk (R15)
     cluster.kill(3);
     assert.ok(
       cluster.runUntil(() => cluster.leader === 2, 1000 + 20 * slowFsyncMs),
-      scenario.because(`nobody leads when a write of node 1 takes ${slowFsyncMs} ms`),
+      scenario.withLogLines(`nobody leads when a write of node 1 takes ${slowFsyncMs} ms`),
     );
     assertAgrees(scenario, `${slowFsyncMs} ms`);
   }
@@ -105,7 +105,7 @@ Disks('refuses writes but serves reads while all disks are full, and recovers wh
     });
   let rounds = 0;
   while (!refused() && rounds < 60) rounds++;
-  assert.ok(rounds < 60, scenario.because('the disks never got full'));
+  assert.ok(rounds < 60, scenario.withLogLines('the disks never got full'));
   assert.equal(cluster.failures, [], 'a full disk is no failure');
   scenario.run(20); // Let the frames in flight arrive.
   const shown = scenario.read(1);
@@ -113,7 +113,7 @@ Disks('refuses writes but serves reads while all disks are full, and recovers wh
   assert.ok(cluster.messages(1).length > 10, 'it keeps reading, from the disk too');
   for (const id of three) cluster.disk(id).faults.freeBytes = 1e9;
   scenario.run(3000);
-  for (const id of three) assert.is(scenario.written(id).kind, 'done', scenario.because(`node ${id}`));
+  for (const id of three) assert.is(scenario.written(id).kind, 'done', scenario.withLogLines(`node ${id}`));
   assertAgrees(scenario, 'with room again');
 });
 
@@ -132,7 +132,7 @@ for (const full of [[1], [3], [1, 2], [2, 3], [1, 2, 3]])
     for (const id of full) cluster.disk(id).faults.freeBytes = 0;
     assert.ok(
       cluster.runUntil(() => full.every(isFull), 60_000),
-      scenario.because('the disks never got full'),
+      scenario.withLogLines('the disks never got full'),
     );
     const isRefused = (id: NodeId): boolean => full.length > 1 || full.includes(id);
     assert.equal(
@@ -142,16 +142,16 @@ for (const full of [[1], [3], [1, 2], [2, 3], [1, 2, 3]])
 
     // With one node down, no majority has free space, whichever disks are full.
     const { leader } = cluster;
-    assert.ok(leader, scenario.because('nobody leads'));
+    assert.ok(leader, scenario.withLogLines('nobody leads'));
     cluster.kill(leader);
     const rest = three.filter((id) => id !== leader);
-    assert.equal(told(...rest), ['DISK_FULL', 'DISK_FULL'], scenario.because(`${leader} was killed`));
+    assert.equal(told(...rest), ['DISK_FULL', 'DISK_FULL'], scenario.withLogLines(`${leader} was killed`));
     // A disk that has only just filled up still has room for a new leader's barrier.
     if (full.length > 1) for (const id of rest) assert.is(codeOf(scenario.read(id, { linearizable: true })), 'ready');
 
     for (const id of full) cluster.disk(id).faults.freeBytes = 1e9;
     scenario.run(3000);
-    for (const id of rest) assert.is(scenario.written(id).kind, 'done', scenario.because(`node ${id}`));
+    for (const id of rest) assert.is(scenario.written(id).kind, 'done', scenario.withLogLines(`node ${id}`));
     const unsure = scenario.told.filter(({ answer }) => answer?.kind === 'trouble' && answer.outcome === 'unknown');
     assert.equal(unsure, []);
     assertAgrees(scenario, 'with room again');
@@ -163,7 +163,7 @@ Disks("transfers leadership and accepts writes elsewhere when only the leader's 
   cluster.disk(3).faults.freeBytes = 0;
   const at = scenario.now;
   const hasChanged = cluster.runUntil(() => scenario.leaderships(at).length > 0, 60_000);
-  assert.ok(hasChanged, scenario.because('node 3 leads on'));
+  assert.ok(hasChanged, scenario.withLogLines('node 3 leads on'));
   const full = scenario.now;
   scenario.settled(5000, [1, 2]);
   assert.ok(scenario.longestPauseMs(full) < 1000, `${scenario.longestPauseMs(full)} ms without a write`);
@@ -184,7 +184,7 @@ Disks('syncs the name of a segment whose creation was interrupted before acknowl
         scenario.writeText(3, [`${scenario.told.length} ${'x'.repeat(900)}`]);
         cluster.runUntil(() => count() >= wanted || scenario.told.every(({ answer }) => answer !== null), 2000);
       }
-      assert.is(count(), wanted, scenario.because(`seed ${seed}`));
+      assert.is(count(), wanted, scenario.withLogLines(`seed ${seed}`));
     };
     fillUntil(segments, 2);
     cluster.kill(2);

@@ -29,7 +29,7 @@ for (const doubled of [3, 2])
     assert.ok(scenario.longestPauseMs(at) < 200, `${scenario.longestPauseMs(at)} ms without a write`);
     assert.equal(spoken, []);
     const double = { node: doubled, first: `host ${doubled}`, second: `host ${copy}` };
-    for (const id of [...three, copy]) assert.equal(doublesOf(scenario, id), [double], scenario.because(`node ${id}`));
+    for (const id of [...three, copy]) assert.equal(doublesOf(scenario, id), [double], scenario.withLogLines(`node ${id}`));
     assert.is(cluster.node(copy).facade.status().identityTrouble, 'TWO_PROCESSES');
     assert.is(cluster.node(doubled).facade.status().identityTrouble, null);
 
@@ -94,7 +94,7 @@ Doubles('a node that restarts elsewhere is not a duplicate, even if its crash we
           .peers.some((p) => p.id === 3 && p.up),
       );
     // It must be accepted about a second after the old process fell silent, at the latest.
-    assert.ok(cluster.runUntil(isIn, Math.max(300, 1500 - downMs)), scenario.because(`down for ${downMs} ms`));
+    assert.ok(cluster.runUntil(isIn, Math.max(300, 1500 - downMs)), scenario.withLogLines(`down for ${downMs} ms`));
     assert.equal(scenario.lines('two_processes'), []);
     assert.is(cluster.node(moved).facade.status().identityTrouble, null);
   }
@@ -118,14 +118,14 @@ Doubles('the duplicate stays out while the original is down, and replaces it onl
       scenario.run(2000);
     }
     cluster.start(3);
-    assert.is(cluster.settleLeader(3), 3, scenario.because(`seed ${seed}: the first one is not taken again`));
+    assert.is(cluster.settleLeader(3), 3, scenario.withLogLines(`seed ${seed}: the first one is not taken again`));
     assert.equal([troubleIn(3), troubleIn(copy)], [null, 'TWO_PROCESSES']);
 
     cluster.kill(3);
     cluster.kill(copy);
     cluster.start(copy);
     const hasVoice = (): boolean => troubleIn(copy) === null && cluster.node(copy).facade.status().leaderId === 3;
-    assert.ok(cluster.runUntil(hasVoice, 20_000), scenario.because(`seed ${seed}: it never leads`));
+    assert.ok(cluster.runUntil(hasVoice, 20_000), scenario.withLogLines(`seed ${seed}: it never leads`));
     cluster.kill(copy);
     assertAgrees(scenario, `seed ${seed}`);
   }
@@ -144,9 +144,9 @@ Doubles('the duplicate cannot help to lose entries that the original acknowledge
     cluster.kill(copy);
     cluster.start(2, copy);
     scenario.run(5000);
-    assert.is(cluster.node(2).facade.status().leaderId, null, scenario.because(`seed ${seed}: a second history`));
+    assert.is(cluster.node(2).facade.status().leaderId, null, scenario.withLogLines(`seed ${seed}: a second history`));
     cluster.start(1);
-    assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.because(`seed ${seed}: no leader`));
+    assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines(`seed ${seed}: no leader`));
     scenario.run(1000);
     cluster.kill(copy);
     assertAgrees(scenario, `seed ${seed}`);

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
@@ -17,7 +17,7 @@ Election('elects the highest node first, with no other leader before it (R14, R1
     assert.equal(
       scenario.leaderships().map(({ id }) => id),
       [5],
-      scenario.because(`seed ${seed}`),
+      scenario.withLogLines(`seed ${seed}`),
     );
   }
 });
@@ -29,12 +29,12 @@ Election('recovers within half a second when the leader is killed, and transfers
     const killedAt = scenario.now;
     cluster.kill(3);
     scenario.run(1500);
-    assert.is(cluster.leader, 2, scenario.because(`seed ${seed}`));
+    assert.is(cluster.leader, 2, scenario.withLogLines(`seed ${seed}`));
     assert.ok(scenario.longestPauseMs(killedAt) < 500, `${scenario.longestPauseMs(killedAt)} ms without a write`);
     const back = scenario.now;
     cluster.start(3);
     scenario.settled(8000, [3]);
-    assert.is(scenario.leaderships(back).length, 1, scenario.because(`seed ${seed}`));
+    assert.is(scenario.leaderships(back).length, 1, scenario.withLogLines(`seed ${seed}`));
     assert.equal(scenario.verdict(), []);
   }
 });
@@ -45,7 +45,7 @@ Election('recovers within a second when the leader falls silent (R12, R16)', () 
   const at = scenario.now;
   cluster.network.isolate(3);
   scenario.run(2000);
-  assert.is(cluster.leader, 2, scenario.because('node 3 is cut off'));
+  assert.is(cluster.leader, 2, scenario.withLogLines('node 3 is cut off'));
   assert.is.not(cluster.node(3).facade.status().role, 'leading', 'R16: it knows that nobody answers');
   assert.ok(scenario.longestPauseMs(at) < 1000, `${scenario.longestPauseMs(at)} ms without a write`);
   cluster.network.heal();
@@ -79,9 +79,9 @@ Election('is not disturbed by followers that pause (R12, R13, R20)', () => {
     cluster.resume(1 + (i % 2));
     scenario.run(500);
   }
-  assert.equal(scenario.leaderships(at), [], scenario.because('ten pauses of a second'));
+  assert.equal(scenario.leaderships(at), [], scenario.withLogLines('ten pauses of a second'));
   // The frames waiting in a paused follower's sockets show that the leader is alive. It reads them before suspecting the leader.
-  assert.equal(scenario.lines('leader_lost', at), [], scenario.because('ten pauses of a second'));
+  assert.equal(scenario.lines('leader_lost', at), [], scenario.withLogLines('ten pauses of a second'));
   assert.equal(scenario.lines('election_started', at), []);
   assertHeals(scenario);
 });
@@ -126,10 +126,10 @@ Election('recovers from a promise made to a candidate that died (R18)', () => {
     const { cluster } = scenario;
     // Node 2 campaigns while the leader is isolated, and dies at a point where node 1 may already have promised.
     cluster.network.isolate(3);
-    cluster.doom(2, seed % 2 ? 'barrier.appended' : 'promise.persisted');
+    cluster.crashAtFailpoint(2, seed % 2 ? 'barrier.appended' : 'promise.persisted');
     assert.ok(
       cluster.runUntil(() => !cluster.isUp(2), 3000),
-      scenario.because('node 2 never campaigned'),
+      scenario.withLogLines('node 2 never campaigned'),
     );
     cluster.network.heal();
     const at = scenario.now;
@@ -163,7 +163,7 @@ Election(
     assert.equal(
       scenario.leaderships(at).map(({ id }) => id),
       [3],
-      scenario.because('one renewal'),
+      scenario.withLogLines('one renewal'),
     );
     assert.ok(scenario.longestPauseMs(at) < 700, `${scenario.longestPauseMs(at)} ms without a write`);
     assertHeals(scenario);
@@ -173,17 +173,17 @@ Election(
 Election('keeps its leader when both followers stall together (check quorum, R16, waits 2·TS)', () => {
   const scenario = busy();
   const { cluster, told } = scenario;
-  const dice = new SeededDice('stalls');
+  const random = new SeededRandom('stalls');
   const at = scenario.now;
   for (let i = 0; i < 40; i++) {
     cluster.pause(1);
     cluster.pause(2);
-    scenario.run(190 + 190 * dice.next());
+    scenario.run(190 + 190 * random.next());
     cluster.resume(1);
     cluster.resume(2);
     scenario.run(500);
   }
-  assert.equal(scenario.leaderships(at), [], scenario.because('40 stalls of 190 to 380 ms'));
+  assert.equal(scenario.leaderships(at), [], scenario.withLogLines('40 stalls of 190 to 380 ms'));
   assert.ok(told.length > 500);
   assertHeals(scenario);
 });
@@ -214,7 +214,7 @@ Election('ranks by priority before id, in the first election and when a node ret
   });
   const { cluster } = scenario;
   cluster.start();
-  assert.is(cluster.settleLeader(), 1, scenario.because('node 1 has the highest priority'));
+  assert.is(cluster.settleLeader(), 1, scenario.withLogLines('node 1 has the highest priority'));
   scenario.writeAlways();
   scenario.run(1500);
   assert.is(scenario.leaderships().length, 1);

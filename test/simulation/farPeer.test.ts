@@ -15,7 +15,7 @@ FarPeer('does not slow down the other nodes after it has died (§5, R15, R17)', 
     cluster.network.shape(from, to, { latencyMs: 800, jitterMs: 400 });
   scenario.run(5000);
   cluster.crash(1);
-  assert.is(cluster.settleLeader(5, 40_000), 5, scenario.because('the best one does not lead'));
+  assert.is(cluster.settleLeader(5, 40_000), 5, scenario.withLogLines('the best one does not lead'));
   scenario.run(10_000);
   const at = scenario.now;
   scenario.run(10_000);

@@ -16,14 +16,14 @@
  */
 import type { FailpointName } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { loseAllButOne } from './disaster.ts';
 
 /** The environment that a fault acts on. */
-export interface Place {
+export interface FaultContext {
   readonly cluster: SimulatedCluster;
-  readonly dice: SeededDice;
+  readonly random: SeededRandom;
   readonly fragile: readonly NodeId[];
   /** The nodes whose log has rotted, and those whose disk was wiped. */
   readonly rotten: Set<NodeId>;
@@ -48,7 +48,7 @@ export interface Place {
 export type Wire = readonly [from: NodeId, to: NodeId];
 
 /** Injects a fault and returns its description, or null if there was nothing to break. */
-type Fault = (place: Place) => string | null;
+type Fault = (place: FaultContext) => string | null;
 
 /** Lists all failpoints. A rare one is reached seldom, and by few nodes. */
 const isRare: Readonly<Record<FailpointName, boolean>> = {
@@ -66,15 +66,15 @@ const isRare: Readonly<Record<FailpointName, boolean>> = {
 };
 export const failpoints = Object.keys(isRare) as readonly FailpointName[];
 
-const running = ({ cluster }: Place): readonly NodeId[] => cluster.nodes.filter((id) => cluster.isUp(id));
+const running = ({ cluster }: FaultContext): readonly NodeId[] => cluster.nodes.filter((id) => cluster.isUp(id));
 /** Picks one of these nodes, with a bias towards the leader. */
-function victimAmong(nodes: readonly NodeId[], { cluster, dice }: Place): NodeId {
+function victimAmong(nodes: readonly NodeId[], { cluster, random }: FaultContext): NodeId {
   const { leader } = cluster;
-  return leader !== null && dice.chance(0.3) && nodes.includes(leader) ? leader : dice.pick(nodes);
+  return leader !== null && random.chance(0.3) && nodes.includes(leader) ? leader : random.pick(nodes);
 }
-const someone = (place: Place): NodeId => victimAmong(place.cluster.nodes, place);
-const twoOf = ({ cluster, dice }: Place): Wire => {
-  const [a, b] = dice.shuffle(cluster.nodes);
+const randomVictim = (place: FaultContext): NodeId => victimAmong(place.cluster.nodes, place);
+const twoOf = ({ cluster, random }: FaultContext): Wire => {
+  const [a, b] = random.shuffle(cluster.nodes);
   return [a as NodeId, b as NodeId];
 };
 const bothWays = (wires: readonly Wire[]): readonly Wire[] =>
@@ -83,32 +83,32 @@ const bothWays = (wires: readonly Wire[]): readonly Wire[] =>
     [b, a],
   ]);
 /** A random duration, from a brief glitch to an outage that is certain to be noticed. */
-const aWhile = (dice: SeededDice): number => (dice.chance(0.7) ? dice.between(50, 2500) : dice.between(2500, 8000));
+const aWhile = (random: SeededRandom): number => (random.chance(0.7) ? random.between(50, 2500) : random.between(2500, 8000));
 
 /** Cuts the links between all pairs of nodes that are not neighbours in this topology. */
-function shaped(place: Place, name: string, areNeighbours: (i: number, j: number, n: number) => boolean): string {
-  const order = place.dice.shuffle(place.cluster.nodes);
+function shaped(place: FaultContext, name: string, areNeighbours: (i: number, j: number, n: number) => boolean): string {
+  const order = place.random.shuffle(place.cluster.nodes);
   const wires = order.flatMap((a, i) =>
     order.slice(i + 1).flatMap((b, j): Wire[] => (areNeighbours(i, i + 1 + j, order.length) ? [] : [[a, b]])),
   );
-  place.cut(bothWays(wires), aWhile(place.dice));
+  place.cut(bothWays(wires), aWhile(place.random));
   return `${name} ${order.join('-')}`;
 }
 
-const onSomeone =
-  (act: (id: NodeId, place: Place) => string | null): Fault =>
+const onRunningNode =
+  (act: (id: NodeId, place: FaultContext) => string | null): Fault =>
   (place) => {
     const up = running(place);
     return up.length === 0 ? null : act(victimAmong(up, place), place);
   };
 
 export const faults = {
-  kill: onSomeone((id, { cluster }) => {
+  kill: onRunningNode((id, { cluster }) => {
     cluster.kill(id);
     return `kill ${id}`;
   }),
-  power: onSomeone((id, { cluster, dice }) => {
-    cluster.crash(id, { silent: dice.chance(0.5) });
+  power: onRunningNode((id, { cluster, random }) => {
+    cluster.crash(id, { silent: random.chance(0.5) });
     return `power cut ${id}`;
   }),
   blackout: (place) => {
@@ -116,53 +116,53 @@ export const faults = {
     for (const id of all) place.cluster.crash(id);
     return all.length > 0 ? `power cut of all: ${all}` : null;
   },
-  failpoint: ({ cluster, dice }) => {
-    const point = dice.pick(failpoints);
-    const doomed = isRare[point] || dice.chance(0.3) ? cluster.nodes : [dice.pick(cluster.nodes)];
-    for (const id of doomed) cluster.doom(id, point, isRare[point] ? 1 : 1 + dice.int(3));
+  failpoint: ({ cluster, random }) => {
+    const point = random.pick(failpoints);
+    const doomed = isRare[point] || random.chance(0.3) ? cluster.nodes : [random.pick(cluster.nodes)];
+    for (const id of doomed) cluster.crashAtFailpoint(id, point, isRare[point] ? 1 : 1 + random.int(3));
     return `crash of ${doomed} at ${point}`;
   },
-  stop: onSomeone((id, { cluster }) => {
+  stop: onRunningNode((id, { cluster }) => {
     cluster.stop(id);
     return `SIGTERM ${id}`;
   }),
-  pause: onSomeone((id, place) => {
+  pause: onRunningNode((id, place) => {
     const { cluster } = place;
-    const ms = place.dice.between(20, 3000);
+    const ms = place.random.between(20, 3000);
     cluster.pause(id);
     place.later(ms, () => cluster.resume(id));
     return `pause ${id} for ${ms.toFixed(0)} ms`;
   }),
   cut: (place) => {
     const wire = twoOf(place);
-    place.cut(bothWays([wire]), aWhile(place.dice));
+    place.cut(bothWays([wire]), aWhile(place.random));
     return `cut ${wire.join('-')}`;
   },
   'one-way cut': (place) => {
     const wire = twoOf(place);
-    place.cut([wire], aWhile(place.dice));
+    place.cut([wire], aWhile(place.random));
     return `cut ${wire.join(' to ')}`;
   },
   deaf: (place) => {
-    const id = someone(place);
+    const id = randomVictim(place);
     const others = place.cluster.nodes.filter((other) => other !== id);
-    const hears = place.dice.chance(0.5);
+    const hears = place.random.chance(0.5);
     place.cut(
       others.map((other): Wire => (hears ? [id, other] : [other, id])),
-      aWhile(place.dice),
+      aWhile(place.random),
     );
     return `${id} ${hears ? 'is heard by nobody' : 'hears nobody'}`;
   },
   isolate: (place) => {
-    const id = someone(place);
+    const id = randomVictim(place);
     const others = place.cluster.nodes.filter((other) => other !== id);
-    place.cut(bothWays(others.map((other): Wire => [id, other])), aWhile(place.dice));
+    place.cut(bothWays(others.map((other): Wire => [id, other])), aWhile(place.random));
     return `isolate ${id}`;
   },
   flap: (place) => {
-    const id = someone(place);
+    const id = randomVictim(place);
     const wires = bothWays(place.cluster.nodes.filter((other) => other !== id).map((other): Wire => [id, other]));
-    const everyMs = place.dice.between(200, 1500);
+    const everyMs = place.random.between(200, 1500);
     for (let i = 0; i < 5; i++) place.later(i * everyMs, () => place.cut(wires, everyMs / 2));
     return `${id} comes and goes every ${everyMs.toFixed(0)} ms`;
   },
@@ -170,22 +170,22 @@ export const faults = {
   hub: (place) => shaped(place, 'hub', (i) => i === 0),
   ring: (place) => shaped(place, 'ring', (i, j, n) => j === i + 1 || (i === 0 && j === n - 1)),
   split: (place) => {
-    const { cluster, dice } = place;
-    const groups = cluster.nodes.map(() => dice.int(3));
+    const { cluster, random } = place;
+    const groups = cluster.nodes.map(() => random.int(3));
     const wires = cluster.nodes.flatMap((a, i) =>
       cluster.nodes.flatMap((b, j): Wire[] => (groups[i] === groups[j] ? [] : [[a, b]])),
     );
-    place.cut(wires, aWhile(dice));
+    place.cut(wires, aWhile(random));
     return `split into groups ${groups.join(' ')}`;
   },
   /** A partial partition, as at Cloudflare in 2020: some pairs cannot communicate, while other links keep working. */
   partial: (place) => {
-    const { cluster, dice } = place;
+    const { cluster, random } = place;
     const wires = cluster.nodes.flatMap((a) =>
-      cluster.nodes.flatMap((b): Wire[] => (a < b && dice.chance(0.35) ? [[a, b]] : [])),
+      cluster.nodes.flatMap((b): Wire[] => (a < b && random.chance(0.35) ? [[a, b]] : [])),
     );
     if (wires.length === 0) return null;
-    place.cut(bothWays(wires), aWhile(dice));
+    place.cut(bothWays(wires), aWhile(random));
     return `no link ${wires.map((wire) => wire.join('-')).join(' ')}`;
   },
   reset: (place) => {
@@ -195,7 +195,7 @@ export const faults = {
   },
   stall: (place) => {
     const [from, to] = twoOf(place);
-    const ms = place.dice.between(20, 2000);
+    const ms = place.random.between(20, 2000);
     place.cluster.network.stall(from, to, ms);
     return `stall ${from} to ${to} for ${ms.toFixed(0)} ms`;
   },
@@ -203,95 +203,95 @@ export const faults = {
   strand: (place) => {
     const [a, b] = twoOf(place);
     const { network } = place.cluster;
-    network.strand(a, b, place.dice.between(5, 1000));
-    if (place.dice.chance(0.5)) network.strand(b, a, place.dice.between(5, 1000));
+    network.strand(a, b, place.random.between(5, 1000));
+    if (place.random.chance(0.5)) network.strand(b, a, place.random.between(5, 1000));
     network.reset(a, b);
     return `strand ${a} to ${b}`;
   },
   'half-open': (place) => {
     const [a, b] = twoOf(place);
-    const swallows = place.dice.chance(0.5);
+    const swallows = place.random.chance(0.5);
     place.cluster.network.forget(a, b, { swallows });
     return `${a} forgets its connection with ${b}${swallows ? ', which hears nothing' : ''}`;
   },
   clog: (place) => {
-    const { cluster, dice } = place;
-    const id = someone(place);
+    const { cluster, random } = place;
+    const id = randomVictim(place);
     const wire = twoOf(place);
     const all = cluster.nodes.filter((other) => other !== id).map((other): Wire => [id, other]);
-    const wires = dice.pick([[wire], bothWays([wire]), all, bothWays(all)]);
-    place.clog(wires, aWhile(dice));
+    const wires = random.pick([[wire], bothWays([wire]), all, bothWays(all)]);
+    place.clog(wires, aWhile(random));
     return `clog ${wires.map(([from, to]) => `${from}>${to}`).join(' ')}`;
   },
   'slow disk': (place) => {
-    const id = someone(place);
+    const id = randomVictim(place);
     const { faults: disk } = place.cluster.disk(id);
-    const ms = place.dice.pick([5, 60, 400, 3000]);
+    const ms = place.random.pick([5, 60, 400, 3000]);
     disk.slowFsyncMs = ms;
-    place.later(aWhile(place.dice), () => {
+    place.later(aWhile(place.random), () => {
       disk.slowFsyncMs = 0;
     });
     return `disk of ${id} needs ${ms} ms more`;
   },
   'failing fsync': (place) => {
-    const id = someone(place);
+    const id = randomVictim(place);
     const { faults: disk } = place.cluster.disk(id);
     disk.failingFsync = true;
     place.failing.add(id);
-    place.later(place.dice.between(10, 1000), () => {
+    place.later(place.random.between(10, 1000), () => {
       disk.failingFsync = false;
     });
     return `disk of ${id} fails`;
   },
   /** Disks often fill up together, because they hold the same log. */
   'full disk': (place) => {
-    const full = place.dice.chance(0.4) ? place.cluster.nodes : [someone(place)];
+    const full = place.random.chance(0.4) ? place.cluster.nodes : [randomVictim(place)];
     for (const id of full) {
       place.failing.add(id);
-      place.fill(id, aWhile(place.dice));
+      place.fill(id, aWhile(place.random));
     }
     return `disk of ${full.join(', ')} is full`;
   },
   /** Flips a bit in an old segment. The node notices on a read, or at its next start unless the segment has a summary. */
   rot: (place) => {
-    const { cluster, dice, fragile, wiped, rotten } = place;
-    const id = dice.pick(fragile);
+    const { cluster, random, fragile, wiped, rotten } = place;
+    const id = random.pick(fragile);
     if (wiped.has(id)) return null;
     const disk = cluster.disk(id);
     const segments = disk.names.filter((name) => name.startsWith('segment-')).slice(0, -2);
     if (segments.length === 0) return null;
-    const name = dice.pick(segments);
+    const name = random.pick(segments);
     const used = disk.content(name).findLastIndex((byte) => byte !== 0) + 1;
-    const goesOn = dice.chance(0.4);
+    const goesOn = random.chance(0.4);
     // A starting node may already have read this segment. It would consider it intact, while the checker sees the rot on disk.
     if (goesOn && cluster.isUp(id) && !cluster.node(id).facade.status().serving) return null;
     if (!goesOn) cluster.kill(id);
-    disk.flip(name, dice.int(used), dice.int(8));
+    disk.flip(name, random.int(used), random.int(8));
     rotten.add(id);
     if (!goesOn) {
-      if (dice.chance(0.4)) cluster.doom(id, 'damage.recorded');
+      if (random.chance(0.4)) cluster.crashAtFailpoint(id, 'damage.recorded');
       place.start(id);
     }
     return `a bit in ${name} of ${id} turns${goesOn ? '' : ', it starts again'}`;
   },
   /** Flips a bit in one identity slot, provided that both are intact and no write is in flight. */
   'rotten slot': (place) => {
-    const { cluster, dice } = place;
-    const id = someone(place);
+    const { cluster, random } = place;
+    const id = randomVictim(place);
     const disk = cluster.disk(id);
     cluster.kill(id);
     const [first, second] = cluster.slots(id);
     const isQuiet = disk.has('identity') && disk.durable('identity', 0, disk.content('identity').length) !== null;
     const isWhole = isQuiet && first && second && first.sequence === second.sequence;
-    if (isWhole) disk.flip('identity', dice.int(2) * 4096 + dice.int(200), dice.int(8));
+    if (isWhole) disk.flip('identity', random.int(2) * 4096 + random.int(200), random.int(8));
     place.start(id);
     return isWhole ? `a bit in a slot of the identity of ${id} turns` : null;
   },
   /** The node loses its identity, so from now on it must be refused as a voter. */
   wipe: (place) => {
-    const { cluster, dice, fragile, wiped } = place;
-    const id = dice.pick(fragile);
-    if (wiped.has(id) || cluster.invariants.toldBy(id) === 0) return null;
+    const { cluster, random, fragile, wiped } = place;
+    const id = random.pick(fragile);
+    if (wiped.has(id) || cluster.invariants.highestEpochSent(id) === 0) return null;
     cluster.kill(id);
     cluster.disk(id).wipe();
     wiped.add(id);
@@ -300,15 +300,15 @@ export const faults = {
   },
   /** A disk that was presumed lost runs again, while its replacement may be voting under the same id (R31). */
   found: (place) => {
-    const { cluster, dice, fragile, wiped, rotten, replaced } = place;
-    const id = dice.pick(fragile);
-    if (wiped.has(id) || cluster.invariants.toldBy(id) === 0) return null;
+    const { cluster, random, fragile, wiped, rotten, replaced } = place;
+    const id = random.pick(fragile);
+    if (wiped.has(id) || cluster.invariants.highestEpochSent(id) === 0) return null;
     const first = cluster.replace(id);
     wiped.add(id);
     replaced.set(id, first);
     if (rotten.has(id)) rotten.add(first);
     place.start(id);
-    const ms = dice.between(0, 10_000);
+    const ms = random.between(0, 10_000);
     place.later(ms, () => {
       // A rescue in between has lost this disk for good, and the node may have been replaced again since.
       if (replaced.get(id) === first) cluster.start(first);
@@ -316,8 +316,8 @@ export const faults = {
     return `node ${id} gets another disk; its own is found after ${ms.toFixed(0)} ms`;
   },
   'wall clock': (place) => {
-    const id = someone(place);
-    const ms = place.dice.between(-1e8, 1e8);
+    const id = randomVictim(place);
+    const ms = place.random.between(-1e8, 1e8);
     place.cluster.jumpWall(id, ms);
     return `wall clock of ${id} jumps by ${(ms / 1000).toFixed(0)} s`;
   },

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 import type { ClusterOptions, SimulatedCluster } from '../support/simulatedCluster.ts';
@@ -17,7 +17,7 @@ const clustersIn = ({ lines }: SimulatedCluster): readonly unknown[] => [
 function assertFormed(scenario: Scenario, what: string): void {
   const { cluster } = scenario;
   const best = Math.max(...cluster.voters);
-  assert.is(cluster.settleLeader(best, 20_000), best, scenario.because(`${what}: node ${best} does not lead`));
+  assert.is(cluster.settleLeader(best, 20_000), best, scenario.withLogLines(`${what}: node ${best} does not lead`));
   const { voters } = cluster;
   const serve = (): boolean => voters.every((id) => cluster.node(id).facade.status().serving);
   assert.ok(cluster.runUntil(serve), what);
@@ -60,7 +60,7 @@ Formation('does not form until all voters are present, however long that takes (
 });
 function assertFormedAfterRefusal(scenario: Scenario, late: NodeId): void {
   const { cluster } = scenario;
-  assert.is(cluster.settleLeader(3, 20_000), 3, scenario.because(`node ${late} came late`));
+  assert.is(cluster.settleLeader(3, 20_000), 3, scenario.withLogLines(`node ${late} came late`));
   assert.is(scenario.written(late).kind, 'done');
   assert.is(clustersIn(cluster).length, 1);
   assert.equal(scenario.verdict(), []);
@@ -72,7 +72,7 @@ Formation('survives a power cut of the founder or a joiner just as its roster re
       for (const seed of seeds(3)) {
         const scenario = new Scenario({ seed });
         const { cluster } = scenario;
-        cluster.doom(victim, 'roster.persisted');
+        cluster.crashAtFailpoint(victim, 'roster.persisted');
         cluster.start();
         const died = cluster.runUntil(() => !cluster.isUp(victim), 5000);
         assert.ok(died, `node ${victim} never had its roster`);
@@ -85,19 +85,19 @@ Formation('survives a power cut of the founder or a joiner just as its roster re
 Formation('eventually forms one cluster if any node loses power at any time during formation (R25, R-D1a)', () => {
   // The roster is created about 50 to 100 ms after the start. After 200 ms the cluster is running.
   for (let at = 1; at <= 300; at += at < 120 ? 4 : 30) {
-    const dice = new SeededDice(`formation ${at}`);
+    const random = new SeededRandom(`formation ${at}`);
     const scenario = started({ seed: at });
     const { cluster } = scenario;
-    const victim = dice.pick(cluster.voters);
+    const victim = random.pick(cluster.voters);
     scenario.run(at);
-    if (dice.chance(0.5)) cluster.crash(victim, { silent: dice.chance(0.5) });
+    if (random.chance(0.5)) cluster.crash(victim, { silent: random.chance(0.5) });
     else cluster.kill(victim);
-    const other = dice.pick(cluster.voters);
-    if (dice.chance(0.4) && other !== victim) {
-      scenario.run(dice.between(0, 40));
+    const other = random.pick(cluster.voters);
+    if (random.chance(0.4) && other !== victim) {
+      scenario.run(random.between(0, 40));
       cluster.crash(other);
     }
-    scenario.run(dice.between(0, 400));
+    scenario.run(random.between(0, 400));
     for (const id of cluster.voters) if (!cluster.isUp(id)) cluster.start(id);
     assertFormed(scenario, `node ${victim} at ${at} ms`);
   }
@@ -105,10 +105,10 @@ Formation('eventually forms one cluster if any node loses power at any time duri
 
 Formation('does not report a lost identity for a new node that crashes during its first writes (R-D1a)', () => {
   for (const at of someOf(Array.from({ length: 27 }, (_, i) => 1 + 3 * i))) {
-    const dice = new SeededDice(`first writes ${at}`);
+    const random = new SeededRandom(`first writes ${at}`);
     const scenario = started({ seed: at });
     const { cluster } = scenario;
-    const victim = dice.pick(cluster.voters);
+    const victim = random.pick(cluster.voters);
     cluster.crash(victim);
     cluster.disk(victim).wipe();
     cluster.disk(victim).faults.slowFsyncMs = 30;
@@ -116,7 +116,7 @@ Formation('does not report a lost identity for a new node that crashes during it
     scenario.run(at);
     cluster.kill(victim); // Unsynced data survives in the page cache.
     cluster.start(victim);
-    scenario.run(dice.between(1, 80));
+    scenario.run(random.between(1, 80));
     cluster.crash(victim); // Now it is lost.
     cluster.disk(victim).faults.slowFsyncMs = 0;
     cluster.start(victim);
@@ -127,11 +127,11 @@ Formation('does not report a lost identity for a new node that crashes during it
 
 Formation('eventually forms one cluster although connections keep breaking (R25)', () => {
   for (const seed of seeds(10)) {
-    const dice = new SeededDice(`breaks ${seed}`);
+    const random = new SeededRandom(`breaks ${seed}`);
     const scenario = started({ seed, jitterMs: 5 });
     for (let i = 0; i < 20; i++) {
-      scenario.run(dice.between(0, 20));
-      const [a, b] = dice.shuffle(scenario.cluster.voters) as [NodeId, NodeId];
+      scenario.run(random.between(0, 20));
+      const [a, b] = random.shuffle(scenario.cluster.voters) as [NodeId, NodeId];
       scenario.cluster.network.reset(a, b);
     }
     assertFormed(scenario, `seed ${seed}`);
@@ -152,7 +152,7 @@ Formation(
       cluster.start(wiped);
       scenario.settled(4000, wiped === 3 ? [2] : [3]);
       const status = cluster.node(wiped).facade.status();
-      assert.is(status.identityTrouble, 'IDENTITY_LOST', scenario.because(`node ${wiped}`));
+      assert.is(status.identityTrouble, 'IDENTITY_LOST', scenario.withLogLines(`node ${wiped}`));
       assert.is(clustersIn(cluster).length, 1);
       assert.equal(cluster.messages(wiped), cluster.messages(wiped === 3 ? 2 : 3));
       assert.equal(scenario.verdict(cluster.voters.filter((id) => id !== wiped)), []);
@@ -174,7 +174,7 @@ Formation('stalls with one node wiped and another dead, and does not start a sec
       cluster.disk(wiped).wipe();
       cluster.start(wiped);
       scenario.run(10_000);
-      assert.is(cluster.leader, null, scenario.because(`${wiped} wiped, ${dead} dead`));
+      assert.is(cluster.leader, null, scenario.withLogLines(`${wiped} wiped, ${dead} dead`));
       assert.is(cluster.node(wiped).facade.status().lastId, 0);
       cluster.start(dead);
       const best = Math.max(...cluster.voters.filter((id) => id !== wiped));
@@ -206,7 +206,7 @@ Formation('continues without the founder if it is wiped when only one other node
   // Node 1 has created the roster, node 2 has joined, and node 3 may not know of it yet. Then node 1's disk is replaced.
   const scenario = new Scenario();
   const { cluster } = scenario;
-  cluster.doom(3, 'roster.persisted'); // After a power cut at this point, the roster may or may not be on disk.
+  cluster.crashAtFailpoint(3, 'roster.persisted'); // After a power cut at this point, the roster may or may not be on disk.
   cluster.start();
   assert.ok(cluster.runUntil(() => !cluster.isUp(3), 5000));
   cluster.kill(1);
@@ -214,7 +214,7 @@ Formation('continues without the founder if it is wiped when only one other node
   cluster.start(1);
   scenario.run(3000);
   cluster.start(3);
-  assert.is(cluster.settleLeader(3), 3, scenario.because('nodes 2 and 3 are a majority'));
+  assert.is(cluster.settleLeader(3), 3, scenario.withLogLines('nodes 2 and 3 are a majority'));
   assert.is(scenario.written(2).kind, 'done');
   assert.is(cluster.node(1).facade.status().identityTrouble, 'IDENTITY_LOST');
   assert.is(clustersIn(cluster).length, 1);
@@ -274,21 +274,21 @@ Formation('keeps two clusters separate when their nodes meet (R25)', () => {
   cluster.start(3);
   one.run(3000);
   assert.is(cluster.leader, 2);
-  assert.is(cluster.node(3).facade.status().identityTrouble, 'CONFIG_MISMATCH', one.because('the stranger'));
+  assert.is(cluster.node(3).facade.status().identityTrouble, 'CONFIG_MISMATCH', one.withLogLines('the stranger'));
   assert.is(one.written(1).kind, 'done');
   assert.equal(one.verdict([1, 2]), []);
 });
 
 Formation('keeps the data of a single-node cluster through restarts and power cuts (R8, R9)', () => {
   for (const seed of seeds(10)) {
-    const dice = new SeededDice(`single ${seed}`);
+    const random = new SeededRandom(`single ${seed}`);
     const scenario = Scenario.up({ voters: [4], seed });
     const { cluster } = scenario;
     for (let life = 0; life < 5; life++) {
       scenario.writeAlways(3);
-      scenario.run(dice.between(50, 500));
+      scenario.run(random.between(50, 500));
       scenario.stopWriting();
-      if (dice.chance(0.5)) cluster.kill(4);
+      if (random.chance(0.5)) cluster.kill(4);
       else cluster.crash(4);
       cluster.start(4);
       assert.is(cluster.settleLeader(4), 4);

@@ -17,7 +17,7 @@ function returning(options: ClusterOptions = {}, everyMs = 10): Scenario {
   const scenario = Scenario.up(options);
   const { cluster } = scenario;
   cluster.kill(3);
-  if (cluster.settleLeader(2) !== 2) throw new Error(scenario.because('node 2 does not lead'));
+  if (cluster.settleLeader(2) !== 2) throw new Error(scenario.withLogLines('node 2 does not lead'));
   scenario.writeAlways(everyMs);
   scenario.run(300);
   cluster.start(3);
@@ -27,7 +27,7 @@ function returning(options: ClusterOptions = {}, everyMs = 10): Scenario {
 function untilHandover(scenario: Scenario): void {
   const since = scenario.now;
   const begun = scenario.cluster.runUntil(() => scenario.lines('handover_started', since).length > 0, 10_000);
-  assert.ok(begun, scenario.because('no hand-over'));
+  assert.ok(begun, scenario.withLogLines('no hand-over'));
 }
 /** Like `returning`, but stops 1 ms before the transfer starts. A first run with the same seed finds that moment. */
 function beforeHandover(options: ClusterOptions = {}, everyMs = 10): Scenario {
@@ -39,7 +39,7 @@ function beforeHandover(options: ClusterOptions = {}, everyMs = 10): Scenario {
 }
 function assertAgrees(scenario: Scenario, what: string): void {
   scenario.healAll();
-  assert.is(scenario.cluster.settleLeader(3, 60_000), 3, scenario.because(`${what}: node 3 does not lead`));
+  assert.is(scenario.cluster.settleLeader(3, 60_000), 3, scenario.withLogLines(`${what}: node 3 does not lead`));
   scenario.run(500);
   assert.equal(scenario.verdict(), [], what);
 }
@@ -54,13 +54,13 @@ Handover('moves leadership to a returning higher node once, with a write pause f
     untilHandover(scenario);
     const at = scenario.now - 50;
     scenario.settled(2500, [3], 100);
-    assert.is(scenario.leaderships(since).length, 1, scenario.because(`seed ${seed}`));
+    assert.is(scenario.leaderships(since).length, 1, scenario.withLogLines(`seed ${seed}`));
     pauses.push(scenario.longestPauseMs(at));
     // The transfer must not cause any refused write or unknown outcome.
     assert.equal(
       scenario.told.filter(({ answer }) => answer?.kind === 'trouble'),
       [],
-      scenario.because(`seed ${seed}`),
+      scenario.withLogLines(`seed ${seed}`),
     );
     assert.equal(scenario.verdict(), [], `seed ${seed}`);
   }
@@ -84,7 +84,7 @@ Handover('waits until a lagging higher node has nearly caught up (R17)', () => {
   write();
   const since = scenario.now;
   scenario.run(8000);
-  assert.equal(scenario.lines('handover_started', since), [], scenario.because('node 3 was never near'));
+  assert.equal(scenario.lines('handover_started', since), [], scenario.withLogLines('node 3 was never near'));
   assert.is(cluster.leader, 2);
   isOver = true;
   for (const from of [1, 2]) cluster.network.shape(from, 3, { bytesPerSecond: Number.POSITIVE_INFINITY });
@@ -103,10 +103,10 @@ for (const restartMs of [50, 1500]) {
         const { cluster } = scenario;
         untilHandover(scenario);
         const at = scenario.now;
-        cluster.doom(3, point);
+        cluster.crashAtFailpoint(3, point);
         assert.ok(
           cluster.runUntil(() => !cluster.isUp(3), 2000),
-          scenario.because(`node 3 does not pass ${point}`),
+          scenario.withLogLines(`node 3 does not pass ${point}`),
         );
         scenario.run(restartMs);
         assert.ok(
@@ -124,10 +124,10 @@ for (const restartMs of [50, 1500]) {
         const scenario = beforeHandover({ seed, timing }, 25);
         const { cluster } = scenario;
         const at = scenario.now;
-        cluster.doom(2, point);
+        cluster.crashAtFailpoint(2, point);
         assert.ok(
           cluster.runUntil(() => !cluster.isUp(2), 2000),
-          scenario.because(`node 2 does not pass ${point}`),
+          scenario.withLogLines(`node 2 does not pass ${point}`),
         );
         scenario.run(restartMs);
         assert.ok(
@@ -162,7 +162,7 @@ Handover('resumes in the old epoch when the target does not take over in time (R
     // HANDOVER arrives only after the transfer has timed out and the leader has resumed.
     cluster.network.strand(2, 3, 360);
     scenario.run(340);
-    assert.is(scenario.lines('handover_failed', first).length, 1, scenario.because('it did not fail'));
+    assert.is(scenario.lines('handover_failed', first).length, 1, scenario.withLogLines('it did not fail'));
     assert.is(cluster.leader, 2);
     assert.equal(scenario.leaderships(first), [], 'the same epoch goes on');
     scenario.run(1000);
@@ -180,7 +180,7 @@ Handover('waits twice as long before retrying a target that did not take over (R
   scenario.run(330);
   cluster.network.heal();
   scenario.run(500);
-  assert.is(scenario.lines('handover_failed', first).length, 1, scenario.because('it did not fail'));
+  assert.is(scenario.lines('handover_failed', first).length, 1, scenario.withLogLines('it did not fail'));
   scenario.run(3000);
   assert.is(scenario.lines('handover_started', first).length, 1, 'not again after TSTABLE');
   assertAgrees(scenario, 'after a failed hand-over');
@@ -194,7 +194,7 @@ Handover('tolerates a late HANDOVER, at the cost of at most one extra leader cha
     // Delay HANDOVER up to and beyond the transfer timeout. By then node 2 has resumed in its own epoch, or has been replaced.
     cluster.network.strand(2, 3, 100 * seed);
     scenario.run(3000);
-    assert.ok(scenario.leaderships(since).length <= 3, scenario.because(`seed ${seed}`));
+    assert.ok(scenario.leaderships(since).length <= 3, scenario.withLogLines(`seed ${seed}`));
     assert.ok(scenario.longestPauseMs(since) < 1500, `${scenario.longestPauseMs(since)} ms without a write`);
     assertAgrees(scenario, `seed ${seed}`);
   }
@@ -246,10 +246,10 @@ Handover('happens when the leader shuts down, and its clients continue at other 
     cluster.kill(3);
     scenario.run(1000);
     assert.is(cluster.leader, 2);
-    assert.ok(scenario.longestPauseMs(at) < 100, scenario.because(`${scenario.longestPauseMs(at)} ms without a write`));
+    assert.ok(scenario.longestPauseMs(at) < 100, scenario.withLogLines(`${scenario.longestPauseMs(at)} ms without a write`));
     // No write sent through the other nodes was refused or had an unknown outcome.
     const troubled = scenario.told.filter(({ answer, at: node }) => node !== 3 && answer?.kind === 'trouble');
-    assert.equal(troubled, [], scenario.because(`seed ${seed}`));
+    assert.equal(troubled, [], scenario.withLogLines(`seed ${seed}`));
     for (const { answer } of scenario.told.filter(({ at: node, askedAt }) => node === 3 && askedAt > at))
       assert.is(answer?.kind === 'trouble' && answer.outcome, 'not_done');
     assert.equal(scenario.lines('election_started', at).length, 1, 'nobody had to miss it first');
@@ -266,8 +266,8 @@ Handover('needs only one election on disks that were idle and are now slow (R17b
     const at = scenario.now;
     cluster.stop(3);
     const isOver = (): boolean => !cluster.isUp(3) && cluster.leader === 2;
-    assert.ok(cluster.runUntil(isOver, 1000), scenario.because(`${slowFsyncMs} ms`));
-    assert.is(scenario.lines('election_started', at).length, 1, scenario.because(`${slowFsyncMs} ms`));
+    assert.ok(cluster.runUntil(isOver, 1000), scenario.withLogLines(`${slowFsyncMs} ms`));
+    assert.is(scenario.lines('election_started', at).length, 1, scenario.withLogLines(`${slowFsyncMs} ms`));
     for (const id of cluster.voters) cluster.disk(id).faults.slowFsyncMs = 0;
     assertAgrees(scenario, `${slowFsyncMs} ms`);
   }
@@ -284,9 +284,9 @@ Handover('renews the epoch before retrying if a failed transfer left higher prom
     cluster.stop(3);
     assert.ok(
       cluster.runUntil(() => !cluster.isUp(3), 2500),
-      scenario.because(`seed ${seed}: it waits in vain`),
+      scenario.withLogLines(`seed ${seed}: it waits in vain`),
     );
-    assert.ok(scenario.lines('handover_started', at).length <= 2, scenario.because(`seed ${seed}`));
+    assert.ok(scenario.lines('handover_started', at).length <= 2, scenario.withLogLines(`seed ${seed}`));
     cluster.disk(2).faults.slowFsyncMs = 0;
     assertAgrees(scenario, `seed ${seed}`);
   }
@@ -318,7 +318,7 @@ Handover("delays a follower's shutdown until it knows the outcome of its forward
     void leaving.stop();
     assert.ok(cluster.runUntil(() => !leaving.facade.status().serving, 5000));
     for (const { answer } of told)
-      assert.ok(answer?.kind === 'done' || answer?.outcome === 'not_done', scenario.because(JSON.stringify(answer)));
+      assert.ok(answer?.kind === 'done' || answer?.outcome === 'not_done', scenario.withLogLines(JSON.stringify(answer)));
   }
 });
 
@@ -342,7 +342,7 @@ Handover('lets all nodes shut down together in any order, within four seconds an
       const at = scenario.now;
       const hasEnded = cluster.runUntil(() => leaving.every(({ facade }) => !facade.status().serving), 10_000);
       const tookMs = scenario.now - at;
-      assert.ok(hasEnded && tookMs < 4000, scenario.because(`${order}, ${apartMs} ms apart: ${tookMs} ms`));
+      assert.ok(hasEnded && tookMs < 4000, scenario.withLogLines(`${order}, ${apartMs} ms apart: ${tookMs} ms`));
       scenario.run(50);
       for (const id of order) cluster.kill(id);
       assertAgrees(scenario, `${order}, ${apartMs} ms apart`);
@@ -364,7 +364,7 @@ Handover('allows a rolling restart, including the leader, without unknown outcom
     scenario.run(3000);
   }
   const unknown = scenario.told.filter(({ answer }) => answer?.kind === 'trouble' && answer.outcome === 'unknown');
-  assert.equal(unknown, [], scenario.because('a rolling restart'));
+  assert.equal(unknown, [], scenario.withLogLines('a rolling restart'));
   assertAgrees(scenario, 'a rolling restart');
 });
 

@@ -4,11 +4,11 @@ import * as assert from 'uvu/assert';
 import { segmentName } from '../../actors/log/segmentFiles.ts';
 import type { Index, NodeId } from '../../actors/protocol/epoch.ts';
 import { isSummary } from '../support/crashDisk.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { PlatterAudit } from '../support/platterAudit.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, calm, serves, troubleOf } from '../support/scenes.ts';
-import { faults, type Place } from './faults.ts';
+import { faults, type FaultContext } from './faults.ts';
 import { runSimulation } from './run.ts';
 
 const Harness = suite('simulation harness');
@@ -38,11 +38,11 @@ function startAndAcknowledge(scenario: Scenario, machine: NodeId): void {
 }
 
 /** Lets faults strike node 1. What they schedule is collected in `delayed`, so the test decides when it happens. */
-function placeIn({ cluster }: Scenario): Place & { readonly delayed: (() => void)[] } {
+function placeIn({ cluster }: Scenario): FaultContext & { readonly delayed: (() => void)[] } {
   const delayed: (() => void)[] = [];
   return {
     cluster,
-    dice: new SeededDice(1),
+    random: new SeededRandom(1),
     fragile: [1],
     rotten: new Set(),
     wiped: new Set(),
@@ -117,7 +117,7 @@ Harness('starts only the second found disk of a node if a rescue has lost the fi
   const { cluster } = scenario;
   const place = placeIn(scenario);
   const loseDisk = (): NodeId => {
-    assert.ok(cluster.runUntil(() => cluster.invariants.toldBy(1) > 0));
+    assert.ok(cluster.runUntil(() => cluster.invariants.highestEpochSent(1) > 0));
     assert.ok(faults.found(place));
     return place.replaced.get(1) as NodeId;
   };

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { Diary, type DiaryFile } from '../../http/incidents/diary.ts';
+import { IncidentHistory, type HistoryFile } from '../../http/incidents/diary.ts';
 import { judge } from '../../http/incidents/judge.ts';
 import type { Incident, Judgement, NodePast } from '../../http/incidents/view.ts';
 import { Scenario } from '../support/scenario.ts';
@@ -15,7 +15,7 @@ const Incidents = suite('incidents of a simulated cluster');
 const noticedMs = 350;
 const heartbeatMs = 50;
 
-class Paper implements DiaryFile {
+class MemoryHistoryFile implements HistoryFile {
   readonly hasLost = false;
   text: string | null = null;
   read(): string | null {
@@ -29,10 +29,10 @@ class Paper implements DiaryFile {
   }
 }
 
-class Town {
+class RecordedCluster {
   readonly scenario: Scenario;
-  readonly #diaries = new Map<NodeId, Diary>();
-  readonly #papers = new Map<NodeId, Paper>();
+  readonly #diaries = new Map<NodeId, IncidentHistory>();
+  readonly #papers = new Map<NodeId, MemoryHistoryFile>();
   readonly #lines = new Map<NodeId, LogLines>();
   /** The intermediate reports, made while the scenario was running. */
   readonly #said: Judgement[] = [];
@@ -54,9 +54,9 @@ class Town {
     return this.#at;
   }
   #open(id: NodeId): void {
-    const paper = this.#papers.get(id) ?? new Paper();
+    const paper = this.#papers.get(id) ?? new MemoryHistoryFile();
     this.#papers.set(id, paper);
-    const diary = new Diary({ nodeId: id, release: '0.6.0', file: paper, now: () => this.#at });
+    const diary = new IncidentHistory({ nodeId: id, release: '0.6.0', file: paper, now: () => this.#at });
     this.#diaries.set(id, diary);
     this.#lines.set(id, diary.listening({ write: () => {} }));
   }
@@ -94,7 +94,7 @@ class Town {
   }
 
   /** Lists the moments for which an intermediate report contradicts the final one, with a tolerance of one heartbeat. */
-  falseSayings(): readonly string[] {
+  contradictions(): readonly string[] {
     const truth = this.judge(1, 2, 3);
     const leaderAt = ({ leaders }: Judgement, at: number): NodeId | null | undefined =>
       leaders.find(({ from, to }) => from <= at && at < to)?.leader;
@@ -116,7 +116,7 @@ function vacancyIn({ incidents }: Judgement): Extract<Incident, { kind: 'no_lead
 }
 
 Incidents('a paused leader loses leadership, and reports the cause afterwards', () => {
-  const town = new Town();
+  const town = new RecordedCluster();
   const at = town.now;
   town.freeze(3, 2000, 1, 2);
   const before = vacancyIn(town.judge(1, 2));
@@ -129,11 +129,11 @@ Incidents('a paused leader loses leadership, and reports the cause afterwards', 
   const [next] = town.scenario.leaderships(at);
   assert.ok(isNear(vacancy.to, next?.at ?? 0));
   assert.equal([vacancy.lost, vacancy.next], [3, 2]);
-  assert.equal(town.falseSayings(), []);
+  assert.equal(town.contradictions(), []);
 });
 
 Incidents('a leader that died reports that after its restart', () => {
-  const town = new Town();
+  const town = new RecordedCluster();
   const at = town.now;
   town.scenario.cluster.kill(3);
   town.run(3000, 1, 2);
@@ -146,11 +146,11 @@ Incidents('a leader that died reports that after its restart', () => {
   assert.ok(isNear(vacancy.from, at));
   const away = judgement.incidents.find(({ kind }) => kind === 'node_away');
   assert.ok(away && isNear(away.from, at) && away.to - at > 3000);
-  assert.equal(town.falseSayings(), []);
+  assert.equal(town.contradictions(), []);
 });
 
 Incidents('a leader survives losing one follower, but not both', () => {
-  const town = new Town();
+  const town = new RecordedCluster();
   const { cluster } = town.scenario;
   cluster.network.cut(3, 1);
   town.run(2000, 1, 2);
@@ -178,18 +178,18 @@ Incidents('a leader survives losing one follower, but not both', () => {
   const vacancy = vacancyIn(town.judge(1, 2, 3));
   assert.equal(vacancy.cause, { kind: 'cut_off', node: 3, peers: [1, 2] });
   assert.ok(isNear(vacancy.from, at), `${vacancy.from} ${at}`);
-  assert.equal(town.falseSayings(), []);
+  assert.equal(town.contradictions(), []);
 });
 
 Incidents('a shutdown transfers leadership, and shows as a short gap', () => {
-  const town = new Town();
+  const town = new RecordedCluster();
   const { cluster } = town.scenario;
   town.run(2000, 1, 2, 3);
   cluster.stop(3);
   town.run(2000, 1, 2);
   const vacancy = vacancyIn(town.judge(1, 2));
   assert.ok(vacancy.to - vacancy.from < 100);
-  assert.equal(town.falseSayings(), []);
+  assert.equal(town.contradictions(), []);
 });
 
 Incidents.run();

@@ -192,7 +192,7 @@ const forgeries: Partial<Readonly<Record<InvariantNumber, readonly Forgery[]>>> 
     ],
   ],
   I15: [['a node exits unexpectedly', (judge) => judge.failed(1, 'an invariant', false)]],
-  I23: [['a log starts after the agreed trim point', (judge) => judge.beganBehind(1, 1)]],
+  I23: [['a log starts after the agreed trim point', (judge) => judge.logStartsAfter(1, 1)]],
   I24: [['a file that is still needed is deleted', (judge) => judge.removed(1, 'segment-0000000001', true)]],
   I25: [
     [

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Appended, ReadPoint, Trouble } from '../../actors/facade.ts';
+import type { Appended, ReadPoint, RequestError } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/timing.ts';
-import { Scenario, type Told } from '../support/scenario.ts';
+import { Scenario, type RecordedWrite } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 
 /** Tests what arrives too late or too early: old frames, responses from an earlier incarnation, reads before the barrier. */
@@ -11,11 +11,11 @@ const Late = suite('late and early');
 
 const calm = { ...defaultTiming, stableMs: 60_000 };
 
-function doneOf(answer: Appended | Trouble | null): Appended {
+function doneOf(answer: Appended | RequestError | null): Appended {
   if (answer?.kind !== 'done') throw new Error(`not done: ${JSON.stringify(answer)}`);
   return answer;
 }
-const isDone = (told: Told) => (): boolean => told.answer?.kind === 'done';
+const isDone = (told: RecordedWrite) => (): boolean => told.answer?.kind === 'done';
 const roleOf = ({ cluster }: Scenario, id: NodeId): string => cluster.node(id).facade.status().role;
 const logEnd = ({ cluster }: Scenario, id: NodeId): number =>
   cluster.node(id).root.system.get('pipeline').getSnapshot().context.core.log.last.index;
@@ -40,7 +40,7 @@ Late('a delayed APPEND of the same epoch does not truncate acknowledged entries 
     const told = [0, 1, 2, 3].map((i) => {
       if (i === 1) cluster.network.shape(3, 1, { latencyMs: 20 });
       const one = scenario.write(3, { timeoutMs: 60_000 });
-      assert.ok(cluster.runUntil(isDone(one), 1000), scenario.because(`write ${i}`));
+      assert.ok(cluster.runUntil(isDone(one), 1000), scenario.withLogLines(`write ${i}`));
       return one;
     });
     cluster.network.cut(3, 1, { oneWay: true });
@@ -52,7 +52,7 @@ Late('a delayed APPEND of the same epoch does not truncate acknowledged entries 
     // The next leader can get these writes only from node 1's log.
     cluster.crash(3);
     cluster.network.heal();
-    assert.is(cluster.settleLeader(2, 10_000), 2, scenario.because(`append ${replayed}`));
+    assert.is(cluster.settleLeader(2, 10_000), 2, scenario.withLogLines(`append ${replayed}`));
     assert.ok(told.every(({ texts }) => cluster.messages(2).some(({ text }) => text === texts[0])));
     cluster.start(3);
     scenario.run(1000);
@@ -77,11 +77,11 @@ Late("a follower's acknowledgements from before its restart do not count (R9)", 
     cluster.start(1);
     const at = scenario.now;
     const isBack = (): boolean => scenario.lines('peer_connected', at).some(({ node }) => node === 5);
-    assert.ok(cluster.runUntil(isBack, 300), scenario.because('node 1 is not back'));
+    assert.ok(cluster.runUntil(isBack, 300), scenario.withLogLines('node 1 is not back'));
     // Node 2 receives it, which makes two of five. Node 1 counts as the third only after it has recovered the whole log.
     network.heal(5, 2);
-    assert.ok(cluster.runUntil(isDone(told), 400), scenario.because('not committed'));
-    assert.is(scenario.lines('log_healed', at).length, 1, scenario.because('committed with a copy that is gone'));
+    assert.ok(cluster.runUntil(isDone(told), 400), scenario.withLogLines('not committed'));
+    assert.is(scenario.lines('log_healed', at).length, 1, scenario.withLogLines('committed with a copy that is gone'));
     network.heal();
     assert.is.not(cluster.settleLeader(undefined, 20_000), null);
     scenario.run(3000);
@@ -110,10 +110,10 @@ Late('a new leader answers no linearizable read before its barrier is committed 
     cluster.disk(2).faults.slowFsyncMs = 200;
     assert.ok(
       cluster.runUntil(() => roleOf(scenario, 2) === 'establishing', 5000),
-      scenario.because('no election'),
+      scenario.withLogLines('no election'),
     );
     assert.ok(cluster.node(2).facade.status().lastId < newest, 'it knows already that this is committed');
-    const answers: (ReadPoint | Trouble)[] = [];
+    const answers: (ReadPoint | RequestError)[] = [];
     // Read at the leader, and through the follower as soon as it knows the new leader.
     for (const at of [2, 1])
       for (const laterMs of [0, 5, 30, 100])
@@ -124,7 +124,7 @@ Late('a new leader answers no linearizable read before its barrier is committed 
     assert.ok(cluster.runUntil(() => answers.length === 8, 5000));
     cluster.disk(2).faults.slowFsyncMs = 0;
     for (const answer of answers)
-      assert.ok(answer.kind === 'ready' && answer.lastId >= newest, scenario.because(JSON.stringify(answer)));
+      assert.ok(answer.kind === 'ready' && answer.lastId >= newest, scenario.withLogLines(JSON.stringify(answer)));
     cluster.network.heal();
     scenario.run(1000);
     assert.equal(scenario.verdict(), [], `seed ${seed}`);
@@ -143,18 +143,18 @@ Late('responses sent before a read arrived do not confirm its read index (§6)',
       network.strand(id, 3, untilMs);
       network.cut(3, id, { oneWay: true });
     }
-    assert.is(cluster.settleLeader(2, 420), 2, scenario.because('no election in time'));
+    assert.is(cluster.settleLeader(2, 420), 2, scenario.withLogLines('no election in time'));
     const told = scenario.write(2);
-    assert.ok(cluster.runUntil(isDone(told), t0 + untilMs - 5 - scenario.now), scenario.because('not written in time'));
+    assert.ok(cluster.runUntil(isDone(told), t0 + untilMs - 5 - scenario.now), scenario.withLogLines('not written in time'));
     assert.is(roleOf(scenario, 3), 'leading', 'it does not know yet that it is deposed');
-    let answer: ReadPoint | Trouble | null = null;
+    let answer: ReadPoint | RequestError | null = null;
     cluster.readPoint(3, { linearizable: true, timeoutMs: 900 }, (given) => {
       answer = given;
     });
     // Only responses to a round that started after the read can confirm that node 3 still leads.
     cluster.runUntil(() => answer !== null, 2000);
-    const got = answer as ReadPoint | Trouble | null;
-    assert.is(got?.kind, 'trouble', scenario.because(`${untilMs} ms: ${JSON.stringify(got)}`));
+    const got = answer as ReadPoint | RequestError | null;
+    assert.is(got?.kind, 'trouble', scenario.withLogLines(`${untilMs} ms: ${JSON.stringify(got)}`));
     network.heal();
     scenario.run(1000);
     assert.equal(scenario.verdict(), []);
@@ -189,7 +189,7 @@ Late('a new leader deduplicates a key that the dead leader appended but did not 
     assert.is(cluster.settleLeader(2, 10_000), 2);
     assert.ok(cluster.runUntil(() => again.every(({ answer }) => answer !== null), 10_000));
     const ids = again.map(({ answer }) => doneOf(answer).firstId);
-    assert.equal(ids, [4, 4, 4], scenario.because(`seed ${seed}`));
+    assert.equal(ids, [4, 4, 4], scenario.withLogLines(`seed ${seed}`));
     assert.ok(again.every(({ answer }) => doneOf(answer).repeated));
     assert.is(cluster.messages(2).filter(({ text }) => text === 'keyed').length, 1, 'appended twice');
     cluster.start(3);

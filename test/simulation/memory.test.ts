@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, serves, three, troubleOf } from '../support/scenes.ts';
 import { seeds, someOf } from '../support/seeds.ts';
@@ -20,7 +20,7 @@ Memory('recovers each log from the peers in a rolling restart (--memory, R-D3)',
     serves(scenario, id);
     assert.is(troubleOf(scenario, id), 'DAMAGED');
     const healed = cluster.runUntil(() => troubleOf(scenario, id) === null, 20_000);
-    assert.ok(healed, scenario.because(`node ${id} does not heal`));
+    assert.ok(healed, scenario.withLogLines(`node ${id} does not heal`));
     scenario.run(1000);
     assert.is(cluster.node(id).facade.logId(), log);
   }
@@ -42,7 +42,7 @@ Memory('stalls but loses nothing when two of three logs are lost (--memory, R-D3
 
 Memory('starts a new log, and logs that, when all logs are lost (--memory)', () => {
   for (const seed of seeds(6)) {
-    const dice = new SeededDice(`memory ${seed}`);
+    const random = new SeededRandom(`memory ${seed}`);
     const scenario = busyDisks({ memory: true, seed });
     const { cluster } = scenario;
     scenario.stopWriting();
@@ -51,12 +51,12 @@ Memory('starts a new log, and logs that, when all logs are lost (--memory)', () 
     assert.is(new Set(logs).size, 1, 'all nodes name their log alike');
     for (const id of three) cluster.kill(id);
     const since = scenario.now;
-    for (const id of dice.shuffle(three)) {
+    for (const id of random.shuffle(three)) {
       cluster.start(id);
       assert.is(cluster.node(id).facade.logId(), null);
-      scenario.run(dice.between(0, 300));
+      scenario.run(random.between(0, 300));
     }
-    assert.is(cluster.settleLeader(3, 20_000), 3, scenario.because(`seed ${seed}`));
+    assert.is(cluster.settleLeader(3, 20_000), 3, scenario.withLogLines(`seed ${seed}`));
     assert.ok(scenario.lines('memory_lost_everywhere', since).length > 0);
     assert.is(scenario.written(1).kind, 'done');
     scenario.run(500);
@@ -78,9 +78,9 @@ function restartAll(scenario: Scenario): void {
 function assertBeginsAnew(scenario: Scenario, what: string): void {
   const { cluster } = scenario;
   cluster.network.heal();
-  assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.because(`${what}: no leader for ever`));
+  assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines(`${what}: no leader for ever`));
   const areWell = (): boolean => three.every((id) => troubleOf(scenario, id) === null);
-  assert.ok(cluster.runUntil(areWell, 10_000), scenario.because(`${what}: a node stays damaged`));
+  assert.ok(cluster.runUntil(areWell, 10_000), scenario.withLogLines(`${what}: a node stays damaged`));
   assert.is(scenario.written(1).kind, 'done', what);
 }
 
@@ -91,15 +91,15 @@ Memory('recovers from a restart of all nodes although connections break at any m
     restartAll(scenario);
     scenario.run(at);
     // Reset two or all three links, up to three times.
-    const dice = new SeededDice(`resets ${at}`);
-    for (let i = 1 + dice.int(3); i > 0; i--) {
-      const pairs = dice.shuffle([
+    const random = new SeededRandom(`resets ${at}`);
+    for (let i = 1 + random.int(3); i > 0; i--) {
+      const pairs = random.shuffle([
         [1, 2],
         [1, 3],
         [2, 3],
       ] as const);
-      for (const [a, b] of pairs.slice(0, 2 + dice.int(2))) cluster.network.reset(a, b);
-      scenario.run(dice.between(0, 60));
+      for (const [a, b] of pairs.slice(0, 2 + random.int(2))) cluster.network.reset(a, b);
+      scenario.run(random.between(0, 60));
     }
     assertBeginsAnew(scenario, `resets at ${at} ms`);
   }
@@ -120,7 +120,7 @@ Memory('recovers from a restart of all nodes although one detects it long before
       scenario.run(100);
       const what = `node ${early}, ${afterMs} ms`;
       const knew = scenario.lines('memory_lost_everywhere', since).map(({ node }) => node);
-      assert.ok(knew.length > 0 && knew.every((id) => id === early), scenario.because(what));
+      assert.ok(knew.length > 0 && knew.every((id) => id === early), scenario.withLogLines(what));
       assertBeginsAnew(scenario, what);
     }
 });
@@ -137,7 +137,7 @@ Memory('keeps writes made after a restart of all nodes when one node restarts ag
     cluster.network.isolate(third);
     assert.ok(cluster.runUntil(() => cluster.leader !== null && cluster.leader !== third, 10_000));
     scenario.run(1000);
-    assert.is(scenario.written(kept, { timeoutMs: 20_000 }).kind, 'done', scenario.because(`node ${again}`));
+    assert.is(scenario.written(kept, { timeoutMs: 20_000 }).kind, 'done', scenario.withLogLines(`node ${again}`));
     const written = scenario.done().at(-1);
     cluster.kill(again);
     cluster.start(again);
@@ -146,14 +146,14 @@ Memory('keeps writes made after a restart of all nodes when one node restarts ag
     cluster.network.isolate(kept);
     // Node `again` has lost the write and the third node never had it. The two must not start a new log together.
     scenario.run(5000);
-    assert.ok(cluster.leader === null || cluster.leader === kept, scenario.because(`node ${again}`));
+    assert.ok(cluster.leader === null || cluster.leader === kept, scenario.withLogLines(`node ${again}`));
     cluster.network.heal();
     assert.is.not(cluster.settleLeader(undefined, 20_000), null);
     scenario.run(2000);
     for (const id of three)
       assert.ok(
         cluster.messages(id).some(({ text }) => text === written?.texts[0]),
-        scenario.because(`node ${id}`),
+        scenario.withLogLines(`node ${id}`),
       );
   }
 });

@@ -19,7 +19,7 @@ const basic: Wanted = { trace: false, actors: false, oneOf: 1 };
 const everything: Wanted = { trace: true, actors: true, oneOf: 1 };
 
 /** A viewer of one node's dashboard that records every update. */
-class Person {
+class Viewer {
   readonly seen: (readonly SeenView[])[] = [];
   readonly watching: ReturnType<NodeFacade['watch']>;
 
@@ -43,7 +43,7 @@ class Person {
 }
 
 /** Records the time, sender and kind of all WATCH and VIEW frames. */
-class Ear {
+class FrameRecorder {
   readonly frames: { readonly at: number; readonly from: NodeId; readonly kind: string }[] = [];
   readonly options: ClusterOptions;
   now = (): number => 0;
@@ -60,8 +60,8 @@ class Ear {
     };
   }
 }
-function aTown(): { scenario: Scenario; ear: Ear } {
-  const ear = new Ear();
+function aWatchedCluster(): { scenario: Scenario; ear: FrameRecorder } {
+  const ear = new FrameRecorder();
   const scenario = Scenario.up(ear.options);
   ear.now = () => scenario.now;
   return { scenario, ear };
@@ -79,8 +79,8 @@ function drawnInDocs(heading: string): readonly string[] {
 const Observation = suite('observation');
 
 Observation('one page shows all nodes, each as it sees itself', () => {
-  const { scenario } = aTown();
-  const person = new Person(scenario, 1, everything);
+  const { scenario } = aWatchedCluster();
+  const person = new Viewer(scenario, 1, everything);
   for (let i = 0; i < 5; i++) scenario.written(2);
   scenario.run(2000);
   for (const id of [1, 2, 3]) {
@@ -127,8 +127,8 @@ Observation('one page shows all nodes, each as it sees itself', () => {
 });
 
 Observation('a failover appears in the events, and in the trace with both ends of each frame', () => {
-  const { scenario } = aTown();
-  const person = new Person(scenario, 1, { ...everything, oneOf: 1 });
+  const { scenario } = aWatchedCluster();
+  const person = new Viewer(scenario, 1, { ...everything, oneOf: 1 });
   scenario.run(1500);
   const before = person.story(1).length;
   scenario.cluster.kill(3);
@@ -193,7 +193,7 @@ Observation('a failover appears in the events, and in the trace with both ends o
 Observation(
   'a follower that commits before the leader is drawn above it, with the reason, and not as a violation (R8a)',
   () => {
-    const { scenario } = aTown();
+    const { scenario } = aWatchedCluster();
     for (const [peer, latencyMs] of [
       [1, 20],
       [2, 60],
@@ -201,7 +201,7 @@ Observation(
       scenario.cluster.network.shape(3, peer, { latencyMs, jitterMs: 0 });
       scenario.cluster.network.shape(peer, 3, { latencyMs, jitterMs: 0 });
     }
-    const person = new Person(scenario, 1, everything);
+    const person = new Viewer(scenario, 1, everything);
     scenario.run(2000);
     scenario.written(1);
     scenario.run(1000);
@@ -238,8 +238,8 @@ Observation(
 );
 
 Observation('a dead peer keeps its last view, which ages, until it restarts', () => {
-  const { scenario } = aTown();
-  const person = new Person(scenario, 1, basic);
+  const { scenario } = aWatchedCluster();
+  const person = new Viewer(scenario, 1, basic);
   scenario.run(1500);
   scenario.cluster.kill(3);
   scenario.run(2000);
@@ -253,9 +253,9 @@ Observation('a dead peer keeps its last view, which ages, until it restarts', ()
 });
 
 Observation('all traffic stops within three seconds after the last viewer leaves, and no state remains', () => {
-  const { scenario, ear } = aTown();
+  const { scenario, ear } = aWatchedCluster();
   assert.equal(ear.frames, []);
-  const person = new Person(scenario, 1, everything);
+  const person = new Viewer(scenario, 1, everything);
   scenario.run(5000);
   const rates = [2, 3].map((id) => ear.frames.filter(({ from, kind }) => from === id && kind === 'view').length);
   for (const rate of rates) assert.ok(rate > 40 && rate <= 50, `${rate} views in 5 s`);
@@ -273,8 +273,8 @@ Observation('all traffic stops within three seconds after the last viewer leaves
 
 Observation('watching does not change what the nodes do', () => {
   const run = (looks: boolean): string => {
-    const { scenario } = aTown();
-    if (looks) new Person(scenario, 1, everything);
+    const { scenario } = aWatchedCluster();
+    if (looks) new Viewer(scenario, 1, everything);
     scenario.writeAlways(50);
     scenario.run(2000);
     const times = [1, 2, 3].map((id) => {
@@ -289,9 +289,9 @@ Observation('watching does not change what the nodes do', () => {
 });
 
 Observation('a peer that floods a node with invalid views does no harm', () => {
-  const { scenario } = aTown();
+  const { scenario } = aWatchedCluster();
   const { cluster } = scenario;
-  const person = new Person(scenario, 1, everything);
+  const person = new Viewer(scenario, 1, everything);
   scenario.writeAlways(50);
   const junk = [Buffer.alloc(0), Buffer.from('{"node":2}'), Buffer.alloc(100_000, '['), Buffer.from('"\u{1f600}"')];
   let sent = 0;
@@ -319,7 +319,7 @@ Observation('a peer that floods a node with invalid views does no harm', () => {
 });
 
 Observation('a peer that sends a malformed WATCH or VIEW loses its connection, as with any other frame', () => {
-  const { scenario } = aTown();
+  const { scenario } = aWatchedCluster();
   const since = scenario.now;
   const frame = { kind: 'watch', wanted: { ...basic, oneOf: 0 } } as const;
   scenario.cluster.ask(2, 'clock', { type: 'frame.send', peer: 1, frame });
@@ -333,7 +333,7 @@ Observation('a node is already shown while it is still reading its log', () => {
   const scenario = new Scenario();
   const { cluster } = scenario;
   cluster.start();
-  const person = new Person(scenario, 1, basic);
+  const person = new Viewer(scenario, 1, basic);
   assert.is(cluster.node(1).facade.status().role, 'starting');
   cluster.settleLeader(3);
   scenario.run(3000);
@@ -347,7 +347,7 @@ Observation('a node is already shown while it is still reading its log', () => {
 });
 
 Observation('nodes without viewers send no WATCH or VIEW frames', () => {
-  const { scenario, ear } = aTown();
+  const { scenario, ear } = aWatchedCluster();
   scenario.writeAlways(50);
   scenario.run(3000);
   assert.equal(ear.frames, []);

@@ -47,7 +47,7 @@ function fill(scenario: Scenario, at: NodeId, megabytes: number): void {
   for (let i = 0; i < megabytes * 4; i++) {
     const told = writeBig(scenario, at, 256 * KiB);
     assert.ok(scenario.cluster.runUntil(() => told.answer !== null, 60_000));
-    assert.is(told.answer?.kind, 'done', scenario.because('a write'));
+    assert.is(told.answer?.kind, 'done', scenario.withLogLines('a write'));
   }
 }
 const endOf = (scenario: Scenario, id: NodeId): number => scenario.cluster.node(id).facade.status().commitIndex;
@@ -57,15 +57,15 @@ function catchesUp(scenario: Scenario, id: NodeId, leader: NodeId, ms: number): 
     scenario.cluster.isUp(id) && endOf(scenario, id) > 0 && endOf(scenario, id) >= endOf(scenario, leader) - 20;
   assert.ok(
     scenario.cluster.runUntil(isLevel, ms),
-    scenario.because(`node ${id} has ${endOf(scenario, id)} of ${endOf(scenario, leader)}`),
+    scenario.withLogLines(`node ${id} has ${endOf(scenario, id)} of ${endOf(scenario, leader)}`),
   );
   return scenario.now - since;
 }
 /** Asserts that no node lost the leader, started an election, or dropped a connection. */
 function assertCalm(scenario: Scenario, since: number, what: string): void {
-  assert.equal(scenario.leaderships(since), [], scenario.because(`${what}: another leader`));
+  assert.equal(scenario.leaderships(since), [], scenario.withLogLines(`${what}: another leader`));
   for (const event of ['election_started', 'leader_stepped_down', 'leader_lost', 'peer_disconnected'])
-    assert.equal(scenario.lines(event, since), [], scenario.because(`${what}: ${event}`));
+    assert.equal(scenario.lines(event, since), [], scenario.withLogLines(`${what}: ${event}`));
 }
 
 for (const megabits of [10, 50])
@@ -133,12 +133,12 @@ Oceans('do not mistake a batch that takes many seconds to transmit for silence (
     const told = [1, 2].map(() => writeBig(scenario, 3, kibibytes * KiB));
     assert.ok(
       cluster.runUntil(() => told.every(({ answer }) => answer !== null), 60_000),
-      scenario.because(what),
+      scenario.withLogLines(what),
     );
     assert.ok(told.every(({ answer }) => answer?.kind === 'done'));
     // Each batch crosses each link only once, so the follower catches up in about the transmission time.
     const isLevel = (): boolean => endOf(scenario, 1) === endOf(scenario, 3);
-    assert.ok(cluster.runUntil(isLevel, 60_000), scenario.because(what));
+    assert.ok(cluster.runUntil(isLevel, 60_000), scenario.withLogLines(what));
     const tookMs = scenario.now - at;
     assert.ok(tookMs < 2.3 * transmitMs + 1000, `${what}: ${tookMs} ms for two of them`);
     scenario.run(1000);
@@ -169,17 +169,17 @@ Oceans('do not hide a leader that dies, or is cut off, in the middle of a batch 
     scenario.run(3000);
     writeBig(scenario, 3, 4000 * KiB);
     scenario.run(5000);
-    assert.is(cluster.leader, 3, scenario.because(how));
+    assert.is(cluster.leader, 3, scenario.withLogLines(how));
     const at = scenario.now;
     // When a node dies, the bytes still in its send buffers are lost.
     if (how !== 'is not heard') cluster.network.isolate(3);
     if (how === 'dies') cluster.crash(3);
     if (how === 'is not heard') for (const peer of [1, 2]) cluster.network.cut(3, peer, { oneWay: true });
-    assert.is(cluster.settleLeader(2, 10_000), 2, scenario.because(how));
+    assert.is(cluster.settleLeader(2, 10_000), 2, scenario.withLogLines(how));
     assert.ok(scenario.now - at < 5000, `${how}: ${scenario.now - at} ms`);
     if (how !== 'dies') {
       scenario.run(5000);
-      assert.is.not(cluster.node(3).facade.status().role, 'leading', scenario.because(how));
+      assert.is.not(cluster.node(3).facade.status().role, 'leading', scenario.withLogLines(how));
     }
     scenario.healAll();
     scenario.run(30_000);

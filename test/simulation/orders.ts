@@ -6,7 +6,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Scenario } from '../support/scenario.ts';
 
 /** Sends the request to this node. Returns a function that gives the outcome, once there is one. */
-export function give({ cluster }: Scenario, at: NodeId, change: Change, revision: number | null = null) {
+export function sendAdminRequest({ cluster }: Scenario, at: NodeId, change: Change, revision: number | null = null) {
   let outcome: OrderOutcome | undefined;
   const settle = (told: OrderOutcome): void => {
     outcome = told;
@@ -16,8 +16,8 @@ export function give({ cluster }: Scenario, at: NodeId, change: Change, revision
 }
 /** Sends the request and waits for its outcome. */
 export function order(scenario: Scenario, at: NodeId, change: Change, revision: number | null = null): OrderOutcome {
-  const outcome = give(scenario, at, change, revision);
+  const outcome = sendAdminRequest(scenario, at, change, revision);
   for (let waited = 0; outcome() === undefined && waited < 20_000; waited += 10) scenario.run(10);
-  assert.ok(outcome(), scenario.because('an answer'));
+  assert.ok(outcome(), scenario.withLogLines('an answer'));
   return outcome() as OrderOutcome;
 }

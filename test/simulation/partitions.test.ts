@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import type { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five, three } from '../support/scenes.ts';
 import { seeds, someOf } from '../support/seeds.ts';
@@ -23,7 +23,7 @@ Partitions(
       const at = scenario.now;
       cluster.network.cut(end, 3);
       scenario.settled(180_000, [3]);
-      assert.equal(scenario.leaderships(at), [], scenario.because(`chain with ${middle} in the middle`));
+      assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`chain with ${middle} in the middle`));
       assert.equal(scenario.lines('election_started', at), []);
       cluster.network.cut(middle, 3);
       scenario.settled(6000, [1, 2]);
@@ -65,15 +65,15 @@ Partitions('stays available with any single link cut in any one direction (R12, 
 
 Partitions('stays available with any two links of five nodes cut in any one direction', () => {
   for (const seed of seeds(3)) {
-    const dice = new SeededDice(`links ${seed}`);
+    const random = new SeededRandom(`links ${seed}`);
     const scenario = busy({ voters: five, seed });
     const at = scenario.now;
     for (let i = 0; i < 2; i++) {
-      const [a, b] = dice.shuffle(five) as [NodeId, NodeId];
+      const [a, b] = random.shuffle(five) as [NodeId, NodeId];
       scenario.cluster.network.cut(a, b, { oneWay: true });
     }
     scenario.settled(6000, five);
-    assert.ok(scenario.leaderships(at).length <= 2, scenario.because(`seed ${seed}`));
+    assert.ok(scenario.leaderships(at).length <= 2, scenario.withLogLines(`seed ${seed}`));
     assertHeals(scenario, `seed ${seed}`);
   }
 });
@@ -94,7 +94,7 @@ Partitions("keeps its leader in Cloudflare's partial partition of November 2020 
   scenario.run(1);
   const since = scenario.now;
   scenario.settled(8000, [2]);
-  assert.equal(scenario.leaderships(since), [], scenario.because('node 3 sees node 1 alone'));
+  assert.equal(scenario.leaderships(since), [], scenario.withLogLines('node 3 sees node 1 alone'));
   assertHeals(scenario);
 });
 
@@ -129,7 +129,7 @@ Partitions('keeps its leader in a ring where each node reaches a bare majority (
     const at = scenario.now;
     for (let i = 0; i < 5; i++) scenario.cluster.network.cut(i + 1, ((i + 2) % 5) + 1);
     scenario.settled(8000, [5]);
-    assert.equal(scenario.leaderships(at), [], scenario.because(`seed ${seed}`));
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`seed ${seed}`));
     assertHeals(scenario, `seed ${seed}`);
   }
 });
@@ -146,7 +146,7 @@ Partitions('does not change the leader when one link heals (R12, R13)', () => {
     scenario.cluster.network.heal();
     const at = scenario.now;
     scenario.run(5000);
-    assert.equal(scenario.leaderships(at), [], scenario.because(`${a} and ${b}`));
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`${a} and ${b}`));
     assertHeals(scenario);
   }
 });

@@ -12,10 +12,10 @@ import type { Node } from '../../actors/node.ts';
 import type { Change, VoterChoice } from '../../actors/protocol/changes.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 
-interface Asked {
+interface SentRequest {
   readonly words: string;
   readonly at: NodeId;
   /** The incarnation that received the request. A later incarnation will not answer it. */
@@ -23,28 +23,28 @@ interface Asked {
   answers: number;
 }
 
-function wordsOf(change: Change): string {
+function describeChange(change: Change): string {
   if (!('voters' in change)) return JSON.stringify(change);
   return `voters ${change.voters.map(({ id, disk }) => (disk ? `${id} on its new disk` : id)).join(', ')}`;
 }
 
-export class People {
+export class Operators {
   readonly #cluster: SimulatedCluster;
-  readonly #dice: SeededDice;
+  readonly #random: SeededRandom;
   readonly #fragile: readonly NodeId[];
   readonly #note: (node: NodeId, words: string) => void;
-  readonly #asked = new Set<Asked>();
+  readonly #asked = new Set<SentRequest>();
   /** How many requests the cluster carried out, and how many it refused. */
   readonly counted = { done: 0, refused: 0 };
 
   constructor(
     cluster: SimulatedCluster,
-    dice: SeededDice,
+    random: SeededRandom,
     fragile: readonly NodeId[],
     note: (node: NodeId, words: string) => void,
   ) {
     this.#cluster = cluster;
-    this.#dice = dice;
+    this.#random = random;
     this.#fragile = fragile;
     this.#note = note;
   }
@@ -53,17 +53,17 @@ export class People {
   get unanswered(): readonly string[] {
     return [...this.#asked].filter((asked) => asked.answers === 0 && this.#lives(asked)).map(({ words }) => words);
   }
-  #lives({ at, life }: Asked): boolean {
+  #lives({ at, life }: SentRequest): boolean {
     return this.#cluster.isUp(at) && this.#cluster.node(at) === life;
   }
 
   /** Sends one or two admin requests and returns their description, or null if no node is serving. */
   order(isTrim = false): string | null {
     const given: string[] = [];
-    for (let left = this.#dice.pick([1, 1, 1, 2]); left > 0; left--) {
+    for (let left = this.#random.pick([1, 1, 1, 2]); left > 0; left--) {
       // A request may hit a failpoint and kill its node, so check again each time.
       const serving = this.#cluster.nodes.filter((id) => this.#cluster.serves(id));
-      if (serving.length > 0) given.push(this.#orderAt(this.#dice.pick(serving), isTrim));
+      if (serving.length > 0) given.push(this.#orderAt(this.#random.pick(serving), isTrim));
     }
     return given.length > 0 ? given.join('; ') : null;
   }
@@ -75,9 +75,9 @@ export class People {
     const { agreed } = seen.format;
     const change: Change =
       agreed < (isTrim ? 3 : 2) ? { format: agreed + 1 } : isTrim ? this.#trim(life) : { voters: this.#choose(seen) };
-    const revision = this.#dice.chance(0.3) ? seen.revision : null;
-    const words = `${wordsOf(change)}, ordered at ${at}`;
-    const asked: Asked = { words, at, life, answers: 0 };
+    const revision = this.#random.chance(0.3) ? seen.revision : null;
+    const words = `${describeChange(change)}, ordered at ${at}`;
+    const asked: SentRequest = { words, at, life, answers: 0 };
     this.#asked.add(asked);
     const since = invariants.configurations.length;
     const settle = (outcome: OrderOutcome): void => {
@@ -85,7 +85,7 @@ export class People {
       invariants.answered(words, ++asked.answers);
       if (outcome.kind === 'done') this.counted.done++;
       if (outcome.kind === 'refused') this.counted.refused++;
-      this.#note(at, `${wordsOf(change)}: ${outcome.kind === 'refused' ? outcome.reason : outcome.kind}`);
+      this.#note(at, `${describeChange(change)}: ${outcome.kind === 'refused' ? outcome.reason : outcome.kind}`);
       if (outcome.kind !== 'done' || !('voters' in change)) return;
       const wanted = String(change.voters.map(({ id }) => id).sort((a, b) => a - b));
       if (since === 0 && wanted === String(this.#cluster.voters)) return;
@@ -102,28 +102,28 @@ export class People {
 
   /** Trims to a random id, usually near the end so that all keys must be checkpointed. Sometimes sets retention by age. */
   #trim({ facade }: Node): Change {
-    const dice = this.#dice;
-    if (dice.chance(0.1)) return { keep: { bytes: 0, seconds: dice.pick([0, 10]) } };
+    const random = this.#random;
+    if (random.chance(0.1)) return { keep: { bytes: 0, seconds: random.pick([0, 10]) } };
     const { lastId } = facade.status();
     const first = facade.idsAfter(0).first;
-    return { first_id: Math.max(1, first + Math.floor((lastId - first) * Math.sqrt(dice.next()))) };
+    return { first_id: Math.max(1, first + Math.floor((lastId - first) * Math.sqrt(random.next()))) };
   }
 
   #choose({ nodes }: ClusterStatus): readonly VoterChoice[] {
-    const dice = this.#dice;
+    const random = this.#random;
     const isNow = ({ role }: ClusterNode): boolean => role === 'votes' || role === 'joins';
-    const now = dice.shuffle(nodes.filter(isNow).map(({ id }) => id));
+    const now = random.shuffle(nodes.filter(isNow).map(({ id }) => id));
     const successor = nodes.find((node) => !isNow(node) && now.includes(node.id));
-    if (successor && dice.chance(0.6))
+    if (successor && random.chance(0.6))
       return now.map((id) => (id === successor.id ? { id, disk: successor.disk } : { id }));
-    const others = dice.shuffle([...new Set(nodes.map(({ id }) => id))].filter((id) => !now.includes(id)));
+    const others = random.shuffle([...new Set(nodes.map(({ id }) => id))].filter((id) => !now.includes(id)));
     const leader = nodes.find((node) => isNow(node) && node.isLeader)?.id;
     const highest = Math.max(...now);
     const without = (gone: readonly (NodeId | undefined)[], coming: readonly NodeId[]): readonly NodeId[] => [
       ...now.filter((id) => !gone.includes(id)),
       ...coming,
     ];
-    const wanted = dice.pick([
+    const wanted = random.pick([
       without(now.slice(0, 1), others.slice(0, 1)),
       without(now.slice(0, 2), others.slice(0, 2)),
       without([leader], others.slice(0, 1)),

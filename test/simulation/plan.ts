@@ -8,7 +8,7 @@
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { KeyMemory } from '../../actors/protocol/keyTable.ts';
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/timing.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import type { WireShape } from '../support/simulatedNetwork.ts';
 import { type FaultName, faultNames } from './faults.ts';
 
@@ -94,26 +94,26 @@ const disks = [
 const fewKeys: KeyMemory = { volumes: 9, marks: 2, lastMs: 500 };
 
 /** The "faults" that operators cause. They run on their own schedule. */
-export const ordered: ReadonlySet<FaultName> = new Set<FaultName>(['change', 'trim', 'rescue']);
+export const operatorFaults: ReadonlySet<FaultName> = new Set<FaultName>(['change', 'trim', 'rescue']);
 
-export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOptions = {}): Plan {
+export function drawPlan(random: SeededRandom, { calm = false, ...wanted }: PlanOptions = {}): Plan {
   const options: PlanOptions = calm ? { ...calmPlan, ...wanted } : wanted;
-  const count = options.nodes ?? dice.pick([3, 3, 3, 3, 5, 5, 7]);
-  const drawnBytes = dice.pick([32, 64, 128, 512]) * 1024;
+  const count = options.nodes ?? random.pick([3, 3, 3, 3, 5, 5, 7]);
+  const drawnBytes = random.pick([32, 64, 128, 512]) * 1024;
   // A quartz clock drifts by a few parts per million. A virtual machine's clock can drift much more.
-  const drift = dice.pick([0, 0.0001, 0.05]);
-  const pace = dice.pick([1, 1, 2, 5]);
-  const share = dice.pick([0.15, 0.3, 0.6, 1]);
-  const others = faultNames.filter((name) => !ordered.has(name));
-  const drawn = others.filter(() => dice.chance(share));
-  const keyMemory = dice.fork('keys').chance(0.25) ? fewKeys : undefined;
-  const breaking = drawn.length > 0 || options.faults ? drawn : [dice.pick(others)];
-  const changes = dice.fork('change');
+  const drift = random.pick([0, 0.0001, 0.05]);
+  const pace = random.pick([1, 1, 2, 5]);
+  const share = random.pick([0.15, 0.3, 0.6, 1]);
+  const others = faultNames.filter((name) => !operatorFaults.has(name));
+  const drawn = others.filter(() => random.chance(share));
+  const keyMemory = random.fork('keys').chance(0.25) ? fewKeys : undefined;
+  const breaking = drawn.length > 0 || options.faults ? drawn : [random.pick(others)];
+  const changes = random.fork('change');
   const hasChanges = changes.chance(0.3);
   const orders = [
     ...(hasChanges ? ['change' as const] : []),
-    ...(dice.fork('trim').chance(0.3) ? ['trim' as const] : []),
-    ...(hasChanges && dice.fork('rescue').chance(0.3) ? ['rescue' as const] : []),
+    ...(random.fork('trim').chance(0.3) ? ['trim' as const] : []),
+    ...(hasChanges && random.fork('rescue').chance(0.3) ? ['rescue' as const] : []),
   ];
   const faults = options.faults ?? [...breaking, ...orders];
   // After a rescue there is only one voter, until operators add more.
@@ -122,7 +122,7 @@ export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOpti
   const ids = Array.from({ length: count + joining }, (_, i) => i + 1);
   const late = changes.shuffle(ids).slice(count);
   const voters = ids.filter((id) => !late.includes(id));
-  const known = dice.fork('peers of newcomers');
+  const known = random.fork('peers of newcomers');
   const newcomers = new Map(late.map((id) => [id, known.shuffle(voters).slice(0, known.pick([1, 1, 2, count]))]));
   const each = (value: () => number): ReadonlyMap<NodeId, number> => new Map(voters.map((id) => [id, value()]));
   // Only old segments may rot, so use small segments.
@@ -132,40 +132,40 @@ export function drawPlan(dice: SeededDice, { calm = false, ...wanted }: PlanOpti
     newcomers,
     changeEveryMs: changes.pick([150, 500, 2000]),
     faults,
-    faultEveryMs: options.faultEveryMs ?? dice.pick([150, 300, 600, 1500]),
-    downMs: dice.pick([
+    faultEveryMs: options.faultEveryMs ?? random.pick([150, 300, 600, 1500]),
+    downMs: random.pick([
       [0, 300],
       [100, 2000],
       [500, 5000],
     ] as const),
-    safetyMs: options.safetyMs ?? dice.pick([5000, 10_000, 20_000]),
-    shape: dice.pick(shapes),
-    writeMs: dice.pick(disks),
+    safetyMs: options.safetyMs ?? random.pick([5000, 10_000, 20_000]),
+    shape: random.pick(shapes),
+    writeMs: random.pick(disks),
     segmentBytes,
-    preloadedSegments: faults.includes('rot') ? dice.fork('preload').pick([0, 3, 5]) : 0,
-    tailBytes: dice.pick([4, 32, 256]) * 1024,
-    priorities: dice.chance(0.2) ? each(() => dice.int(3) - 1) : new Map(),
-    clockRates: each(() => 1 + drift * (2 * dice.next() - 1)),
-    wallRates: each(() => 1 + 0.2 * (2 * dice.next() - 1)),
-    timing: dice.chance(0.7) ? defaultTiming : { ...defaultTiming, stableMs: dice.pick([0, 500, 4000]) },
+    preloadedSegments: faults.includes('rot') ? random.fork('preload').pick([0, 3, 5]) : 0,
+    tailBytes: random.pick([4, 32, 256]) * 1024,
+    priorities: random.chance(0.2) ? each(() => random.int(3) - 1) : new Map(),
+    clockRates: each(() => 1 + drift * (2 * random.next() - 1)),
+    wallRates: each(() => 1 + 0.2 * (2 * random.next() - 1)),
+    timing: random.chance(0.7) ? defaultTiming : { ...defaultTiming, stableMs: random.pick([0, 500, 4000]) },
     keyMemory,
     clients: {
-      writers: 2 + dice.int(8),
-      readers: dice.int(4),
-      tails: dice.int(3),
-      streams: dice.int(3),
-      resumers: calm ? 0 : dice.fork('resumers').pick([0, 0, 2]),
+      writers: 2 + random.int(8),
+      readers: random.int(4),
+      tails: random.int(3),
+      streams: random.int(3),
+      resumers: calm ? 0 : random.fork('resumers').pick([0, 0, 2]),
       thinkMs: [0, 40 * pace],
       // A segment must be able to hold one batch with all writes that can be pending at once.
       textBytes: Math.min(2000, segmentBytes / 512),
-      keyed: dice.pick([0, 0.3, 0.9]),
+      keyed: random.pick([0, 0.3, 0.9]),
       saysSince: keyMemory !== undefined,
-      several: dice.pick([0, 0.2]),
-      sessions: dice.pick([0.3, 1]),
+      several: random.pick([0, 0.2]),
+      sessions: random.pick([0.3, 1]),
       ...(calm && calmClients),
     },
     // Membership changes may shrink the cluster to three voters, which tolerate only one fragile node.
-    fragile: dice.shuffle(voters).slice(0, isChanging ? 1 : (count - 1) / 2),
-    bareMajority: !calm && dice.chance(0.3),
+    fragile: random.shuffle(voters).slice(0, isChanging ? 1 : (count - 1) / 2),
+    bareMajority: !calm && random.chance(0.3),
   };
 }

@@ -10,19 +10,19 @@ import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { type Result, type RunOptions, runSimulation } from './run.ts';
 
-export interface Played {
+export interface TimedResult {
   readonly result: Result;
   /** The CPU time of the run. Unlike wall time, it does not depend on other load on the machine. */
   readonly coreMs: number;
 }
-export type Player = (options: RunOptions) => Promise<Played>;
+export type SeedRunner = (options: RunOptions) => Promise<TimedResult>;
 
 const cpuMs = (): number => {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 };
 
-export const playHere: Player = async (options) => {
+export const runInProcess: SeedRunner = async (options) => {
   await setImmediate(); // Yield, so that Ctrl-C is handled.
   const before = cpuMs();
   const result = runSimulation(options);
@@ -33,7 +33,7 @@ const jobArgument = 'job';
 export const isJob = (): boolean => process.send !== undefined && process.argv[2] === jobArgument;
 
 /** Starts a worker. `script` must call `serveParent` if `isJob` returns true. */
-export function playerElsewhere(script: string): Player {
+export function startWorker(script: string): SeedRunner {
   const job = fork(script, [jobArgument], { serialization: 'advanced' }); // Advanced serialization supports Map.
   job.once('exit', (code, signal) => {
     process.stderr.write(`a process of --jobs ended by itself (${signal ?? `exit code ${code}`})\n`);
@@ -43,20 +43,20 @@ export function playerElsewhere(script: string): Player {
   return async (options) => {
     job.send(options);
     const [played] = await once(job, 'message');
-    return played as Played;
+    return played as TimedResult;
   };
 }
 
 export function serveParent(): void {
   process.on('SIGINT', () => {}); // A terminal signals the whole process group. Only the parent reacts.
   process.on('message', async (options: RunOptions) => {
-    const played = await playHere(options);
+    const played = await runInProcess(options);
     process.send?.(played, undefined, undefined, () => {}); // Ignore the error if the parent has exited.
   });
 }
 
 /** Distributes the seeds round-robin: with N workers, worker i runs seeds i, i + N, i + 2N and so on. */
-export async function share<P>(
+export async function distributeSeeds<P>(
   players: readonly P[],
   seeds: number,
   goesOn: () => boolean,

@@ -60,10 +60,10 @@ function goOn(scenario: Scenario, what: string): void {
   cluster.network.heal(1, 2);
   if (!cluster.isUp(1)) cluster.start(1);
   const isLed = (): boolean => cluster.leader === 1 || cluster.leader === 2;
-  assert.ok(cluster.runUntil(isLed, 10_000), scenario.because(what));
-  assert.is(scenario.written(1).kind, 'done', scenario.because(what));
+  assert.ok(cluster.runUntil(isLed, 10_000), scenario.withLogLines(what));
+  assert.is(scenario.written(1).kind, 'done', scenario.withLogLines(what));
   scenario.healAll();
-  assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.because(what));
+  assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines(what));
   scenario.run(1000);
   assert.equal(scenario.verdict(), [], what);
 }
@@ -75,10 +75,10 @@ Promises('survive a power cut: the old leader cannot commit with a voter that pr
       const { scenario } = overheard({ seed });
       const { cluster } = scenario;
       deposedUnknowingly(scenario);
-      if (moment !== 'told') cluster.doom(1, moment);
+      if (moment !== 'told') cluster.crashAtFailpoint(1, moment);
       const isDead = (): boolean => !cluster.isUp(1);
       const isWon = (): boolean => holdsOffice(scenario, 2);
-      assert.ok(cluster.runUntil(moment === 'told' ? isWon : isDead, 450), scenario.because(moment));
+      assert.ok(cluster.runUntil(moment === 'told' ? isWon : isDead, 450), scenario.withLogLines(moment));
       cluster.crash(1);
       cluster.start(1);
       tempt(scenario);
@@ -93,7 +93,7 @@ Promises('take effect immediately: a later APPEND of a lower epoch is refused (R
     deposedUnknowingly(scenario);
     assert.ok(
       cluster.runUntil(() => holdsOffice(scenario, 2), 450),
-      scenario.because('not elected'),
+      scenario.withLogLines('not elected'),
     );
     tempt(scenario);
     goOn(scenario, `seed ${seed}`);
@@ -121,13 +121,13 @@ Promises('suppress the acknowledgement for an older epoch whose fsync finishes l
       cluster.network.cut(3, 1, { oneWay: true });
       assert.ok(
         cluster.runUntil(() => ballotOf(scenario, 1).promised > old, 415),
-        scenario.because('node 1 promised nobody while its disk was busy'),
+        scenario.withLogLines('node 1 promised nobody while its disk was busy'),
       );
       scenario.run(250); // The fsync has finished by now.
       assert.equal(
         spoken.filter(({ what, epoch, promised }) => what === 'ack' && epoch < promised),
         [],
-        scenario.because('an ACK behind a promise'),
+        scenario.withLogLines('an ACK behind a promise'),
       );
       goOn(scenario, `seed ${seed}`);
     }
@@ -140,10 +140,10 @@ Promises('are not given for a PREPARE that arrives after its election is over (R
     for (let i = 0; i < 5; i++) assert.is(scenario.written(1).kind, 'done');
     cluster.kill(5);
     const campaigns = (): boolean => electionOf(scenario, 4).value === 'candidate';
-    assert.ok(cluster.runUntil(campaigns, 2000), scenario.because('node 4 does not campaign'));
+    assert.ok(cluster.runUntil(campaigns, 2000), scenario.withLogLines('node 4 does not campaign'));
     // Node 4's PREPARE is delayed for over a second. Meanwhile node 3 is elected, in a lower epoch of the same round.
     for (const peer of [1, 2, 3]) cluster.network.strand(4, peer, 1300);
-    assert.is(cluster.settleLeader(3, 1200), 3, scenario.because(`seed ${seed}`));
+    assert.is(cluster.settleLeader(3, 1200), 3, scenario.withLogLines(`seed ${seed}`));
     const late = ballotOf(scenario, 4).promised;
     assert.ok(ownerOf(late) === 4 && late > ballotOf(scenario, 3).promised, 'it is the higher epoch');
     const at = scenario.now;
@@ -152,10 +152,10 @@ Promises('are not given for a PREPARE that arrives after its election is over (R
     assert.equal(
       spoken.filter(({ from, what, epoch }) => from < 4 && what === 'promise' && epoch === late),
       [],
-      scenario.because('a promise to a campaign that is over'),
+      scenario.withLogLines('a promise to a campaign that is over'),
     );
     // Node 4 has promised itself a higher epoch than the leader's, so the leader renews its epoch without stepping down.
-    assert.equal([...new Set(scenario.leaderships(at).map(({ id }) => id))], [3], scenario.because(`seed ${seed}`));
+    assert.equal([...new Set(scenario.leaderships(at).map(({ id }) => id))], [3], scenario.withLogLines(`seed ${seed}`));
     assert.ok(scenario.longestPauseMs(at) < 400, `${scenario.longestPauseMs(at)} ms without a write`);
     cluster.start(5);
     scenario.run(1000);

@@ -14,17 +14,17 @@ import type {
   ReadRequest,
   RunOutcomes,
   RunRequest,
-  Trouble,
+  RequestError,
 } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ShownMessage } from '../history/history.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import { messagesIn, type SimulatedCluster } from '../support/simulatedCluster.ts';
 
 /** One request to one incarnation of a node. */
-interface Ask {
+interface OpenRequest {
   readonly what: string;
   readonly node: NodeId;
   readonly lost: () => void;
@@ -35,17 +35,17 @@ interface Ask {
 const patienceMs = 2000;
 const pageBytes = 16 * 1024;
 
-export class Questions {
+export class ClientRequests {
   readonly #cluster: SimulatedCluster;
-  readonly #dice: SeededDice;
+  readonly #random: SeededRandom;
   /** The unanswered requests to incarnations that are still running. */
-  readonly #asks = new Set<Ask>();
+  readonly #asks = new Set<OpenRequest>();
   /** The open live tails. They expect no response, but break when their node stops. */
-  readonly #tails = new Set<Ask>();
+  readonly #tails = new Set<OpenRequest>();
 
-  constructor(cluster: SimulatedCluster, dice: SeededDice) {
+  constructor(cluster: SimulatedCluster, random: SeededRandom) {
     this.#cluster = cluster;
-    this.#dice = dice;
+    this.#random = random;
   }
 
   /** Describes the requests that running nodes have not answered. */
@@ -59,13 +59,13 @@ export class Questions {
       if (ask.node !== id) continue;
       this.#asks.delete(ask);
       this.#tails.delete(ask);
-      this.#cluster.clock.setTimeout(ask.lost, silent ? this.#dice.between(200, 1500) : this.#dice.between(0, 20));
+      this.#cluster.clock.setTimeout(ask.lost, silent ? this.#random.between(200, 1500) : this.#random.between(0, 20));
     }
   }
 
   /** Calls `lost` when this incarnation of the node stops. Returns a function that unsubscribes. */
   tail(node: NodeId, lost: () => void): () => void {
-    const tail: Ask = { what: 'a tail', node, lost, answers: 0 };
+    const tail: OpenRequest = { what: 'a tail', node, lost, answers: 0 };
     this.#tails.add(tail);
     return () => this.#tails.delete(tail);
   }
@@ -74,9 +74,9 @@ export class Questions {
     node: NodeId,
     texts: readonly string[],
     request: Partial<AppendRequest>,
-    then: (answer: Appended | Trouble | null) => void,
+    then: (answer: Appended | RequestError | null) => void,
   ): void {
-    this.#ask<Appended | Trouble>(
+    this.#ask<Appended | RequestError>(
       node,
       `the write of "${texts[0]}"`,
       request.timeoutMs ?? 0,
@@ -92,7 +92,7 @@ export class Questions {
   /** Sends a run of writes. `then` receives one outcome per message. */
   run(node: NodeId, request: RunRequest, then: (outcomes: RunOutcomes | null) => void): void {
     const texts = request.contents.map(String);
-    const ofMessage = (outcomes: RunOutcomes, i: number): Appended | Trouble => {
+    const ofMessage = (outcomes: RunOutcomes, i: number): Appended | RequestError => {
       const [said, behind] = outcomes.length === 1 ? [outcomes[0]!, i] : [outcomes[i]!, 0];
       if (said.kind === 'trouble') return said;
       this.#cluster.invariants.toldDone(texts[i]!, said.firstId + behind);
@@ -108,7 +108,7 @@ export class Questions {
   }
 
   point(node: NodeId, request: Partial<ReadRequest>, then: (point: ReadPoint | null) => void): void {
-    this.#ask<ReadPoint | Trouble>(
+    this.#ask<ReadPoint | RequestError>(
       node,
       'a read',
       request.timeoutMs ?? 0,
@@ -133,7 +133,7 @@ export class Questions {
       (reply) => this.#cluster.ask(node, 'pipeline', { type: 'messages.read', afterId, maxBytes: pageBytes, reply }),
       (batches) => {
         // Like the HTTP layer, never skip silently over messages that were trimmed in the meantime.
-        const isGone = this.#cluster.serves(node) && this.firstBehind(node, afterId) > afterId + 1;
+        const isGone = this.#cluster.serves(node) && this.firstIdAfter(node, afterId) > afterId + 1;
         if (!batches || batches.length === 0 || isGone) return then(null);
         const more = batches.flatMap(messagesIn).filter(({ id }) => id > afterId && id <= upTo);
         const last = more.at(-1);
@@ -145,7 +145,7 @@ export class Questions {
   }
 
   /** Returns the first id after `id` that exists or will exist. Real clients learn it from a 410 response. */
-  firstBehind(node: NodeId, id: number): number {
+  firstIdAfter(node: NodeId, id: number): number {
     return this.#cluster.node(node).facade.idsAfter(id).first;
   }
 
@@ -170,7 +170,7 @@ export class Questions {
       clock.clearTimeout(timer);
       then(answer);
     };
-    const asked: Ask = { what, node, lost: () => end(null), answers: 0 };
+    const asked: OpenRequest = { what, node, lost: () => end(null), answers: 0 };
     const timer = clock.setTimeout(() => end(null), ms + patienceMs);
     this.#asks.add(asked);
     ask((answer) => {

@@ -1,12 +1,12 @@
 /** Tests read guarantees: read-your-writes with a Lamport token, linearizable reads, and causal order (PROTOCOL §6, §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ReadPoint, Trouble } from '../../actors/facade.ts';
+import type { ReadPoint, RequestError } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/timing.ts';
-import { SeededDice } from '../support/dice.ts';
-import { Scenario, type Told } from '../support/scenario.ts';
+import { SeededRandom } from '../support/dice.ts';
+import { Scenario, type RecordedWrite } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
@@ -35,7 +35,7 @@ Clients('read their own writes at every node with a token, or get an error after
   assert.is(early.kind === 'trouble' && early.outcome, 'not_done');
   // Without a token, the node serves what it has.
   assert.is(scenario.read(1).kind, 'ready');
-  const waiting = { answer: null as ReadPoint | Trouble | null };
+  const waiting = { answer: null as ReadPoint | RequestError | null };
   cluster.readPoint(1, { lamportTime: wrote.firstLamport }, (answer) => Object.assign(waiting, { answer }));
   scenario.run(200);
   cluster.network.heal();
@@ -68,12 +68,12 @@ class Readers {
   readonly stale: string[] = [];
   #isOver = false;
 
-  constructor(scenario: Scenario, dice: SeededDice, everyMs: number) {
+  constructor(scenario: Scenario, random: SeededRandom, everyMs: number) {
     this.scenario = scenario;
     const next = (): void => {
       if (this.#isOver) return;
-      this.#read(dice.pick(scenario.cluster.voters), dice.pick([100, 400, 2000]));
-      scenario.cluster.clock.setTimeout(next, everyMs * 2 * dice.next());
+      this.#read(random.pick(scenario.cluster.voters), random.pick([100, 400, 2000]));
+      scenario.cluster.clock.setTimeout(next, everyMs * 2 * random.next());
     };
     next();
   }
@@ -103,22 +103,22 @@ Clients('never get a stale linearizable read, despite pauses, partitions, crashe
   let refused = 0;
   const played = seeds(8);
   for (const seed of played) {
-    const dice = new SeededDice(`reads ${seed}`);
+    const random = new SeededRandom(`reads ${seed}`);
     const scenario = Scenario.up({ seed, timing: { ...defaultTiming, stableMs: 300 }, jitterMs: 1 });
     const { cluster } = scenario;
     scenario.writeAlways(7, { timeoutMs: 1000 });
-    const readers = new Readers(scenario, dice.fork('readers'), 3);
+    const readers = new Readers(scenario, random.fork('readers'), 3);
     for (let i = 0; i < 14; i++) {
-      scenario.run(dice.between(30, 300));
+      scenario.run(random.between(30, 300));
       const leader = cluster.leader ?? 3;
-      const what = dice.int(7);
+      const what = random.int(7);
       if (what === 0) cluster.pause(leader);
       else if (what === 1) cluster.network.isolate(leader);
       else if (what === 2) {
         // Delay the followers' responses, so that they may arrive after another leader has been elected.
-        for (const id of three) if (id !== leader) cluster.network.strand(id, leader, dice.between(100, 900));
+        for (const id of three) if (id !== leader) cluster.network.strand(id, leader, random.between(100, 900));
       } else if (what === 3 && cluster.isUp(leader)) cluster.crash(leader);
-      else if (what === 4) cluster.network.cut(leader, dice.pick(three), { oneWay: true });
+      else if (what === 4) cluster.network.cut(leader, random.pick(three), { oneWay: true });
       else {
         cluster.network.heal();
         for (const id of three) {
@@ -128,7 +128,7 @@ Clients('never get a stale linearizable read, despite pauses, partitions, crashe
       }
     }
     readers.stop();
-    assert.equal(readers.stale, [], scenario.because(`seed ${seed}`));
+    assert.equal(readers.stale, [], scenario.withLogLines(`seed ${seed}`));
     answered += readers.answered;
     refused += readers.refused;
     scenario.stopWriting();
@@ -148,11 +148,11 @@ Clients('get no linearizable answer from a leader that was paused or cut off whi
       if (how === 'paused') cluster.pause(3);
       else if (how === 'cut off') cluster.network.isolate(3);
       else for (const id of [1, 2]) cluster.network.cut(3, id, { oneWay: true });
-      const answers: (ReadPoint | Trouble)[] = [];
+      const answers: (ReadPoint | RequestError)[] = [];
       const ask = (): void =>
         cluster.readPoint(3, { linearizable: true, timeoutMs: 3000 }, (answer) => void answers.push(answer));
       ask();
-      assert.is(cluster.settleLeader(2), 2, scenario.because(how));
+      assert.is(cluster.settleLeader(2), 2, scenario.withLogLines(how));
       const newest = doneOf(scenario.written(1)).firstId;
       ask();
       scenario.run(100);
@@ -164,7 +164,7 @@ Clients('get no linearizable answer from a leader that was paused or cut off whi
       for (const answer of answers)
         assert.ok(
           answer.kind === 'trouble' || answer.lastId >= newest,
-          scenario.because(`${how}: ${JSON.stringify(answer)}`),
+          scenario.withLogLines(`${how}: ${JSON.stringify(answer)}`),
         );
       assert.is(answers.length, how === 'paused' ? 3 : 2);
     }
@@ -180,7 +180,7 @@ Clients('get a complete linearizable read after a failover, as soon as the barri
     const newest = scenario.done().length;
     for (const at of [1, 2]) {
       const point = scenario.read(at, { linearizable: true, timeoutMs: 3000 });
-      assert.ok(point.kind === 'ready' && point.lastId >= newest, scenario.because(`node ${at}: ${codeOf(point)}`));
+      assert.ok(point.kind === 'ready' && point.lastId >= newest, scenario.withLogLines(`node ${at}: ${codeOf(point)}`));
     }
     cluster.kill(2);
     assert.is(codeOf(scenario.read(1, { linearizable: true, timeoutMs: 800 })), 'NO_LEADER');
@@ -213,22 +213,22 @@ function seenOf(
 
 Clients('find that `seen` covers everything the writer had read, but never the message itself (§8)', () => {
   for (const seed of seeds(4)) {
-    const dice = new SeededDice(`seen ${seed}`);
+    const random = new SeededRandom(`seen ${seed}`);
     const scenario = Scenario.up({ seed, timing: { ...defaultTiming, stableMs: 300 } });
     const { cluster } = scenario;
-    const known: { readonly told: Told; readonly read: number }[] = [];
+    const known: { readonly told: RecordedWrite; readonly read: number }[] = [];
     for (let i = 0; i < 150; i++) {
-      const at = dice.pick(three);
+      const at = random.pick(three);
       if (cluster.isUp(at) && cluster.node(at).facade.status().serving) {
         const point = cluster.node(at).facade.status().lastId;
-        known.push({ told: scenario.write(at, {}, 1 + dice.int(3)), read: point });
+        known.push({ told: scenario.write(at, {}, 1 + random.int(3)), read: point });
         // A client passes the token of the latest acknowledged write along with a write at a random node.
         const { firstLamport, firstId } = latest(scenario);
-        const other = dice.pick(three);
+        const other = random.pick(three);
         if (firstId && cluster.isUp(other) && cluster.node(other).facade.status().serving)
           known.push({ told: scenario.write(other, { lamportTime: firstLamport }), read: firstId });
       }
-      scenario.run(dice.between(0, 15));
+      scenario.run(random.between(0, 15));
       if (i === 60) cluster.crash(3);
       if (i === 90) cluster.start(3);
     }
@@ -251,7 +251,7 @@ Clients('find that `seen` covers everything the writer had read, but never the m
 });
 function latest(scenario: Scenario): { readonly firstId: number; readonly firstLamport: number } {
   const done = scenario.done();
-  return done.length === 0 ? { firstId: 0, firstLamport: 0 } : doneOf((done[done.length - 1] as Told).answer);
+  return done.length === 0 ? { firstId: 0, firstLamport: 0 } : doneOf((done[done.length - 1] as RecordedWrite).answer);
 }
 
 Clients('can read in a minority partition, but cannot write there (§6, R10)', () => {
@@ -288,7 +288,7 @@ Clients('still see committed messages at a node that restarts alone (PROTOCOL §
       }
       cluster.start(left);
       scenario.run(3000);
-      assert.is(cluster.messages(left).length, 30, scenario.because(`node ${left}, ${how}`));
+      assert.is(cluster.messages(left).length, 30, scenario.withLogLines(`node ${left}, ${how}`));
       assert.is(scenario.read(left).kind, 'ready');
     }
 });

@@ -8,7 +8,7 @@ import { Scenario } from '../support/scenario.ts';
 const Recall = suite('recall');
 
 const pastOf = (id: NodeId, question: string): Buffer => Buffer.from(`${id}: ${question} `.repeat(5000));
-const aTown = (): Scenario =>
+const aClusterWithHistory = (): Scenario =>
   Scenario.up({ past: (id) => ({ recall: (question, done) => done(pastOf(id, question)) }) });
 const asked = (scenario: Scenario, at: NodeId): { pasts: readonly PastOfPeer[] | undefined } => {
   const answer: { pasts: readonly PastOfPeer[] | undefined } = { pasts: undefined };
@@ -23,7 +23,7 @@ const asked = (scenario: Scenario, at: NodeId): { pasts: readonly PastOfPeer[] |
 };
 
 Recall("fetches the peers' histories in chunks, with their clock offsets", () => {
-  const scenario = aTown();
+  const scenario = aClusterWithHistory();
   const { cluster } = scenario;
   const answer = asked(scenario, 1);
   scenario.run(200);
@@ -45,7 +45,7 @@ Recall("fetches the peers' histories in chunks, with their clock offsets", () =>
 });
 
 Recall('does not wait indefinitely for an unreachable peer', () => {
-  const scenario = aTown();
+  const scenario = aClusterWithHistory();
   scenario.cluster.network.partition([1, 2], [3]);
   const answer = asked(scenario, 1);
   scenario.run(2100);

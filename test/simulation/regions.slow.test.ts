@@ -2,8 +2,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { publishedLinks, type Region, regions, rttMs } from '../../scripts/wan/regions.ts';
-import { SeededDice } from '../support/dice.ts';
-import { Scenario, type Told } from '../support/scenario.ts';
+import { SeededRandom } from '../support/dice.ts';
+import { Scenario, type RecordedWrite } from '../support/scenario.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 
 /** Tests three regions with the same latencies as `npm run wan` and the cloud deployment (PROTOCOL §5). */
@@ -27,11 +27,11 @@ function apart(leader: Region, seed: number, jitterMs = 10, writeMs?: readonly [
 /** Stalls a random wire from time to time, for about as long as a TCP retransmission takes. */
 function stallsAlways(scenario: Scenario, everyMs: number, seed: number): void {
   const { cluster } = scenario;
-  const dice = new SeededDice(`stalls ${seed}`);
+  const random = new SeededRandom(`stalls ${seed}`);
   const next = (): void => {
-    const { from, to } = dice.pick(wires);
-    cluster.network.stall(from, to, dice.between(200, 600));
-    cluster.clock.setTimeout(next, dice.between(0, 2 * everyMs));
+    const { from, to } = random.pick(wires);
+    cluster.network.stall(from, to, random.between(200, 600));
+    cluster.clock.setTimeout(next, random.between(0, 2 * everyMs));
   };
   next();
 }
@@ -41,15 +41,15 @@ for (const leader of someOf(regions))
     for (const seed of [1]) {
       const scenario = apart(leader, seed);
       const { cluster } = scenario;
-      assert.is(cluster.settleLeader(nodeIn(leader), 20_000), nodeIn(leader), scenario.because('nobody leads'));
+      assert.is(cluster.settleLeader(nodeIn(leader), 20_000), nodeIn(leader), scenario.withLogLines('nobody leads'));
       scenario.run(4000); // Give the nodes time to measure the round trips.
       const at = scenario.now;
       scenario.writeAlways(50);
       stallsAlways(scenario, 3000, seed);
       scenario.run(120_000);
-      assert.equal(scenario.leaderships(at), [], scenario.because(`${leader}, seed ${seed}`));
+      assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`${leader}, seed ${seed}`));
       for (const event of ['election_started', 'leader_stepped_down', 'peer_disconnected'])
-        assert.equal(scenario.lines(event, at), [], scenario.because(`${leader}, seed ${seed}: ${event}`));
+        assert.equal(scenario.lines(event, at), [], scenario.withLogLines(`${leader}, seed ${seed}: ${event}`));
       assert.ok(scenario.done(at).length > 2_200, `${scenario.done(at).length} writes`);
       assert.equal(scenario.verdict(), []);
     }
@@ -64,7 +64,7 @@ Regions('reach high throughput at a distant follower, because forwarded writes f
   const at = scenario.now;
   const texts = (i: number): string[] => Array.from({ length: 8 }, (_, j) => `${i} ${j} `.padEnd(32_000, 'x'));
   const hasAtMost = (most: number) => (): boolean => told.filter(({ answer }) => answer === null).length <= most;
-  const told: Told[] = [];
+  const told: RecordedWrite[] = [];
   for (let i = 0; i < 120; i++) {
     assert.ok(cluster.runUntil(hasAtMost(25), 60_000)); // More pending writes would be refused.
     told.push(scenario.writeText(far, texts(i), { timeoutMs: 60_000 }));
@@ -84,14 +84,14 @@ Regions('serve many clients in one round trip each, by growing the batches while
   const leader = nodeIn('asia');
   assert.is(cluster.settleLeader(leader, 20_000), leader);
   scenario.run(4000);
-  const dice = new SeededDice('clients');
+  const random = new SeededRandom('clients');
   let done = 0;
   const ask = (): void =>
     cluster.append(leader, 'x'.repeat(100), () => {
       done++;
-      cluster.clock.setTimeout(ask, dice.between(0, 20));
+      cluster.clock.setTimeout(ask, random.between(0, 20));
     });
-  for (let i = 0; i < 1000; i++) cluster.clock.setTimeout(ask, dice.between(0, 400));
+  for (let i = 0; i < 1000; i++) cluster.clock.setTimeout(ask, random.between(0, 400));
   scenario.run(1000);
   done = 0;
   scenario.run(2000);
@@ -163,7 +163,7 @@ Regions('transfer leadership back to a distant node that returns during writes (
     assert.is.not(cluster.leader, best);
     cluster.start(best);
     const at = scenario.now;
-    assert.is(cluster.settleLeader(best, 12_000), best, scenario.because(`${leader} does not lead again`));
+    assert.is(cluster.settleLeader(best, 12_000), best, scenario.withLogLines(`${leader} does not lead again`));
     scenario.run(3000);
     assert.is(scenario.leaderships(at).length, 1);
     assert.ok(scenario.longestPauseMs(at) < 1500, `${scenario.longestPauseMs(at)} ms without a write`);
@@ -179,7 +179,7 @@ Regions('elect the preferred leader in the first election, despite the latency (
       assert.equal(
         scenario.leaderships().map(({ id }) => id),
         [nodeIn(leader)],
-        scenario.because(`${leader}, seed ${seed}`),
+        scenario.withLogLines(`${leader}, seed ${seed}`),
       );
     }
 });

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 import { order } from './orders.ts';
@@ -43,7 +43,7 @@ Rescue('keeps every message of the surviving log, and lets other nodes join with
   cluster.runUntil(() => isCopied() && cluster.node(1).facade.cluster().nodes.length === 3);
   const voters = [1, 4, 5].map((id) => ({ id }));
   cluster.run(3000);
-  assert.equal(order(scenario, 1, { voters }).kind, 'done', scenario.because('they vote'));
+  assert.equal(order(scenario, 1, { voters }).kind, 'done', scenario.withLogLines('they vote'));
   cluster.kill(1);
   assert.is(cluster.settleLeader(5), 5);
   assert.is(idOf(scenario, 4), 1_000_000_001);
@@ -87,17 +87,17 @@ Rescue('never assigns an id to two messages, whatever the survivor had missed', 
   for (const seed of seeds(9)) {
     const scenario = Scenario.up({ seed });
     const { cluster } = scenario;
-    const dice = new SeededDice(`rescue ${seed}`);
-    const left = dice.pick([1, 2, 3]);
+    const random = new SeededRandom(`rescue ${seed}`);
+    const left = random.pick([1, 2, 3]);
     scenario.writeAlways(3);
-    scenario.run(200 + dice.int(200));
+    scenario.run(200 + random.int(200));
     // The survivor falls behind, and has only some of the writes that the others acknowledge.
-    for (const id of [1, 2, 3]) if (id !== left && dice.chance(0.7)) cluster.network.cut(id, left);
-    scenario.run(dice.int(300));
+    for (const id of [1, 2, 3]) if (id !== left && random.chance(0.7)) cluster.network.cut(id, left);
+    scenario.run(random.int(300));
     for (const id of [1, 2, 3]) cluster.crash(id);
     const before = textsById(scenario);
     cluster.network.heal();
-    while (!cluster.rescue(left, dice.int(20)));
+    while (!cluster.rescue(left, random.int(20)));
     cluster.start(left);
     cluster.settleLeader(left);
     const had = cluster.messages(left);
@@ -108,7 +108,7 @@ Rescue('never assigns an id to two messages, whatever the survivor had missed', 
     const since = scenario.told.length;
     scenario.run(300);
     const after = textsById(scenario, since);
-    assert.ok(after.size > 5, scenario.because('it goes on'));
+    assert.ok(after.size > 5, scenario.withLogLines('it goes on'));
     assert.ok([...after.keys()].every((id) => !before.has(id) && id >= 1_000_000_000));
     assert.equal(cluster.violations, []);
   }
@@ -128,7 +128,7 @@ Rescue('creates a new cluster, which rejects the abandoned nodes and tells them 
   assert.is(cluster.leader, 1);
   assert.is(cluster.node(1).facade.status().identityTrouble, null);
   const told = cluster.lines.filter(({ message }) => message.includes('was rescued without'));
-  assert.ok(told.some(({ node }) => node === 2) && told.some(({ node }) => node === 1), scenario.because('both know'));
+  assert.ok(told.some(({ node }) => node === 2) && told.some(({ node }) => node === 1), scenario.withLogLines('both know'));
   assert.equal(scenario.verdict([1]), []);
 });
 

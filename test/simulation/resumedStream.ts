@@ -5,27 +5,27 @@
  * Each frame becomes one history record that covers all its attempts. Order is guaranteed up to the first frame that failed in
  * any attempt.
  */
-import type { Appended, RunOutcomes, Trouble } from '../../actors/facade.ts';
+import type { Appended, RunOutcomes, RequestError } from '../../actors/facade.ts';
 import type { Lamport, NodeId } from '../../actors/protocol/epoch.ts';
 import { bodyHashOf, keyIn } from '../../actors/protocol/keys.ts';
 import type { Append } from '../history/history.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
-import type { Questions } from './questions.ts';
+import type { ClientRequests } from './questions.ts';
 
 export interface StreamWorld {
   readonly cluster: SimulatedCluster;
-  readonly questions: Questions;
-  readonly dice: SeededDice;
+  readonly questions: ClientRequests;
+  readonly random: SeededRandom;
 }
 
 interface Frame {
   readonly text: string;
   node: NodeId;
   tries: number;
-  readonly answers: (Appended | Trouble | null)[];
+  readonly answers: (Appended | RequestError | null)[];
 }
-const isDone = (answer: Appended | Trouble | null): answer is Appended => answer?.kind === 'done';
+const isDone = (answer: Appended | RequestError | null): answer is Appended => answer?.kind === 'done';
 
 export class ResumedStream {
   readonly #world: StreamWorld;
@@ -39,11 +39,11 @@ export class ResumedStream {
   #open = 0;
 
   constructor(world: StreamWorld, session: string, keySince: Lamport, ended: () => void) {
-    const { dice, cluster } = world;
+    const { random, cluster } = world;
     this.#world = world;
-    this.#keys = { session, first: dice.pick([1, 1, 92, 995]) };
+    this.#keys = { session, first: random.pick([1, 1, 92, 995]) };
     this.#keySince = keySince;
-    this.#frames = Array.from({ length: 2 + dice.int(18) }, (_, i) => ({
+    this.#frames = Array.from({ length: 2 + random.int(18) }, (_, i) => ({
       text: `${session}-${i}`,
       node: 0,
       tries: 0,
@@ -51,9 +51,9 @@ export class ResumedStream {
     }));
     this.#beganAt = cluster.clock.now();
     this.#ended = ended;
-    this.#triesLeft = 1 + dice.int(3);
+    this.#triesLeft = 1 + random.int(3);
     this.#later(0, () => this.#try());
-    if (dice.chance(0.5)) this.#later(dice.pick([0, 5, 100]), () => this.#try());
+    if (random.chance(0.5)) this.#later(random.pick([0, 5, 100]), () => this.#try());
   }
 
   /** One history record per frame sent. Only the frames before the first failure are checked for order. */
@@ -81,25 +81,25 @@ export class ResumedStream {
   }
 
   #try(): void {
-    const { dice, cluster } = this.#world;
+    const { random, cluster } = this.#world;
     const { length } = this.#frames;
     const unanswered = this.#frames.findIndex(({ answers }) => !answers.some(isDone));
-    const node = dice.pick(cluster.nodes);
+    const node = random.pick(cluster.nodes);
     const lane = {};
     const sendFrom = (from: number): void => {
-      const to = Math.min(length, from + 1 + dice.int(8));
+      const to = Math.min(length, from + 1 + random.int(8));
       this.#send(node, lane, from, to);
-      if (to < length && dice.chance(0.8)) this.#later(dice.pick([0, 0, 10]), () => sendFrom(to));
+      if (to < length && random.chance(0.8)) this.#later(random.pick([0, 0, 10]), () => sendFrom(to));
     };
-    sendFrom(Math.max(0, (unanswered < 0 ? length - 1 : unanswered) - dice.int(5)));
+    sendFrom(Math.max(0, (unanswered < 0 ? length - 1 : unanswered) - random.int(5)));
   }
 
   #send(node: NodeId, lane: object, from: number, to: number): void {
-    const { dice, questions } = this.#world;
+    const { random, questions } = this.#world;
     const frames = this.#frames.slice(from, to);
     const texts = frames.map(({ text }) => text);
     const contents = texts.map((text) => Buffer.from(text));
-    const request = { contents, lane, keySince: this.#keySince, timeoutMs: dice.pick([300, 1000, 3000]) };
+    const request = { contents, lane, keySince: this.#keySince, timeoutMs: random.pick([300, 1000, 3000]) };
     for (const frame of frames) {
       frame.node = node;
       frame.tries++;
@@ -109,21 +109,21 @@ export class ResumedStream {
       this.#closeOne();
     };
     this.#open++;
-    if (frames.length === 1 && dice.chance(0.5)) {
+    if (frames.length === 1 && random.chance(0.5)) {
       const key = { key: keyIn(this.#keys, from), bodyHash: bodyHashOf(contents) };
       questions.write(node, texts, { ...request, key }, (answer) => answered(answer && [answer]));
     } else questions.run(node, { ...request, session: this.#keys.session, first: this.#keys.first + from }, answered);
   }
 
   #later(withinMs: number, work: () => void): void {
-    const { cluster, dice } = this.#world;
+    const { cluster, random } = this.#world;
     this.#open++;
     cluster.clock.setTimeout(
       () => {
         work();
         this.#closeOne();
       },
-      dice.between(0, withinMs),
+      random.between(0, withinMs),
     );
   }
   #closeOne(): void {

@@ -80,12 +80,12 @@ Rot('in any kind of record loses nothing: the node heals and is elected with the
     cluster.disk(3).flip(segmentName(segment), offset, i % 8);
     cluster.start(3);
     serves(scenario, 3);
-    assert.is(scenario.lines('log_damaged').length, verdict === 'damaged' ? 1 : 0, scenario.because(what));
+    assert.is(scenario.lines('log_damaged').length, verdict === 'damaged' ? 1 : 0, scenario.withLogLines(what));
     assert.is(troubleOf(scenario, 3), verdict === 'damaged' ? 'DAMAGED' : null, what);
     const { lastIndex } = cluster.node(3).facade.status();
     if (verdict === 'harmless')
       assert.ok(lastIndex >= 41, `${what}: 40 messages and a barrier were cut to ${lastIndex}`);
-    assert.is(cluster.settleLeader(3, 20_000), 3, scenario.because(`${what}: node 3 is not elected`));
+    assert.is(cluster.settleLeader(3, 20_000), 3, scenario.withLogLines(`${what}: node 3 is not elected`));
     assert.is(cluster.messages(3).length, 40, what);
     // Without node 1, the remaining majority depends on the healed node.
     cluster.kill(1);
@@ -103,10 +103,10 @@ Rot('marks the log as damaged, and the node catches up and votes again (R-D3)', 
       cluster.start(victim);
       serves(scenario, victim);
       const what = `node ${victim}, offset ${offset}`;
-      assert.is(scenario.lines('log_damaged').length, 1, scenario.because(what));
+      assert.is(scenario.lines('log_damaged').length, 1, scenario.withLogLines(what));
       assert.ok(
         cluster.runUntil(() => troubleOf(scenario, victim) === null, 20_000),
-        scenario.because(`${what}: not healed`),
+        scenario.withLogLines(`${what}: not healed`),
       );
       // The node votes again, so it forms a majority with any other node.
       const dead = victim === 1 ? 2 : 1;
@@ -136,7 +136,7 @@ Rot('in a segment that startup skipped is found by the scrubber, and healed by t
   const told = (): number => scenario.lines('log_damaged').length;
   assert.ok(
     cluster.runUntil(() => told() > 0, 5000),
-    scenario.because('nobody looked'),
+    scenario.withLogLines('nobody looked'),
   );
   assert.is(isReported(), true);
   cluster.kill(3);
@@ -145,7 +145,7 @@ Rot('in a segment that startup skipped is found by the scrubber, and healed by t
   assert.is(told(), 2);
   assert.ok(
     cluster.runUntil(() => troubleOf(scenario, 3) === null, 20_000),
-    scenario.because('not healed'),
+    scenario.withLogLines('not healed'),
   );
   assertAgrees(scenario, 'healed');
 });
@@ -172,7 +172,7 @@ Rot('does not keep a healed node from regaining leadership in an idle cluster (R
   assert.is(
     cluster.settleLeader(3, 10_000),
     3,
-    scenario.because('its acknowledgements as a learner did not count later'),
+    scenario.withLogLines('its acknowledgements as a learner did not count later'),
   );
   assertAgrees(scenario, 'healed');
 });
@@ -197,7 +197,7 @@ Rot('keeps the node damaged and without a vote, across restarts, until it has he
     cluster.network.heal();
     cluster.start(victim);
     scenario.run(15_000);
-    assert.is(cluster.leader, null, scenario.because(`node ${victim} is damaged, ${dead} is dead`));
+    assert.is(cluster.leader, null, scenario.withLogLines(`node ${victim} is damaged, ${dead} is dead`));
     assert.is(troubleOf(scenario, victim), 'DAMAGED');
     assertAgrees(scenario, `node ${victim}`);
     assert.is(cluster.messages(victim).length, 41);
@@ -250,9 +250,9 @@ Rot('keeps a damaged node from establishing a leader (R-D3, R6)', () => {
     serves(scenario, ...three);
     // Node 3 is elected by node 2, which dies before it has the barrier. Node 1 follows only as a learner.
     const isElected = (): boolean => cluster.node(3).facade.status().role === 'establishing';
-    assert.ok(cluster.runUntil(isElected, 5000), scenario.because('nobody was elected'));
+    assert.ok(cluster.runUntil(isElected, 5000), scenario.withLogLines('nobody was elected'));
     cluster.crash(2);
-    assert.is(cluster.settleLeader(undefined, 5000), null, scenario.because('the barrier was committed by one voter'));
+    assert.is(cluster.settleLeader(undefined, 5000), null, scenario.withLogLines('the barrier was committed by one voter'));
     assert.is(troubleOf(scenario, 1), 'DAMAGED', 'healed by a leader that has no majority');
     assertAgrees(scenario, `seed ${seed}`);
     assert.is(cluster.messages(1).length, 41);
@@ -306,7 +306,7 @@ Rot('in one identity slot does not let an old candidate override a newer promise
     const candidacy = (): number => {
       const before = promisedBy(scenario, 1);
       const hasPromised = (): boolean => ballotOf(scenario, 1).durable > before;
-      assert.ok(cluster.runUntil(hasPromised, 5000), scenario.because('nobody asks for a promise'));
+      assert.ok(cluster.runUntil(hasPromised, 5000), scenario.withLogLines('nobody asks for a promise'));
       cluster.crash(2);
       return promisedBy(scenario, 1);
     };
@@ -321,7 +321,7 @@ Rot('in one identity slot does not let an old candidate override a newer promise
     serves(scenario, 1);
     cluster.node(1).root.system.get('election').send(late);
     scenario.run(20);
-    assert.is(promisedBy(scenario, 1), newest, scenario.because(`slot ${slot}`));
+    assert.is(promisedBy(scenario, 1), newest, scenario.withLogLines(`slot ${slot}`));
     assertAgrees(scenario, `slot ${slot}`);
   }
 });

@@ -14,14 +14,14 @@ import { majorityOf, type NodeId } from '../../actors/protocol/epoch.ts';
 import { judge } from '../history/checkers.ts';
 import type { ShownMessage } from '../history/history.ts';
 import { withoutGap } from '../history/rescued.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { type Broken, epochWords } from '../support/invariants.ts';
 import { type Ending, type LogLine, SimulatedCluster } from '../support/simulatedCluster.ts';
-import { type FaultName, faults, type Place, partitions, type Wire } from './faults.ts';
-import { People } from './people.ts';
-import { drawPlan, ordered, type Plan, type PlanOptions } from './plan.ts';
+import { type FaultName, faults, type FaultContext, partitions, type Wire } from './faults.ts';
+import { Operators } from './people.ts';
+import { drawPlan, operatorFaults, type Plan, type PlanOptions } from './plan.ts';
 import { SimulatedClients } from './simulatedClients.ts';
-import { Story } from './story.ts';
+import { EventTrace } from './story.ts';
 
 export interface RunOptions extends PlanOptions {
   readonly seed: string | number;
@@ -62,7 +62,7 @@ export interface Result {
 
 const startMsMax = 60_000;
 const leadMsMax = 120_000;
-const levelMsMax = 60_000;
+const convergeMsMax = 60_000;
 const answerMsMax = 15_000;
 /** A node answers an admin request within 15 s by its own clock. */
 const orderMsMax = 20_000;
@@ -71,19 +71,19 @@ const lateMs = 6000;
 /** Recent faults have after-effects: it takes 5 s to detect a dead connection. */
 const settleMs = 6000;
 const quietMs = 10_000;
-const lookEveryMs = 50;
+const pollEveryMs = 50;
 const messagesPerSegment = 8;
 /** A node looks for full segments to summarize once a second. */
 const summaryMs = 1500;
-const linesBehindBroken = 10;
+const linesAfterViolation = 10;
 
 export function runSimulation(options: RunOptions): Result {
   return new Run(options).run();
 }
 
-class Run implements Place {
+class Run implements FaultContext {
   readonly cluster: SimulatedCluster;
-  readonly dice: SeededDice;
+  readonly random: SeededRandom;
   readonly plan: Plan;
   readonly rotten = new Set<NodeId>();
   readonly wiped = new Set<NodeId>();
@@ -92,8 +92,8 @@ class Run implements Place {
   readonly held = new Set<NodeId>();
   readonly #seed: string;
   readonly #clients: SimulatedClients;
-  readonly #people: People;
-  readonly #story: Story;
+  readonly #people: Operators;
+  readonly #story: EventTrace;
   readonly #faults = new Map<FaultName, number>();
   #toldBroken = 0;
   readonly #counts: Counts = {
@@ -120,10 +120,10 @@ class Run implements Place {
 
   constructor(options: RunOptions) {
     this.#seed = String(options.seed);
-    const root = new SeededDice(`simulation ${this.#seed}`);
+    const root = new SeededRandom(`simulation ${this.#seed}`);
     this.plan = drawPlan(root.fork('plan'), options);
-    this.dice = root.fork('faults');
-    this.#story = new Story(options.story ?? 0);
+    this.random = root.fork('faults');
+    this.#story = new EventTrace(options.story ?? 0);
     this.#core = this.plan.voters;
     const {
       voters,
@@ -162,7 +162,7 @@ class Run implements Place {
     );
     for (const id of newcomers.keys()) this.cluster.join(id);
     this.#core = this.cluster.nodes;
-    this.#people = new People(this.cluster, root.fork('people'), this.plan.fragile, (node, words) =>
+    this.#people = new Operators(this.cluster, root.fork('people'), this.plan.fragile, (node, words) =>
       this.#tell(node, words),
     );
   }
@@ -203,12 +203,12 @@ class Run implements Place {
   // ------------------------------------------------------------------------------------------------------- phases
 
   #start(): void {
-    const { cluster, dice, plan } = this;
-    for (const id of plan.voters) this.later(dice.between(0, 500), () => this.start(id));
-    const late = dice.fork('newcomers');
+    const { cluster, random, plan } = this;
+    for (const id of plan.voters) this.later(random.between(0, 500), () => this.start(id));
+    const late = random.fork('newcomers');
     for (const id of plan.newcomers.keys()) this.later(late.between(0, 3000), () => this.start(id));
     // This failpoint is reached only while the cluster forms, so it has to be set now.
-    if (plan.faults.includes('failpoint') && dice.chance(0.5)) cluster.doom(dice.pick(plan.voters), 'roster.persisted');
+    if (plan.faults.includes('failpoint') && random.chance(0.5)) cluster.crashAtFailpoint(random.pick(plan.voters), 'roster.persisted');
     const leads = this.#waitFor(() => cluster.leader !== null, startMsMax);
     cluster.invariants.check(leads, 'I16', () => `no leader after ${startMsMax} ms`);
   }
@@ -220,24 +220,24 @@ class Run implements Place {
     this.#clients.preload(cluster.leader ?? 1, count, plan.segmentBytes / messagesPerSegment, () => {
       isDone = true;
     });
-    this.#waitFor(() => isDone, levelMsMax);
+    this.#waitFor(() => isDone, convergeMsMax);
     cluster.run(summaryMs);
   }
 
   #break(ms: number): void {
     const { faults, faultEveryMs, changeEveryMs } = this.plan;
     this.#phase = 'safety';
-    const breaking = faults.filter((name) => !ordered.has(name));
-    if (breaking.length > 0) this.#strikeLater(this.dice, breaking, faultEveryMs);
-    if (this.#isChanging) this.#strikeLater(this.dice.fork('changes'), ['change'], changeEveryMs);
-    if (faults.includes('trim')) this.#strikeLater(this.dice.fork('trims'), ['trim'], changeEveryMs);
+    const breaking = faults.filter((name) => !operatorFaults.has(name));
+    if (breaking.length > 0) this.#strikeLater(this.random, breaking, faultEveryMs);
+    if (this.#isChanging) this.#strikeLater(this.random.fork('changes'), ['change'], changeEveryMs);
+    if (faults.includes('trim')) this.#strikeLater(this.random.fork('trims'), ['trim'], changeEveryMs);
     this.cluster.run(ms);
   }
-  #strikeLater(dice: SeededDice, names: readonly FaultName[], everyMs: number): void {
-    this.later(dice.between(0, 2 * everyMs), () => {
+  #strikeLater(random: SeededRandom, names: readonly FaultName[], everyMs: number): void {
+    this.later(random.between(0, 2 * everyMs), () => {
       if (this.#phase !== 'safety') return;
-      this.#strike(dice.pick(names));
-      this.#strikeLater(dice, names, everyMs);
+      this.#strike(random.pick(names));
+      this.#strikeLater(random, names, everyMs);
     });
   }
   get #isChanging(): boolean {
@@ -257,15 +257,15 @@ class Run implements Place {
 
   /** Ends all faults and starts the nodes of the core. The other nodes are not restarted. */
   #heal(): void {
-    const { cluster, dice, plan } = this;
+    const { cluster, random, plan } = this;
     const { nodes } = cluster;
     const healthy = nodes.filter((id) => !this.wiped.has(id) && !this.rotten.has(id));
-    if (this.#isChanging) this.#core = plan.bareMajority ? this.#fewest(dice.shuffle(healthy)) : nodes;
-    else if (plan.bareMajority) this.#core = dice.shuffle(healthy).slice(0, majorityOf(nodes.length));
+    if (this.#isChanging) this.#core = plan.bareMajority ? this.#fewest(random.shuffle(healthy)) : nodes;
+    else if (plan.bareMajority) this.#core = random.shuffle(healthy).slice(0, majorityOf(nodes.length));
     else this.#core = nodes.filter((id) => !this.wiped.has(id));
     this.#tell(null, `all heals; the core is ${this.#core.join(' ')}`);
     cluster.network.heal();
-    cluster.undoom();
+    cluster.clearFailpoints();
     // A node that was rejected as a duplicate stays inactive until it restarts.
     for (const each of [...this.replaced].flat()) cluster.kill(each);
     this.replaced.clear();
@@ -293,7 +293,7 @@ class Run implements Place {
   }
 
   #live(): void {
-    const { cluster, dice } = this;
+    const { cluster, random } = this;
     const { invariants } = cluster;
     // Writes to a slow or failing disk, and graceful shutdowns, may still be in progress.
     cluster.run(lateMs);
@@ -307,14 +307,14 @@ class Run implements Place {
     );
     // Avoid nodes with a rotten log. They exit when they find the rot, which leaves the outcome of the write unknown.
     const whole = this.#core.filter((id) => !this.rotten.has(id));
-    const written = this.#clients.writeOnce(dice.pick(whole));
+    const written = this.#clients.writeOnce(random.pick(whole));
     invariants.check(
-      this.#waitFor(() => written() === 'done', levelMsMax),
+      this.#waitFor(() => written() === 'done', convergeMsMax),
       'I18',
       () => `a write is ${written()}`,
     );
     invariants.check(
-      this.#waitFor(() => this.#areLevel(), levelMsMax),
+      this.#waitFor(() => this.#areLevel(), convergeMsMax),
       'I19',
       () => this.#core.map((id) => this.#whereIs(id)).join('; '),
     );
@@ -406,7 +406,7 @@ class Run implements Place {
     const read = cluster.messages(id);
     if (cluster.isUp(id)) return read;
     this.start(id);
-    const isLevel = this.#waitFor(() => this.#areLevel(), levelMsMax);
+    const isLevel = this.#waitFor(() => this.#areLevel(), convergeMsMax);
     cluster.invariants.check(isLevel, 'I19', () => `after its log rotted ${this.#whereIs(id)}`);
     return cluster.serves(id) ? cluster.messages(id) : [];
   }
@@ -416,7 +416,7 @@ class Run implements Place {
     const end = this.cluster.clock.now() + ms;
     while (!holds()) {
       if (this.cluster.clock.now() >= end) return false;
-      this.cluster.run(lookEveryMs);
+      this.cluster.run(pollEveryMs);
     }
     return true;
   }
@@ -446,11 +446,11 @@ class Run implements Place {
     });
   }
   clog(wires: readonly Wire[], ms: number): void {
-    const { cluster, dice, plan } = this;
+    const { cluster, random, plan } = this;
     const shape = {
-      latencyMs: dice.pick([plan.shape.latencyMs, 20, 150, 600]),
-      jitterMs: dice.pick([plan.shape.jitterMs, 10, 100]),
-      bytesPerSecond: dice.pick([20_000, 100_000, 1e6]),
+      latencyMs: random.pick([plan.shape.latencyMs, 20, 150, 600]),
+      jitterMs: random.pick([plan.shape.jitterMs, 10, 100]),
+      bytesPerSecond: random.pick([20_000, 100_000, 1e6]),
     };
     for (const [from, to] of wires) cluster.network.shape(from, to, shape);
     this.later(ms, () => {
@@ -478,7 +478,7 @@ class Run implements Place {
     if (how === 'failure') this.#failed(id);
     this.#clients.questions.nodeEnded(id, how === 'power' || how === 'failpoint');
     const [from, to] = this.plan.downMs;
-    this.later(this.dice.between(from, to), () => this.start(id));
+    this.later(this.random.between(from, to), () => this.start(id));
   }
 
   #failed(id: NodeId): void {
@@ -497,7 +497,7 @@ class Run implements Place {
     const first = broken[0];
     const now = this.cluster.clock.now();
     if (first && this.#toldBroken === 0) this.#story.tell(now, null, `BROKEN ${first.invariant}: ${first.words}`);
-    if (first && this.#toldBroken++ > linesBehindBroken) return;
+    if (first && this.#toldBroken++ > linesAfterViolation) return;
     this.#story.tell(now, node, words);
   }
 

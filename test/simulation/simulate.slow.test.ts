@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type FaultName, failpoints } from './faults.ts';
-import { share } from './player.ts';
+import { distributeSeeds } from './player.ts';
 import { runSimulation } from './run.ts';
 
 const Simulate = suite('npm run simulate');
@@ -111,7 +111,7 @@ Jobs('gives the same totals as a single process', () => {
 Jobs('has run a contiguous range of seeds when time is up, even if one worker is slower', async () => {
   const played: number[] = [];
   const turns = { fast: 1, slow: 5 };
-  await share(
+  await distributeSeeds(
     ['fast', 'slow'] as const,
     Number.POSITIVE_INFINITY,
     () => played.length < 10,

@@ -9,26 +9,26 @@ import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { invariants as historyInvariants } from '../history/checkers.ts';
 import { invariants } from '../support/invariants.ts';
-import { replayCommand, understand, usage, type Wanted } from './commandLine.ts';
-import { isJob, playerElsewhere, playHere, serveParent, share } from './player.ts';
+import { replayCommand, parseArguments, usage, type SimulateOptions } from './commandLine.ts';
+import { isJob, startWorker, runInProcess, serveParent, distributeSeeds } from './player.ts';
 import { type Result, runSimulation } from './run.ts';
 import { Totals } from './totals.ts';
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const isTerminal = process.stderr.isTTY === true;
 const progressEveryMs = isTerminal ? 500 : 5000;
-const toldBroken = 8;
+const maxPrintedViolations = 8;
 
 const rules = new Map<string, string>([
   ...Object.entries(invariants),
   ...historyInvariants.map(({ id, name, says }) => [id, `${name}: ${says}`] as const),
 ]);
 
-function tellViolation(result: Result, wanted: Wanted): void {
+function printViolation(result: Result, wanted: SimulateOptions): void {
   const { seed, broken, hash } = result;
   say(`\nVIOLATION with seed ${seed} (hash ${hash})`);
-  for (const { invariant, words } of broken.slice(0, toldBroken)) say(`  ${invariant}  ${words}`);
-  if (broken.length > toldBroken) say(`  … and ${broken.length - toldBroken} more`);
+  for (const { invariant, words } of broken.slice(0, maxPrintedViolations)) say(`  ${invariant}  ${words}`);
+  if (broken.length > maxPrintedViolations) say(`  … and ${broken.length - maxPrintedViolations} more`);
   say('');
   for (const invariant of new Set(broken.map((one) => one.invariant)))
     say(`  ${invariant}: ${rules.get(invariant) ?? ''}`);
@@ -56,9 +56,9 @@ class Progress {
   }
 }
 
-function finish(totals: Totals, wanted: Wanted, violation: Result | null): never {
+function finish(totals: Totals, wanted: SimulateOptions, violation: Result | null): never {
   say(totals.lines.join('\n'));
-  if (violation) tellViolation(violation, wanted);
+  if (violation) printViolation(violation, wanted);
   if (wanted.json !== undefined) {
     const { seed, hash, broken } = violation ?? { seed: null, hash: null, broken: [] };
     writeFileSync(
@@ -69,7 +69,7 @@ function finish(totals: Totals, wanted: Wanted, violation: Result | null): never
   process.exit(violation ? 1 : 0);
 }
 
-async function main(wanted: Wanted): Promise<never> {
+async function main(wanted: SimulateOptions): Promise<never> {
   const totals = new Totals();
   const progress = new Progress();
   let isInterrupted = false;
@@ -81,9 +81,9 @@ async function main(wanted: Wanted): Promise<never> {
   const seeds = wanted.seed === undefined ? wanted.seeds : 1;
   const jobs = Math.min(wanted.jobs, seeds);
   const players =
-    jobs === 1 ? [playHere] : Array.from({ length: jobs }, () => playerElsewhere(fileURLToPath(import.meta.url)));
+    jobs === 1 ? [runInProcess] : Array.from({ length: jobs }, () => startWorker(fileURLToPath(import.meta.url)));
   if (wanted.seed === undefined) say(`seeds from ${wanted.from}`);
-  await share(players, seeds, goesOn, async (play, n) => {
+  await distributeSeeds(players, seeds, goesOn, async (play, n) => {
     const { result, coreMs } = await play({ ...wanted, seed: wanted.seed ?? String(wanted.from + n) });
     totals.add(result, coreMs);
     progress.tell(() => totals.progress);
@@ -98,7 +98,7 @@ async function main(wanted: Wanted): Promise<never> {
 }
 
 async function begin(): Promise<void> {
-  const understood = understand(process.argv.slice(2), process.env.SEED, () => randomInt(1_000_000_000));
+  const understood = parseArguments(process.argv.slice(2), process.env.SEED, () => randomInt(1_000_000_000));
   if (understood.kind === 'wanted') await main(understood.wanted);
   else if (understood.kind === 'help') say(usage);
   else {

@@ -8,10 +8,10 @@
 import type { AppendRequest, ReadPoint, ReadRequest } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Append, Event, Outcome, ShownMessage } from '../history/history.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import type { ClientPlan } from './plan.ts';
-import { Questions } from './questions.ts';
+import { ClientRequests } from './questions.ts';
 import { ResumedStream } from './resumedStream.ts';
 
 interface Client {
@@ -46,9 +46,9 @@ export class SimulatedClients {
     told: 0,
   };
   /** The open requests at each node. The caller must notify it when a node stops. */
-  readonly questions: Questions;
+  readonly questions: ClientRequests;
   readonly #cluster: SimulatedCluster;
-  readonly #dice: SeededDice;
+  readonly #random: SeededRandom;
   readonly #plan: ClientPlan;
   readonly #note: (node: NodeId, words: string) => void;
   readonly #clients: Client[] = [];
@@ -61,13 +61,13 @@ export class SimulatedClients {
 
   constructor(
     cluster: SimulatedCluster,
-    dice: SeededDice,
+    random: SeededRandom,
     plan: ClientPlan,
     note: (node: NodeId, words: string) => void,
   ) {
-    this.questions = new Questions(cluster, dice);
+    this.questions = new ClientRequests(cluster, random);
     this.#cluster = cluster;
-    this.#dice = dice;
+    this.#random = random;
     this.#plan = plan;
     this.#note = note;
     const kinds = [
@@ -81,11 +81,11 @@ export class SimulatedClients {
       this.#clients.push({
         number: ++this.#numbers,
         kind,
-        keepsSession: dice.chance(plan.sessions),
+        keepsSession: random.chance(plan.sessions),
         token: 0,
         heard: 0,
         lastId: 0,
-        near: dice.pick(cluster.nodes),
+        near: random.pick(cluster.nodes),
         isIdle: true,
       });
   }
@@ -152,7 +152,7 @@ export class SimulatedClients {
     client.isIdle = true;
     // A stream has many writes. Without a longer pause, streams would dominate the workload.
     const share = client.kind === 'stream' || client.kind === 'resumer' ? 15 : 1;
-    this.#cluster.clock.setTimeout(() => this.#act(client), this.#dice.between(from, to * share));
+    this.#cluster.clock.setTimeout(() => this.#act(client), this.#random.between(from, to * share));
   }
 
   #act(client: Client): void {
@@ -163,7 +163,7 @@ export class SimulatedClients {
       return;
     }
     client.isIdle = false;
-    if (client.kind === 'writer' && this.#dice.chance(0.85)) this.#write(client, node);
+    if (client.kind === 'writer' && this.#random.chance(0.85)) this.#write(client, node);
     else if (client.kind === 'tail') this.#tail(client, node);
     else if (client.kind === 'stream') this.#stream(client, node);
     else if (client.kind === 'resumer') this.#resume(client);
@@ -172,11 +172,11 @@ export class SimulatedClients {
 
   #choose(client: Client): NodeId | null {
     const { nodes } = this.#cluster;
-    if (this.#dice.chance(0.3)) client.near = this.#dice.pick(nodes);
+    if (this.#random.chance(0.3)) client.near = this.#random.pick(nodes);
     if (this.#cluster.serves(client.near)) return client.near;
     const serving = nodes.filter((id) => this.#cluster.serves(id));
     if (serving.length === 0) return null;
-    client.near = this.#dice.pick(serving);
+    client.near = this.#random.pick(serving);
     return client.near;
   }
 
@@ -188,8 +188,8 @@ export class SimulatedClients {
 
   /** Occasionally passes the client's Lamport token to another client. */
   #tellSomebody(client: Client): void {
-    if (!client.keepsSession || client.token === 0 || !this.#dice.chance(0.08)) return;
-    const other = this.#dice.pick(this.#clients);
+    if (!client.keepsSession || client.token === 0 || !this.#random.chance(0.08)) return;
+    const other = this.#random.pick(this.#clients);
     if (other === client || !other.isIdle || !other.keepsSession) return;
     const { token } = client;
     this.counted.told++;
@@ -206,9 +206,9 @@ export class SimulatedClients {
 
   #write(client: Client, first: NodeId, isPatient = false): void {
     const { clock, nodes } = this.#cluster;
-    const dice = this.#dice;
+    const random = this.#random;
     const texts = this.#makeTexts(client);
-    const key = !isPatient && dice.chance(this.#plan.keyed) ? `key ${this.#texts}` : undefined;
+    const key = !isPatient && random.chance(this.#plan.keyed) ? `key ${this.#texts}` : undefined;
     const token = client.token > 0 ? client.token : undefined;
     const beganAt = clock.now();
     const dones: Done[] = [];
@@ -246,7 +246,7 @@ export class SimulatedClients {
     const attempt = (at: NodeId, left: number): void => {
       node = at;
       running++;
-      const timeoutMs = isPatient ? 10_000 : dice.pick(timeoutsMs);
+      const timeoutMs = isPatient ? 10_000 : random.pick(timeoutsMs);
       this.questions.write(at, texts, { ...request, timeoutMs }, (answer) => {
         running--;
         if (answer?.kind === 'done') {
@@ -265,24 +265,24 @@ export class SimulatedClients {
       clock.setTimeout(
         () => {
           running--;
-          attempt(dice.pick(nodes), left);
+          attempt(random.pick(nodes), left);
         },
-        dice.between(5, 300),
+        random.between(5, 300),
       );
     };
     this.#open.add(close);
-    if (key !== undefined && dice.chance(0.3)) again(0); // Send a duplicate without waiting for the response.
-    attempt(first, dice.int(4));
+    if (key !== undefined && random.chance(0.3)) again(0); // Send a duplicate without waiting for the response.
+    attempt(first, random.int(4));
   }
 
   /** Pipelines writes in one lane, and stops sending after the first failure. */
   #stream(client: Client, node: NodeId): void {
     const { clock } = this.#cluster;
-    const dice = this.#dice;
+    const random = this.#random;
     const lane = {};
     const name = `${client.number}-${++this.#texts}`;
-    const count = 2 + dice.int(20);
-    const everyMs = dice.pick([0, 2, 15]);
+    const count = 2 + random.int(20);
+    const everyMs = random.pick([0, 2, 15]);
     let places = 0;
     let open = 0;
     let hasFailed = false;
@@ -293,7 +293,7 @@ export class SimulatedClients {
         hasFailed ||= !isDone;
         if (open === 0 && (hasFailed || places === count)) this.#next(client);
       });
-      if (!hasFailed && places < count) clock.setTimeout(goOn, dice.between(0, everyMs));
+      if (!hasFailed && places < count) clock.setTimeout(goOn, random.between(0, everyMs));
     };
     const goOn = (): void => {
       if (!hasFailed) send();
@@ -306,7 +306,7 @@ export class SimulatedClients {
     const number = ++this.#numbers;
     const texts = this.#makeTexts({ number });
     const beganAt = clock.now();
-    const timeoutMs = this.#dice.pick(timeoutsMs);
+    const timeoutMs = this.#random.pick(timeoutsMs);
     const close = (outcome: Outcome): void => {
       if (!this.#open.delete(never)) return;
       const [done] = outcome.kind === 'done' ? [outcome] : [];
@@ -339,7 +339,7 @@ export class SimulatedClients {
       for (const record of stream.records) this.#record({ ...record, client: ++this.#numbers });
       this.#next(client);
     };
-    const world = { cluster: this.#cluster, questions: this.questions, dice: this.#dice };
+    const world = { cluster: this.#cluster, questions: this.questions, random: this.#random };
     const since = Math.max(...this.#clients.map(({ heard }) => heard));
     const stream = new ResumedStream(world, `${client.number}-${++this.#texts}`, since, close);
     this.#open.add(close);
@@ -352,10 +352,10 @@ export class SimulatedClients {
   }
 
   #makeTexts({ number }: Pick<Client, 'number'>): readonly string[] {
-    const count = this.#dice.chance(this.#plan.several) ? 2 + this.#dice.int(6) : 1;
+    const count = this.#random.chance(this.#plan.several) ? 2 + this.#random.int(6) : 1;
     return Array.from({ length: count }, () => {
       const name = `${number}-${++this.#texts}`;
-      return name.padEnd(name.length + this.#dice.int(this.#plan.textBytes), '.');
+      return name.padEnd(name.length + this.#random.int(this.#plan.textBytes), '.');
     });
   }
 
@@ -363,14 +363,14 @@ export class SimulatedClients {
 
   #read(client: Client, node: NodeId): void {
     const { clock } = this.#cluster;
-    const dice = this.#dice;
+    const random = this.#random;
     const token = client.token > 0 ? client.token : undefined;
-    const linearizable = dice.chance(0.3);
+    const linearizable = random.chance(0.3);
     // Read the whole log only rarely, because the cost grows with its length.
-    const wantedAfter = dice.chance(0.05) ? 0 : Math.max(0, client.lastId - dice.int(20));
-    const limit = dice.chance(0.25) ? 1 + dice.int(15) : Number.POSITIVE_INFINITY;
+    const wantedAfter = random.chance(0.05) ? 0 : Math.max(0, client.lastId - random.int(20));
+    const limit = random.chance(0.25) ? 1 + random.int(15) : Number.POSITIVE_INFINITY;
     const beganAt = clock.now();
-    const timeoutMs = dice.pick(timeoutsMs);
+    const timeoutMs = random.pick(timeoutsMs);
     const request: Partial<ReadRequest> = {
       timeoutMs,
       linearizable,
@@ -378,7 +378,7 @@ export class SimulatedClients {
     };
     this.questions.point(node, request, (point) => {
       if (!point || !this.#cluster.serves(node)) return this.#next(client);
-      const afterId = this.questions.firstBehind(node, wantedAfter) - 1;
+      const afterId = this.questions.firstIdAfter(node, wantedAfter) - 1;
       const upTo = Math.min(point.lastId, afterId + limit);
       this.questions.page(node, afterId, upTo, [], (shown) => {
         if (shown) {
@@ -434,7 +434,7 @@ export class SimulatedClients {
   ): void {
     const { clock } = this.#cluster;
     const life = this.#cluster.node(node);
-    const afterId = this.questions.firstBehind(node, client.lastId) - 1;
+    const afterId = this.questions.firstIdAfter(node, client.lastId) - 1;
     const shown: ShownMessage[] = [];
     const tail: Mutable<{ last: number; upTo: number; isReading: boolean }> = {
       last: afterId,
@@ -480,7 +480,7 @@ export class SimulatedClients {
       tail.upTo = Math.max(tail.upTo, lastId);
       pump();
     };
-    const timer = clock.setTimeout(close, this.#dice.between(500, 8000));
+    const timer = clock.setTimeout(close, this.#random.between(500, 8000));
     const forget = this.questions.tail(node, close);
     this.#open.add(close);
     this.#cluster.ask(node, 'sessions', { type: 'commit.watched', listener });

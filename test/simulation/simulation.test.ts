@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
-import { replayCommand, understand } from './commandLine.ts';
+import { replayCommand, parseArguments } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';
 import { drawPlan } from './plan.ts';
 import { type Result, runSimulation } from './run.ts';
@@ -84,8 +84,8 @@ Simulation('delays its final write until a node that is still down after healing
   cluster.start();
   cluster.settleLeader(3);
   cluster.kill(1);
-  const dice = new SeededDice('last write');
-  const clients = new SimulatedClients(cluster, dice, drawPlan(dice).clients, () => {});
+  const random = new SeededRandom('last write');
+  const clients = new SimulatedClients(cluster, random, drawPlan(random).clients, () => {});
   clients.stop();
   const written = clients.writeOnce(1);
   cluster.run(1000);
@@ -99,12 +99,12 @@ Simulation('delays its final write until a node that is still down after healing
 
 const random = (): number => 77;
 const wantedOf = (args: readonly string[], seed?: string) => {
-  const understood = understand(args, seed, random);
+  const understood = parseArguments(args, seed, random);
   if (understood.kind !== 'wanted') throw new Error(JSON.stringify(understood));
   return understood.wanted;
 };
 const faultsOf = (args: readonly string[], seed?: string): readonly string[] => {
-  const understood = understand(args, seed, random);
+  const understood = parseArguments(args, seed, random);
   return understood.kind === 'faulty' ? understood.faults : [];
 };
 
@@ -142,7 +142,7 @@ Simulation('parses its arguments', () => {
   assert.is(wantedOf(['--seeds', '5', '--minutes', '0.5']).minutes, 0.5);
   assert.is(wantedOf([], 'words').seed, 'words');
   assert.is(wantedOf(['--calm', '--seeds', '1']).calm, true);
-  assert.is(understand(['--help'], undefined, random).kind, 'help');
+  assert.is(parseArguments(['--help'], undefined, random).kind, 'help');
 });
 
 Simulation('reports all invalid arguments at once', () => {

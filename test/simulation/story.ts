@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 
-interface Told {
+interface TraceLine {
   readonly at: number;
   readonly node: NodeId | null;
   readonly words: string;
@@ -13,9 +13,9 @@ interface Told {
 const columnWidth = 26;
 const timeWidth = 10;
 
-export class Story {
+export class EventTrace {
   readonly #limit: number;
-  #told: Told[] = [];
+  #told: TraceLine[] = [];
 
   constructor(limit: number) {
     this.#limit = limit;
@@ -38,7 +38,7 @@ export class Story {
   }
 }
 
-function line({ at, node, words }: Told, voters: readonly NodeId[]): string {
+function line({ at, node, words }: TraceLine, voters: readonly NodeId[]): string {
   const time = at.toFixed(1).padStart(timeWidth);
   if (node === null) return `${time}  *** ${words}`;
   const column = voters.indexOf(node);

@@ -51,7 +51,7 @@ for (const [when, happens] of Object.entries(faults))
   });
 
 /** Runs six closed-loop clients, and stops at a moment when the node is lingering and half of them have written again. */
-function aRollCall(seed: number, at: NodeId): Scenario {
+function aLinger(seed: number, at: NodeId): Scenario {
   const scenario = Scenario.up({ seed, latencyMs: 0.1 });
   scenario.run(200);
   const waiting = (): number => scenario.told.filter(({ answer }) => answer === null).length;
@@ -67,7 +67,7 @@ for (const [when, happens] of Object.entries(faults))
   Streams(`loses nothing during a linger when ${when}`, () => {
     for (const seed of seeds(2))
       for (const at of [1, 3]) {
-        const scenario = aRollCall(seed, at);
+        const scenario = aLinger(seed, at);
         happens(scenario, 2);
         stream(scenario, at, 10);
         scenario.run(1000);

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { defaultTiming } from '../../actors/protocol/timing.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
@@ -37,28 +37,28 @@ Timers('stays safe when all timers are 0, because no timer decides what is commi
 
 Timers('stays safe with random timers that differ between nodes (PROTOCOL §1)', () => {
   for (const seed of seeds(5)) {
-    const dice = new SeededDice(`timers ${seed}`);
+    const random = new SeededRandom(`timers ${seed}`);
     const timings = new Map(
       three.map((id) => [
         id,
         {
-          heartbeatMs: dice.between(1, 120),
-          suspectMs: dice.between(1, 400),
-          staggerMs: dice.between(0, 80),
-          handoverMs: dice.between(0, 400),
-          stableMs: dice.between(0, 1500),
+          heartbeatMs: random.between(1, 120),
+          suspectMs: random.between(1, 400),
+          staggerMs: random.between(0, 80),
+          handoverMs: random.between(0, 400),
+          stableMs: random.between(0, 1500),
         },
       ]),
     );
-    const clockRates = new Map(three.map((id) => [id, dice.between(0.5, 2)]));
+    const clockRates = new Map(three.map((id) => [id, random.between(0.5, 2)]));
     const scenario = new Scenario({ seed, timings, clockRates, jitterMs: 3 });
     const { cluster } = scenario;
     cluster.start();
     scenario.writeAlways(10, { timeoutMs: 500 });
     for (let i = 0; i < 8; i++) {
-      scenario.run(dice.between(50, 600));
-      const id = dice.pick(three);
-      const what = dice.int(4);
+      scenario.run(random.between(50, 600));
+      const id = random.pick(three);
+      const what = random.int(4);
       if (what === 0 && cluster.isUp(id)) cluster.crash(id);
       else if (what === 1) cluster.network.isolate(id);
       else if (what === 2) cluster.pause(id);
@@ -112,7 +112,7 @@ Timers('tolerates clocks that run at half and at double speed (PROTOCOL §1)', (
     const scenario = busy({ clockRates });
     const at = scenario.now;
     scenario.settled(10_000, three);
-    assert.equal(scenario.leaderships(at), [], scenario.because(`rates ${rates}`));
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`rates ${rates}`));
     scenario.cluster.kill(3);
     scenario.settled(5000, [1, 2]);
     assertHeals(scenario, `rates ${rates}`);
@@ -124,12 +124,12 @@ Timers('elects across oceans without suspecting distant peers, because timeouts 
     const scenario = new Scenario({ seed, latencyMs: 60 + 60 * seed, jitterMs: 30 });
     const { cluster } = scenario;
     cluster.start();
-    assert.ok(cluster.settleLeader(3, 20_000) === 3, scenario.because('no leader'));
+    assert.ok(cluster.settleLeader(3, 20_000) === 3, scenario.withLogLines('no leader'));
     scenario.writeAlways();
     scenario.run(5000);
     const at = scenario.now;
     scenario.settled(10_000, [3]);
-    assert.equal(scenario.leaderships(at), [], scenario.because(`seed ${seed}`));
+    assert.equal(scenario.leaderships(at), [], scenario.withLogLines(`seed ${seed}`));
     const killedAt = scenario.now;
     cluster.kill(3);
     scenario.settled(8000, [2]);

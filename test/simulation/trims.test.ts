@@ -31,7 +31,7 @@ Trims('removes messages at every node, and a repeated key still returns its orig
   for (let i = 0; i < 300; i++) scenario.written(((i % 3) + 1) as NodeId, i % 10 === 0 ? key(`k${i}`) : {}, 20);
   const before = segmentsOf(scenario, 3).length;
   assert.ok(before > 4, `${before}`);
-  assert.is(order(scenario, 1, { first_id: 5000 }).kind, 'done', scenario.because('trimmed'));
+  assert.is(order(scenario, 1, { first_id: 5000 }).kind, 'done', scenario.withLogLines('trimmed'));
   scenario.run(1000);
   for (const id of cluster.voters) assert.ok(segmentsOf(scenario, id).length < before - 2, `node ${id}`);
   const again = scenario.written(1, key('first')) as Appended;
@@ -45,7 +45,7 @@ Trims('removes messages at every node, and a repeated key still returns its orig
   cluster.start(4);
   scenario.run(3000);
   const { lastIndex } = cluster.node(2).facade.status();
-  assert.is(cluster.node(4).facade.status().lastIndex, lastIndex, scenario.because('4 has copied the log'));
+  assert.is(cluster.node(4).facade.status().lastIndex, lastIndex, scenario.withLogLines('4 has copied the log'));
   assert.ok(segmentsOf(scenario, 4).length < before - 2, 'but not what is gone');
   assert.is(order(scenario, 1, { voters: [{ id: 2 }, { id: 3 }, { id: 4 }] }).kind, 'done');
   assert.is(cluster.settleLeader(4), 4);
@@ -158,7 +158,7 @@ Trims('lets a learner catch up over a slow link during writes, without starting 
     const [copied, all] = [4, 3].map((id) => cluster.node(id).facade.status().commitIndex) as [number, number];
     return copied > 100 && copied > all - 20;
   };
-  assert.ok(cluster.runUntil(isLevel, 30_000), scenario.because('4 has copied the log'));
+  assert.ok(cluster.runUntil(isLevel, 30_000), scenario.withLogLines('4 has copied the log'));
   assert.is(beginnings, 1);
   assert.ok(most <= usual * 1.25 + 3, `${usual} files, then ${most}`);
   scenario.run(2000);
@@ -176,7 +176,7 @@ Trims('works when all disks are full, and then writes resume by themselves', () 
   assert.equal([last.code, last.outcome], ['DISK_FULL', 'not_done']);
   order(scenario, 1, { first_id: 5000 });
   scenario.run(2000);
-  assert.is(scenario.written(2, {}, 100).kind, 'done', scenario.because('writes go on'));
+  assert.is(scenario.written(2, {}, 100).kind, 'done', scenario.withLogLines('writes go on'));
   assert.equal((scenario.written(2, key('first'), 10) as Appended).firstId, 1);
   assert.equal(cluster.violations, []);
   assert.equal(cluster.failures, []);

@@ -5,7 +5,7 @@ import type { Change } from '../../actors/protocol/changes.ts';
 import type { Voter } from '../../actors/protocol/configuration.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
-import { give, order } from './orders.ts';
+import { sendAdminRequest, order } from './orders.ts';
 
 const Voters = suite('membership change');
 
@@ -71,7 +71,7 @@ Voters('a learner reconnects to a leader that has restarted and forgotten it', (
   const { kind } = scenario.written(4);
   assert.is(kind, 'done');
   const isLevel = (): boolean => cluster.node(1).facade.status().lastId === 1;
-  assert.ok(cluster.runUntil(isLevel, 10_000), scenario.because('node 1 has the message'));
+  assert.ok(cluster.runUntil(isLevel, 10_000), scenario.withLogLines('node 1 has the message'));
 });
 
 /** Starts a new node whose PEERS list only one follower, and not the leader. */
@@ -98,14 +98,14 @@ Voters('a new node finds the leader and each later leader, whichever member its 
     const first = cluster.leader as NodeId;
     assert.ok(
       cluster.runUntil(() => hasAll(scenario, id), 8000),
-      scenario.because(`${id} copies the log`),
+      scenario.withLogLines(`${id} copies the log`),
     );
     cluster.kill(first);
     const next = cluster.settleLeader(first - 1);
     assert.is(next, first - 1);
     assert.ok(
       cluster.runUntil(() => hasAll(scenario, id), 3000),
-      scenario.because(`${id} goes on`),
+      scenario.withLogLines(`${id} goes on`),
     );
     // Restore the first leader, which is not in the new node's PEERS.
     cluster.start(first);
@@ -115,7 +115,7 @@ Voters('a new node finds the leader and each later leader, whichever member its 
     cluster.start(id);
     assert.ok(
       cluster.runUntil(() => cluster.serves(id) && hasAll(scenario, id), 2000),
-      scenario.because(`${id} is back`),
+      scenario.withLogLines(`${id} is back`),
     );
     assert.equal(scenario.verdict([...voters, id]), []);
   }
@@ -139,7 +139,7 @@ Voters('a new node that is far behind finds the current voters, and can become o
   cluster.start(6);
   assert.ok(
     cluster.runUntil(() => cluster.serves(6) && hasAll(scenario, 6), 8000),
-    scenario.because('6 is back'),
+    scenario.withLogLines('6 is back'),
   );
   scenario.run(3000);
   assert.equal(order(scenario, 2, { voters: [{ id: 4 }, { id: 5 }, { id: 6 }] }).kind, 'done');
@@ -169,9 +169,9 @@ Voters('the response to an admin request from before a restart is not matched to
   const slow = (id: NodeId, slowFsyncMs: number): unknown => Object.assign(cluster.disk(id).faults, { slowFsyncMs });
   for (const id of [1, 2, 4]) slow(id, 80);
   const wanted = { voters: [{ id: 1 }, { id: 3 }, { id: 4 }] };
-  give(scenario, 3, wanted);
+  sendAdminRequest(scenario, 3, wanted);
   scenario.run(5);
-  give(scenario, 2, { voters: [{ id: 1 }, { id: 2 }, { id: 9 }] });
+  sendAdminRequest(scenario, 2, { voters: [{ id: 1 }, { id: 2 }, { id: 9 }] });
   scenario.run(20);
   cluster.kill(2);
   slow(2, 0);
@@ -210,7 +210,7 @@ Voters('a lost disk is replaced under the same id (R31)', () => {
     const { nodes } = cluster.node(id).facade.cluster();
     const disk = nodes.find((node) => node.id === id && node.role === 'copies')?.disk as string;
     const other = id === 1 ? 2 : 1;
-    assert.equal(votersOf(scenario, other).length, 4, scenario.because('the lost disk and the new one'));
+    assert.equal(votersOf(scenario, other).length, 4, scenario.withLogLines('the lost disk and the new one'));
     const voters = [1, 2, 3].map((one) => (one === id ? { id, disk } : { id: one }));
     assert.equal(order(scenario, other, { voters }).kind, 'done');
     assert.equal(votersOf(scenario, other), ['1 votes', '2 votes', '3 votes']);

@@ -9,7 +9,7 @@ import { type RecoverOutcome, SegmentedLog } from '../../actors/log/segments.ts'
 import { recoverNode, type StartOutcome } from '../../actors/log/startup.ts';
 import type { DiskCallback, DiskFile } from '../../actors/ports.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
-import { noFailpoints, realDice } from '../../scripts/node/realPorts.ts';
+import { noFailpoints, realRandom } from '../../scripts/node/realPorts.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemOf, spaceOf } from '../../storage/fileSystem.ts';
@@ -254,7 +254,7 @@ Real('a failing device aborts startup with an error that names the file and says
       nodeId: 1,
       voters: [1],
       disk: fileDisk(folder),
-      dice: realDice,
+      random: realRandom,
       log: { write: () => {} },
       failpoints: noFailpoints,
       segmentBytes: options.segmentBytes,

@@ -16,14 +16,14 @@ import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../..
 import { deliverInOrder, type Scope } from '../../actors/system.ts';
 import { VirtualClock } from './virtualClock.ts';
 
-export interface Told {
+export interface SentEvent {
   readonly to: string;
   readonly event: EventObject;
 }
 
 /** Records the events that an actor sends, in order. Call `forget` to make later queries see only newer events. */
-export class Ear {
-  told: Told[] = [];
+export class EventRecorder {
+  told: SentEvent[] = [];
 
   /** All events sent to one neighbour. */
   to<Name extends keyof Mailboxes>(name: Name): Mailboxes[Name][] {
@@ -61,11 +61,11 @@ export class Ear {
 
 export interface ScopedWorld {
   readonly scope: Scope;
-  readonly ear: Ear;
+  readonly ear: EventRecorder;
 }
 
 export function aScope(): ScopedWorld {
-  const ear = new Ear();
+  const ear = new EventRecorder();
   const system = {
     get: (id: string) => ({ id }),
     _relay: (_: unknown, target: { readonly id: string }, event: EventObject) => {
@@ -77,7 +77,7 @@ export function aScope(): ScopedWorld {
 
 export interface MachineWorld<Machine extends AnyStateMachine> {
   readonly clock: VirtualClock;
-  readonly ear: Ear;
+  readonly ear: EventRecorder;
   readonly snapshot: () => SnapshotFrom<Machine>;
   /** Sends an event, and throws if the actor has failed. */
   readonly send: (event: EventObject) => void;
@@ -90,7 +90,7 @@ export function aMachine<Machine extends AnyStateMachine>(
   input: InputFrom<Machine>,
   clock = new VirtualClock(),
 ): MachineWorld<Machine> {
-  const ear = new Ear();
+  const ear = new EventRecorder();
   const actor = createActor(machine, { id: name, systemId: name, clock, input, logger: () => undefined } as never);
   const failures: unknown[] = [];
   actor.subscribe({ error: (error) => failures.push(error) });

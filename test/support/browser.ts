@@ -5,7 +5,7 @@
  *   await inBrowser(async (browser) => { const visit = await visitOf(browser, url, { width: 390 }); … });
  *
  * A page is monitored while it is open. Its errors and its requests to other hosts are collected in `faults`. Its connection
- * status texts and screen reader announcements are recorded for `hasSaid`.
+ * status texts and screen reader announcements are recorded for `waitForStatusTexts`.
  */
 import { spawnSync } from 'node:child_process';
 import { AxeBuilder } from '@axe-core/playwright';
@@ -86,7 +86,7 @@ const keepWhatIsSaid = `(() => {
 })()`;
 
 /** Waits until the page has shown these sentences in this order. Other texts may come between them. */
-export async function hasSaid(page: Page, ...sentences: readonly (string | RegExp)[]): Promise<void> {
+export async function waitForStatusTexts(page: Page, ...sentences: readonly (string | RegExp)[]): Promise<void> {
   let said: readonly string[] = [];
   const isSaid = async (): Promise<true | undefined> => {
     said = await page.evaluate<readonly string[]>('saidSoFar');
@@ -154,7 +154,7 @@ async function lasting(look: () => Promise<readonly string[]>): Promise<readonly
  * Returns the accessibility violations that axe finds, each with its rule and element. Running axe in the page itself and
  * omitting passed checks takes a third of the time on a few thousand elements. `within` is a selector.
  */
-export const accessFaults = (page: Page, within?: string): Promise<readonly string[]> =>
+export const accessibilityViolations = (page: Page, within?: string): Promise<readonly string[]> =>
   lasting(async () => {
     const axe = new AxeBuilder({ page }).setLegacyMode(true).options({ resultTypes: ['violations'] });
     const { violations } = await (within === undefined ? axe : axe.include(within)).analyze();

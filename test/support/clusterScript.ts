@@ -8,7 +8,7 @@ import { holdPort } from './ports.ts';
 
 export const clusterScript = fileURLToPath(new URL('../../scripts/cluster/main.js', import.meta.url));
 
-export interface Told {
+export interface ScriptProcess {
   readonly child: ChildProcess;
   readonly text: () => string;
   /** Resolves when the output matches the pattern. */
@@ -16,10 +16,10 @@ export interface Told {
   ends(withinMs?: number): Promise<number | null>;
 }
 
-export const run = (file: string, args: readonly string[], env: NodeJS.ProcessEnv): Told =>
-  heard(spawn(process.execPath, [file, ...args], { env: { ...process.env, ...env }, stdio: 'pipe' }));
+export const run = (file: string, args: readonly string[], env: NodeJS.ProcessEnv): ScriptProcess =>
+  captureOutput(spawn(process.execPath, [file, ...args], { env: { ...process.env, ...env }, stdio: 'pipe' }));
 
-export function heard(child: ChildProcessWithoutNullStreams): Told {
+export function captureOutput(child: ChildProcessWithoutNullStreams): ScriptProcess {
   let text = '';
   const listeners = new Set<() => void>();
   for (const stream of [child.stdout, child.stderr]) {
@@ -69,7 +69,7 @@ export async function freePort(): Promise<number> {
 
 export async function aCluster(
   ...words: string[]
-): Promise<{ cluster: Told; port: number; args: string[]; env: NodeJS.ProcessEnv }> {
+): Promise<{ cluster: ScriptProcess; port: number; args: string[]; env: NodeJS.ProcessEnv }> {
   const port = await freePort();
   const folder = mkdtempSync(join(tmpdir(), 'cluster-'));
   const args = ['--port', `${port}`, '--data', join(folder, 'data'), ...words];

@@ -25,7 +25,7 @@ export const isSummary = (name: string): boolean => /^segment-\d{20}$/.test(name
 export interface CrashDiskOptions {
   readonly clock: Clock;
   /** The random source. Returns a number in [0, 1). */
-  readonly dice: () => number;
+  readonly random: () => number;
   /** The minimum and maximum duration of each kind of call, in milliseconds. */
   readonly readMs?: readonly [number, number];
   readonly writeMs?: readonly [number, number];
@@ -52,7 +52,7 @@ export interface DiskFaults {
   slowFsyncMs: number;
 }
 
-interface Platter {
+interface PlatterFile {
   bytes: Buffer;
   /** The old content on the platter of each sector that has newer content in the cache. */
   readonly dirty: Map<number, Buffer>;
@@ -64,7 +64,7 @@ interface Platter {
   beforeRot: Buffer | null;
 }
 
-const platterOf = (bytes: Buffer): Platter => ({
+const platterOf = (bytes: Buffer): PlatterFile => ({
   bytes,
   dirty: new Map(),
   left: new Map(),
@@ -72,7 +72,7 @@ const platterOf = (bytes: Buffer): Platter => ({
   beforeRot: null,
 });
 /** All sectors that a power cut can lose. A sector appears in at most one of the maps. */
-const unsafe = ({ dirty, left, forgotten }: Platter): readonly Map<number, Buffer>[] => [dirty, left, forgotten];
+const unsafe = ({ dirty, left, forgotten }: PlatterFile): readonly Map<number, Buffer>[] => [dirty, left, forgotten];
 
 /** A directory change that a power cut may undo. */
 interface Change {
@@ -83,7 +83,7 @@ interface Change {
 export class CrashDisk {
   readonly faults: DiskFaults;
   readonly #options: CrashDiskOptions;
-  #files = new Map<string, Platter>();
+  #files = new Map<string, PlatterFile>();
   /** Directory changes that have not called back yet, including those of killed processes. Oldest first. */
   #unsettled: Change[] = [];
   #life = 0;
@@ -102,7 +102,7 @@ export class CrashDisk {
 
   crash(kind: 'power' | 'kill'): void {
     this.#life++;
-    const { dice } = this.#options;
+    const { random } = this.#options;
     if (kind === 'kill') {
       for (const { dirty, left } of this.#files.values()) {
         for (const [sector, old] of dirty) left.set(sector, old);
@@ -111,13 +111,13 @@ export class CrashDisk {
       return;
     }
     // Undo the newest change first, so that a rename is undone before the creation of the renamed file.
-    for (const { undo } of this.#unsettled.reverse()) if (dice() < 0.5) undo();
+    for (const { undo } of this.#unsettled.reverse()) if (random() < 0.5) undo();
     this.#unsettled = [];
     // Vary the loss rate: sometimes almost nothing reached the device, and sometimes almost everything.
-    const lost = [0.05, 0.5, 0.95][Math.floor(dice() * 3)] as number;
+    const lost = [0.05, 0.5, 0.95][Math.floor(random() * 3)] as number;
     for (const platter of this.#files.values()) {
       for (const sectors of unsafe(platter)) {
-        for (const [sector, old] of sectors) if (dice() < lost) old.copy(platter.bytes, sector * sectorBytes);
+        for (const [sector, old] of sectors) if (random() < lost) old.copy(platter.bytes, sector * sectorBytes);
         sectors.clear();
       }
     }
@@ -208,7 +208,7 @@ export class CrashDisk {
     return whole.subarray(offset, offset + length);
   }
 
-  #platter(name: string): Platter {
+  #platter(name: string): PlatterFile {
     const platter = this.#files.get(name);
     if (!platter) throw new Error(`no file ${name} on this disk`);
     return platter;
@@ -216,8 +216,8 @@ export class CrashDisk {
 
   #port(): Disk {
     const life = this.#life;
-    const { clock, dice } = this.#options;
-    const between = ([from, to]: readonly [number, number]): number => from + dice() * (to - from);
+    const { clock, random } = this.#options;
+    const between = ([from, to]: readonly [number, number]): number => from + random() * (to - from);
     /** Calls back later, unless the process has died by then. */
     const later = (ms: number, act: () => void): void => {
       if (life === this.#life) clock.setTimeout(() => life === this.#life && act(), ms);
@@ -235,7 +235,7 @@ export class CrashDisk {
     const refuse = <T>(done: DiskCallback<T>, kind: DiskError['kind'], message: string): void =>
       later(metaMs(), () => done({ ok: false, error: { kind, message } }));
 
-    const fileOf = (name: string, platter: Platter): DiskFile => ({
+    const fileOf = (name: string, platter: PlatterFile): DiskFile => ({
       name,
       bytes: platter.bytes.length,
       read(offset, length, done) {
@@ -326,7 +326,7 @@ export class CrashDisk {
   }
 
   /** Points these names back at the files that they referred to before. */
-  #restore(before: ReadonlyMap<string, Platter>, ...names: readonly string[]): void {
+  #restore(before: ReadonlyMap<string, PlatterFile>, ...names: readonly string[]): void {
     for (const name of names) {
       const platter = before.get(name);
       if (platter) this.#files.set(name, platter);
@@ -336,7 +336,7 @@ export class CrashDisk {
 }
 
 /** Saves the old content of the sectors that are about to be written. */
-function keepOld({ bytes, dirty, left, forgotten }: Platter, offset: number, parts: readonly Uint8Array[]): void {
+function keepOld({ bytes, dirty, left, forgotten }: PlatterFile, offset: number, parts: readonly Uint8Array[]): void {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   if (offset + length > bytes.length) throw new Error('a write beyond the end of a file');
   if (length === 0) return;

@@ -40,7 +40,7 @@ function closed(value: unknown): unknown {
   };
 }
 
-export class DescribedApi {
+export class OpenApiValidator {
   readonly #document: OpenApi;
   readonly #ajv = new Ajv2020({ strict: true, allowUnionTypes: true, allErrors: true });
   readonly #components: unknown;

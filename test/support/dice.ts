@@ -8,7 +8,7 @@
  * - `fork(label)` depends only on the seed and the label, not on earlier draws. If one part of a simulation draws more numbers,
  *   the other parts still get the same ones as before. Using a label twice gives the same stream twice.
  */
-import type { Dice } from '../../actors/ports.ts';
+import type { RandomSource } from '../../actors/ports.ts';
 
 /** Hashes a text into four 32-bit words (a variant of MurmurHash3's mixing, with four different initial values). */
 function wordsOf(text: string): [number, number, number, number] {
@@ -26,7 +26,7 @@ function wordsOf(text: string): [number, number, number, number] {
   return [word(0x9e3779b9), word(0x243f6a88), word(0xb7e15162), word(0x71374491)];
 }
 
-export class SeededDice implements Dice {
+export class SeededRandom implements RandomSource {
   readonly seed: string;
   #a: number;
   #b: number;
@@ -85,7 +85,7 @@ export class SeededDice implements Dice {
     return shuffled;
   }
 
-  fork(label: string | number): SeededDice {
-    return new SeededDice(`${this.seed}/${label}`);
+  fork(label: string | number): SeededRandom {
+    return new SeededRandom(`${this.seed}/${label}`);
   }
 }

@@ -11,7 +11,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-type Thing = Record<string, unknown>;
+type CloudResource = Record<string, unknown>;
 interface Answer {
   readonly status: number;
   readonly body: unknown;
@@ -63,7 +63,7 @@ const actions = new Set([
 
 export class FakeGoogle {
   /** Resources by path, such as `projects/p/global/networks/n`. */
-  readonly things = new Map<string, Thing>();
+  readonly things = new Map<string, CloudResource>();
   /** The requests that changed something, such as `POST projects/p/global/networks n`. */
   readonly changes: string[] = [];
   readonly #server: Server;
@@ -125,7 +125,7 @@ export class FakeGoogle {
     const path = decodeURIComponent(url.pathname).replace(/^\/(?:compute\/)?(?:v\d\w*\/)?/, '');
     // A service account can be addressed by its name alone, with `-` as the project.
     const whole = path.startsWith('projects/-/') && [...this.things.keys()].find((one) => one.endsWith(path.slice(10)));
-    const body = (text === '' ? {} : JSON.parse(text)) as Thing;
+    const body = (text === '' ? {} : JSON.parse(text)) as CloudResource;
     try {
       return this.#answer(req.method ?? 'GET', whole || path, url.searchParams, body);
     } catch (error) {
@@ -135,7 +135,7 @@ export class FakeGoogle {
     }
   }
 
-  #answer(method: string, path: string, query: URLSearchParams, body: Thing): Answer {
+  #answer(method: string, path: string, query: URLSearchParams, body: CloudResource): Answer {
     if (path.includes('/operations/')) return ok(this.#operation(path));
     const verb = /:(\w+)$/.exec(path)?.[1];
     if (verb !== undefined) return this.#custom(path.slice(0, -verb.length - 1), verb, body);
@@ -198,12 +198,12 @@ export class FakeGoogle {
     throw new Missing(`The resource '${path}' was not found`);
   }
 
-  #insert(collection: string, name: string, body: Thing): Answer {
+  #insert(collection: string, name: string, body: CloudResource): Answer {
     const path = `${collection}/${name}`;
     if (this.things.has(path)) return fault(409, 'alreadyExists', `The resource '${path}' already exists`);
     for (const needed of this.#neededBy(body)) this.#need(needed);
     const kind = collection.split('/').at(-1) ?? '';
-    const thing: Thing = { ...body, name, selfLink: this.#link(path), ...madeUp(kind, body) };
+    const thing: CloudResource = { ...body, name, selfLink: this.#link(path), ...madeUp(kind, body) };
     const [, , scope, place] = path.split('/');
     if (scope === 'zones' || scope === 'regions')
       thing[scope.slice(0, -1)] = this.#link(path.split('/').slice(0, 4).join('/'));
@@ -224,14 +224,14 @@ export class FakeGoogle {
   }
 
   /** Handles calls such as `…/instances/i/setMetadata`. */
-  #act(owner: string, action: string, body: Thing, priority: number): Answer {
+  #act(owner: string, action: string, body: CloudResource, priority: number): Answer {
     const thing = this.#need(owner);
     for (const needed of this.#neededBy(body)) this.#need(needed);
-    const list = (name: string): Thing[] => {
+    const list = (name: string): CloudResource[] => {
       thing[name] ??= [];
-      return thing[name] as Thing[];
+      return thing[name] as CloudResource[];
     };
-    if (action === 'addInstances') list('members').push(...(body.instances as Thing[]));
+    if (action === 'addInstances') list('members').push(...(body.instances as CloudResource[]));
     else if (action === 'listInstances')
       return ok({ items: list('members').map(({ instance }) => ({ instance, status: 'RUNNING' })) });
     else if (action === 'setMetadata') thing.metadata = body;
@@ -254,11 +254,11 @@ export class FakeGoogle {
   }
 
   /** Handles calls such as `…/secrets/s:setIamPolicy`. */
-  #custom(owner: string, verb: string, body: Thing): Answer {
+  #custom(owner: string, verb: string, body: CloudResource): Answer {
     if (verb === 'getIamPolicy') return ok(this.#policyOf(owner));
     this.changes.push(`POST ${owner}:${verb}`);
     if (verb === 'setIamPolicy') {
-      this.#policies.set(owner, body.policy as Thing);
+      this.#policies.set(owner, body.policy as CloudResource);
       return ok(body.policy);
     }
     if (verb === 'addVersion') {
@@ -271,9 +271,9 @@ export class FakeGoogle {
     }
     throw new Error(`nothing is known of ${verb} of ${owner}`);
   }
-  readonly #policies = new Map<string, Thing>();
+  readonly #policies = new Map<string, CloudResource>();
   readonly #enabled: string[] = [];
-  #policyOf(owner: string): Thing {
+  #policyOf(owner: string): CloudResource {
     if (owner.split('/').length > 2) this.#need(owner);
     return this.#policies.get(owner) ?? { version: 1, etag: 'BwX=' };
   }
@@ -283,7 +283,7 @@ export class FakeGoogle {
   #link(path: string): string {
     return `http://127.0.0.1:${this.#port}/compute/v1/${path}`;
   }
-  #need(path: string): Thing {
+  #need(path: string): CloudResource {
     const thing = this.things.get(path);
     if (!thing) throw new Missing(`The resource '${path}' was not found`);
     return thing;
@@ -311,7 +311,7 @@ export class FakeGoogle {
   }
   readonly #targets = new Map<string, string>();
   readonly #kinds = new Map<string, string>();
-  #operation(path: string): Thing {
+  #operation(path: string): CloudResource {
     const target = this.#targets.get(path) ?? '';
     const [, , scope = '', place = ''] = path.split('/');
     const isCompute = !target.includes('/repositories/');
@@ -334,9 +334,9 @@ export class FakeGoogle {
 class Missing extends Error {}
 
 /** The fields that Google adds to a new resource, limited to those that our code reads. */
-function madeUp(kind: string, body: Thing): Thing {
+function madeUp(kind: string, body: CloudResource): CloudResource {
   if (kind === 'instances') return { status: 'RUNNING' };
   if (kind === 'addresses' && body.address === undefined) return { address: '203.0.113.80', status: 'RESERVED' };
-  if (kind === 'sslCertificates') return { managed: { ...(body.managed as Thing), status: 'PROVISIONING' } };
+  if (kind === 'sslCertificates') return { managed: { ...(body.managed as CloudResource), status: 'PROVISIONING' } };
   return { fingerprint: 'abc=' };
 }

@@ -3,7 +3,7 @@ import { Agent, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import * as assert from 'uvu/assert';
 import { type Load, startLoad } from './loadClient.ts';
-import { type RealCluster, tell, untilTrue } from './realCluster.ts';
+import { type RealCluster, printNote, untilTrue } from './realCluster.ts';
 
 const host = '127.0.0.1';
 
@@ -86,7 +86,7 @@ export async function underLoad(
     await flood(strangers);
     await load.progress(100);
     assert.equal(await watch.reign(), before, 'the leader stays');
-    tell(`${strangers.opened} connections, ${strangers.ended} of them ended by the nodes`);
+    printNote(`${strangers.opened} connections, ${strangers.ended} of them ended by the nodes`);
     strangers.end();
     await load.progress(100);
   } finally {

@@ -64,9 +64,9 @@ export interface Written {
   readonly begins?: boolean;
 }
 export type Committed = Omit<Written, 'previousIndex' | 'previousEpoch'>;
-export type Speech = 'prepare' | 'promise' | 'append' | 'ack';
+export type BindingFrameKind = 'prepare' | 'promise' | 'append' | 'ack';
 
-interface Witness {
+interface ObservedNode {
   readonly id: NodeId;
   /** The node id that it uses. This differs from `id` on a machine that runs a copy of a node. */
   readonly nodeId: NodeId;
@@ -92,7 +92,7 @@ interface Witness {
 }
 
 /** The id that a batch must start with, allowing for a gap left by a rescue. Written independently of the production code. */
-function firstIdBehind(nextId: number, { configuration }: Pick<Written, 'configuration'>): number {
+function expectedFirstId(nextId: number, { configuration }: Pick<Written, 'configuration'>): number {
   if (!configuration) return nextId;
   const { gap } = configuration;
   return gap.firstId === nextId ? gap.nextId : nextId;
@@ -119,7 +119,7 @@ const maxBroken = 50;
 export class Invariants {
   readonly broken: Broken[] = [];
   readonly #voters: number;
-  readonly #witnesses = new Map<NodeId, Witness>();
+  readonly #witnesses = new Map<NodeId, ObservedNode>();
   /** Every batch that was ever durable on any node, by first index. An index may have batches from several epochs. */
   readonly #written = new Map<Index, Written[]>();
   /** The same batches, by last index. */
@@ -182,11 +182,11 @@ export class Invariants {
   }
   /** The current incarnation of the node's disk. */
   readonly diskOf = (id: NodeId): Incarnation | undefined => this.#disk(this.#witness(id));
-  #disk(witness: Witness): Incarnation | undefined {
+  #disk(witness: ObservedNode): Incarnation | undefined {
     witness.disk ??= this.#diskOf(witness.id);
     return witness.disk;
   }
-  #witness(id: NodeId): Witness {
+  #witness(id: NodeId): ObservedNode {
     const witness = this.#witnesses.get(id);
     if (!witness) throw new Error(`no node ${id}`);
     return witness;
@@ -210,7 +210,7 @@ export class Invariants {
     return [newest, ...this.#coming.map(({ configuration }) => configuration)];
   }
   /** The highest epoch that this node has sent. */
-  toldBy(id: NodeId): Epoch {
+  highestEpochSent(id: NodeId): Epoch {
     return this.#witness(id).told;
   }
 
@@ -246,7 +246,7 @@ export class Invariants {
   // ------------------------------------------------------------------------------------------------------ frames
 
   /** Checks a frame that a node sends. `durable()` returns the lower promise of the two slots on its platter. */
-  spoke(id: NodeId, what: Speech, epoch: Epoch, durable: () => Epoch): void {
+  spoke(id: NodeId, what: BindingFrameKind, epoch: Epoch, durable: () => Epoch): void {
     const witness = this.#witness(id);
     if (witness.isStranger) return;
     const words = (): string => `node ${id} sends ${what.toUpperCase()} of epoch ${epochWords(epoch)}`;
@@ -264,7 +264,7 @@ export class Invariants {
     witness.toldDurable = epoch;
   }
 
-  #inOffice({ id, nodeId, life }: Witness, epoch: Epoch, what: string, words: () => string): void {
+  #inOffice({ id, nodeId, life }: ObservedNode, epoch: Epoch, what: string, words: () => string): void {
     const office = this.#offices.get(what);
     if (!office) this.#offices.set(what, { node: id, life });
     this.check(ownerOf(epoch) === nodeId, 'I1', words);
@@ -305,7 +305,7 @@ export class Invariants {
     const isRescue = gap !== undefined && gap.wallTime > 0 && this.gaps.every(({ nextId }) => nextId < gap.nextId);
     for (const { disk } of batch.configuration?.voters ?? []) this.#named.add(disk);
     if (batch.begins) {
-      this.beganBehind(id, batch.previousIndex);
+      this.logStartsAfter(id, batch.previousIndex);
       log.length = 0;
     }
     while (log.length > 0 && (log.at(-1) as Written).endIndex > batch.previousIndex) log.pop();
@@ -315,7 +315,7 @@ export class Invariants {
     this.#rescued(this.#witness(id));
   }
   /** After a rescue, the rescued node's log defines the committed history (R42). */
-  #rescued(witness: Witness): void {
+  #rescued(witness: ObservedNode): void {
     const { log, begin } = witness;
     witness.disk = undefined; // The rescue gives the disk a new incarnation.
     const kept = this.#committed.findIndex((batch) => batch.endIndex > begin && !holds(log, batch));
@@ -346,7 +346,7 @@ export class Invariants {
   }
 
   /** Records that a node's log now starts after this index. */
-  beganBehind(id: NodeId, index: Index): void {
+  logStartsAfter(id: NodeId, index: Index): void {
     const witness = this.#witness(id);
     const start = this.configurations.at(-1)?.start.index ?? 1;
     this.check(index < start, 'I23', () => `the log of node ${id} begins behind ${index}, agreed is ${start}`);
@@ -397,7 +397,7 @@ export class Invariants {
       'I10',
       () => `node ${id} wrote ${place} with Lamport time ${batch.baseLamport} behind ${lamport}`,
     );
-    const nextId = firstIdBehind(isFirst ? 1 : (previous?.nextId ?? batch.firstId), batch);
+    const nextId = expectedFirstId(isFirst ? 1 : (previous?.nextId ?? batch.firstId), batch);
     this.check(
       batch.firstId === nextId,
       'I11',
@@ -456,7 +456,7 @@ export class Invariants {
       'I10',
       () => `node ${id} commits ${baseIndex} with Lamport time ${baseLamport} behind ${before?.endLamport ?? 0}`,
     );
-    const expected = firstIdBehind(before?.nextId ?? 1, given);
+    const expected = expectedFirstId(before?.nextId ?? 1, given);
     this.check(firstId === expected, 'I11', () => `node ${id} commits first id ${firstId}, expected ${expected}`);
     this.#committed.push(batch);
     this.#committedAt.set(endIndex, this.#now());
@@ -488,7 +488,7 @@ export class Invariants {
     this.check(isOld, 'I25', () => `entry ${start.index - 1} goes after ${ageMs} ms, kept are ${keep.seconds} s`);
   }
 
-  #vouches(witness: Witness, batch: Committed): boolean {
+  #vouches(witness: ObservedNode, batch: Committed): boolean {
     return witness.isLearner ? witness.lost.some(({ log }) => holds(log, batch)) : this.#holds(witness, batch);
   }
   #isOnDiskOf(voter: Voter, batch: Committed): boolean {
@@ -497,7 +497,7 @@ export class Invariants {
       return witness.nodeId === voter.id && logs.some(({ disk, log }) => disk === voter.disk && holds(log, batch));
     });
   }
-  #holds({ log, begin, lost }: Witness, batch: Committed): boolean {
+  #holds({ log, begin, lost }: ObservedNode, batch: Committed): boolean {
     return batch.endIndex <= begin || holds(log, batch) || lost.some((one) => holds(one.log, batch));
   }
 

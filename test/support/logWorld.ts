@@ -9,23 +9,23 @@ import {
 import type { Disk } from '../../actors/ports.ts';
 import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/batch.ts';
 import { epochOf, type Index, type Position, start } from '../../actors/protocol/epoch.ts';
-import type { ToldKeys } from '../../actors/protocol/keyedWrites.ts';
+import type { CheckpointEntry } from '../../actors/protocol/keyedWrites.ts';
 import { bodyHashBytes } from '../../actors/protocol/keys.ts';
 import { encodeWrite } from '../../actors/protocol/write.ts';
 import { CrashDisk, type CrashDiskOptions } from './crashDisk.ts';
-import { SeededDice } from './dice.ts';
+import { SeededRandom } from './dice.ts';
 import { VirtualClock } from './virtualClock.ts';
 
 export interface DiskWorld {
   readonly clock: VirtualClock;
-  readonly dice: SeededDice;
+  readonly random: SeededRandom;
   readonly platter: CrashDisk;
 }
 
 export function aDiskWorld(seed: string | number = 1, options: Partial<CrashDiskOptions> = {}): DiskWorld {
   const clock = new VirtualClock();
-  const dice = new SeededDice(seed);
-  return { clock, dice, platter: new CrashDisk({ clock, dice: () => dice.next(), ...options }) };
+  const random = new SeededRandom(seed);
+  return { clock, random, platter: new CrashDisk({ clock, random: () => random.next(), ...options }) };
 }
 
 /** Makes a call and advances time until it calls back. */
@@ -38,7 +38,7 @@ export function call<T>(clock: VirtualClock, begin: (done: (value: T) => void) =
 }
 
 /** Generates the batches of one log, and tracks which of them the log should contain. */
-export class Author {
+export class BatchGenerator {
   items: LogItem[] = [];
   #round = 1;
   #n = 0;
@@ -84,10 +84,10 @@ export class Author {
     return this.#empty('config');
   }
   /** A key checkpoint entry, which preserves the idempotency keys of messages that are about to be trimmed. */
-  keys(told: ToldKeys): LogItem {
+  keys(told: CheckpointEntry): LogItem {
     return this.#empty('keys', told);
   }
-  #empty(type: BatchType, told: ToldKeys | null = null): LogItem {
+  #empty(type: BatchType, told: CheckpointEntry | null = null): LogItem {
     const last = this.items.at(-1)?.batch;
     return this.#put(
       encodeBatch(

@@ -17,7 +17,7 @@ import type {
   ReadRequest,
   RunOutcomes,
   RunRequest,
-  Trouble,
+  RequestError,
   TroubleCode,
   ViewListener,
   Watching,
@@ -31,7 +31,7 @@ import { bodyHashOf, keyIn } from '../../actors/protocol/keys.ts';
 import { defaultStream, encodeWrite } from '../../actors/protocol/write.ts';
 import type { ClusterStatus, NodeStatus } from '../../actors/status.ts';
 
-export const trouble = (code: TroubleCode, more: Partial<Trouble> = {}): Trouble => ({
+export const trouble = (code: TroubleCode, more: Partial<RequestError> = {}): RequestError => ({
   kind: 'trouble',
   code,
   outcome: 'not_done',
@@ -64,16 +64,16 @@ export class MemoryFacade implements NodeFacade {
   /** The incident history that its peers report. */
   pasts: readonly PastOfPeer[] = [];
   /** If set, later appends (or read points) fail with this error. */
-  writeTrouble: Trouble | undefined;
-  readTrouble: Trouble | undefined;
+  writeTrouble: RequestError | undefined;
+  readTrouble: RequestError | undefined;
   /** If set, appends wait for `release()`. */
   holding = false;
   /** If set, every write is refused before its body is read. */
-  refusing: Trouble | null = null;
+  refusing: RequestError | null = null;
   /** Thrown by the next append, to simulate a bug. */
   bug: Error | undefined;
   /** Called just before each write is committed. It can fail the write or run some code first. */
-  judge: ((request: AppendRequest) => Trouble | undefined) | undefined;
+  judge: ((request: AppendRequest) => RequestError | undefined) | undefined;
   statusPatch: Partial<NodeStatus> = {};
   metricsPatch: Partial<MetricsReading> = {};
   clusterPatch: Partial<ClusterStatus> = {};
@@ -98,7 +98,7 @@ export class MemoryFacade implements NodeFacade {
   #lastId = 0;
   readonly #configurations = new Configurations(new Map([[1, 'disk']]));
   readonly #held: (() => void)[] = [];
-  readonly #lanes = new WeakMap<object, Trouble>();
+  readonly #lanes = new WeakMap<object, RequestError>();
   readonly #keys = new Map<string, { bodyHash: Buffer; done: Appended }>();
 
   constructor(nodeId = 8001) {
@@ -135,7 +135,7 @@ export class MemoryFacade implements NodeFacade {
     for (const go of this.#held.splice(0)) go();
   }
 
-  async append(request: AppendRequest): Promise<Appended | Trouble> {
+  async append(request: AppendRequest): Promise<Appended | RequestError> {
     this.appends.push(request);
     if (this.bug) throw this.bug;
     if (this.holding) await new Promise<void>((resolve) => this.#held.push(resolve));
@@ -197,17 +197,17 @@ export class MemoryFacade implements NodeFacade {
     return this.orderOutcome;
   }
 
-  writeRefusal(): Trouble | null {
+  writeRefusal(): RequestError | null {
     return this.refusing;
   }
 
-  async readPoint(request: ReadRequest): Promise<ReadPoint | Trouble> {
+  async readPoint(request: ReadRequest): Promise<ReadPoint | RequestError> {
     this.reads.push(request);
     return this.readTrouble ?? (await this.#reach(request)) ?? (await this.#confirm(request)) ?? this.point;
   }
 
   /** Waits for the leader's commit point, as a linearizable read does (read index). */
-  async #confirm({ linearizable }: ReadRequest): Promise<Trouble | undefined> {
+  async #confirm({ linearizable }: ReadRequest): Promise<RequestError | undefined> {
     if (!linearizable) return undefined;
     const { leaderLastId } = this;
     if (leaderLastId === null) return trouble('NO_LEADER');
@@ -229,11 +229,11 @@ export class MemoryFacade implements NodeFacade {
   }: {
     lamportTime?: number | undefined;
     timeoutMs: number;
-  }): Promise<Trouble | undefined> {
+  }): Promise<RequestError | undefined> {
     if (lamportTime <= this.#lamport) return Promise.resolve(undefined);
     if (lamportTime > this.#lamport + 2 ** 32) return Promise.resolve(trouble('LAMPORT_TIME_ABSURD'));
     return new Promise((resolve) => {
-      const finish = (outcome: Trouble | undefined): void => {
+      const finish = (outcome: RequestError | undefined): void => {
         clearTimeout(deadline);
         end();
         resolve(outcome);

@@ -1,7 +1,7 @@
 /** Checks for one node of three that is left alone: it serves committed messages and refuses writes. */
 import * as assert from 'uvu/assert';
 import { startLoad } from './loadClient.ts';
-import { type RealCluster, type RealNode, tell, untilTrue } from './realCluster.ts';
+import { type RealCluster, type RealNode, printNote, untilTrue } from './realCluster.ts';
 
 /** Writes some messages that reach all nodes, and returns their number. */
 export async function written(cluster: RealCluster): Promise<number> {
@@ -32,7 +32,7 @@ export async function refusesAndReads(alone: RealNode, messages: number): Promis
   assert.type(linearizable.json.code, 'string');
   // The default timeout is ten seconds, so this shows that the shorter one was used.
   assert.ok(tookMs < 9_000, `${tookMs} ms for time-outs of 500 ms`);
-  tell(`refused with ${write.json.code} (${write.json.outcome}) and ${linearizable.json.code}`);
+  printNote(`refused with ${write.json.code} (${write.json.outcome}) and ${linearizable.json.code}`);
   return write.json.outcome;
 }
 

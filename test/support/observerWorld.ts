@@ -7,7 +7,7 @@ import { Observer } from '../../actors/observer.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 import type { Frame, FrameOf } from '../../actors/protocol/frames.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
-import { aBatch, aLog, aWrite, Ear, e, emptyLog, nothingBefore } from './actorWorld.ts';
+import { aBatch, aLog, aWrite, EventRecorder, e, emptyLog, nothingBefore } from './actorWorld.ts';
 import { VirtualClock } from './virtualClock.ts';
 
 export const basic: Wanted = { trace: false, actors: false, oneOf: 1 };
@@ -16,7 +16,7 @@ export const everything: Wanted = { trace: true, actors: true, oneOf: 1 };
 /** Node 1 of three. Its links are up unless the test changes `up`. */
 export class ObserverWorld {
   readonly clock = new VirtualClock();
-  readonly ear = new Ear();
+  readonly ear = new EventRecorder();
   readonly record: NodeRecord;
   readonly observer: Observer;
   readonly log = aLog();

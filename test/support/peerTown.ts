@@ -46,7 +46,7 @@ export class Node {
   }
 }
 
-export interface Town {
+export interface PeerTestbed {
   readonly addresses: Map<NodeId, PeerAddress>;
   node(id: NodeId, changes?: Partial<WebSocketLinksOptions>): Promise<Node>;
   /** Creates nodes 1 and 2, and has node 2 dial node 1. */
@@ -54,13 +54,13 @@ export interface Town {
     changes?: Partial<WebSocketLinksOptions>,
   ): Promise<{ one: Node; two: Node; here: Connection; there: Connection }>;
   /** Opens a raw WebSocket that does not belong to a node. */
-  stranger(address: PeerAddress): Promise<Stranger>;
+  stranger(address: PeerAddress): Promise<RawPeerSocket>;
   /** Starts a fake listener at the address of node 1. */
   impostor(greet: (socket: WebSocket) => void): Promise<void>;
   socket(address: PeerAddress): Promise<Socket>;
 }
 
-export interface Stranger {
+export interface RawPeerSocket {
   readonly webSocket: WebSocket;
   readonly socket: Socket;
   readonly received: Buffer[];
@@ -71,12 +71,12 @@ export interface Stranger {
   greet(id: NodeId, listener: NodeId): Promise<Buffer>;
 }
 
-/** Wraps a test body, giving it its own `Town` and closing everything afterwards. */
-export function inTown(body: (town: Town) => Promise<void>): () => Promise<void> {
+/** Wraps a test body, giving it its own `PeerTestbed` and closing everything afterwards. */
+export function withPeerTestbed(body: (town: PeerTestbed) => Promise<void>): () => Promise<void> {
   return async () => {
     const addresses = new Map<NodeId, PeerAddress>([1, 2, 3].map((id) => [id, { host, port: 1 }]));
     const endings: (() => unknown)[] = [];
-    const town: Town = {
+    const town: PeerTestbed = {
       addresses,
       node: async (self, changes = {}) => {
         // A handshake normally takes milliseconds, but can take seconds on a busy machine.
@@ -111,7 +111,7 @@ export function inTown(body: (town: Town) => Promise<void>): () => Promise<void>
         webSocket.on('error', () => {});
         webSocket.on('close', (code, reason) => (stranger.ended = { code, reason: String(reason) }));
         await once(webSocket, 'open');
-        const stranger: Stranger = {
+        const stranger: RawPeerSocket = {
           webSocket,
           socket: socket as Socket,
           received,
@@ -154,4 +154,4 @@ export function inTown(body: (town: Town) => Promise<void>): () => Promise<void>
   };
 }
 
-export const addressOf = (town: Town, id: NodeId): PeerAddress => town.addresses.get(id) as PeerAddress;
+export const addressOf = (town: PeerTestbed, id: NodeId): PeerAddress => town.addresses.get(id) as PeerAddress;

@@ -10,7 +10,7 @@ import { type KeyMemory, KeyTable } from '../../actors/protocol/keyTable.ts';
 import { type EpochRun, logStart } from '../../actors/protocol/logicalLog.ts';
 import { defaultTiming, type Measured, timingFrom } from '../../actors/protocol/timing.ts';
 import type { EncodedWrite } from '../../actors/protocol/write.ts';
-import { aScope, aWrite, type Ear, e, noFailpoints, type WriteOptions } from './actorWorld.ts';
+import { aScope, aWrite, type EventRecorder, e, noFailpoints, type WriteOptions } from './actorWorld.ts';
 import { aDisk, rosterOf } from './electorate.ts';
 import { VirtualClock } from './virtualClock.ts';
 
@@ -66,7 +66,7 @@ export const aPing = (fields: Partial<Ping> = {}): Ping => ({
 export class PipelineWorld {
   readonly clock = new VirtualClock();
   readonly pipeline: Pipeline;
-  readonly ear: Ear;
+  readonly ear: EventRecorder;
   readonly self: NodeId;
   lamport = 0;
   /** While set, the Lamport clock does not answer. */

@@ -8,7 +8,7 @@
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/timing.ts';
-import { SeededDice } from './dice.ts';
+import { SeededRandom } from './dice.ts';
 import { Scenario } from './scenario.ts';
 
 /** The moments at which the power can be cut. */
@@ -27,27 +27,27 @@ export interface PowerCut {
 }
 
 /** Runs until a random microsecond, then cuts the power of all nodes, either at once or in quick succession. */
-function cutAll({ cluster }: Scenario, dice: SeededDice, withinMs: number): void {
-  cluster.run(dice.between(0, withinMs));
-  const apartMs = dice.pick([0, 0, 0.05, 0.4, 3]);
-  for (const id of dice.shuffle(voters)) {
+function cutAll({ cluster }: Scenario, random: SeededRandom, withinMs: number): void {
+  cluster.run(random.between(0, withinMs));
+  const apartMs = random.pick([0, 0, 0.05, 0.4, 3]);
+  for (const id of random.shuffle(voters)) {
     cluster.crash(id);
-    cluster.run(apartMs * dice.next());
+    cluster.run(apartMs * random.next());
   }
 }
 
-function someWrites(scenario: Scenario, dice: SeededDice, rounds: number, bytes: number): void {
+function someWrites(scenario: Scenario, random: SeededRandom, rounds: number, bytes: number): void {
   for (let i = 0; i < rounds; i++) {
-    for (let k = dice.int(4); k >= 0; k--) {
-      const at = dice.pick(voters);
-      const texts = Array.from({ length: 1 + dice.int(3) }, (_, n) => `${i} ${k} ${n} ${'x'.repeat(dice.int(bytes))}`);
+    for (let k = random.int(4); k >= 0; k--) {
+      const at = random.pick(voters);
+      const texts = Array.from({ length: 1 + random.int(3) }, (_, n) => `${i} ${k} ${n} ${'x'.repeat(random.int(bytes))}`);
       if (scenario.cluster.isUp(at))
         scenario.writeText(
           at,
           texts.map((text) => `${scenario.told.length} ${text}`),
         );
     }
-    scenario.run(dice.between(0, 1.5));
+    scenario.run(random.between(0, 1.5));
     // Writes that wait for a leader end up in one group commit, which must fit into a segment.
     if (i % 3 === 2) scenario.cluster.runUntil(() => scenario.told.every(({ answer }) => answer !== null), 500);
   }
@@ -56,54 +56,54 @@ function someWrites(scenario: Scenario, dice: SeededDice, rounds: number, bytes:
 /**
  * Writes faster than the disks can follow, so that a follower's next write is a group of frames that can lose any of its sectors.
  */
-function burst(scenario: Scenario, dice: SeededDice): void {
-  for (let i = 8 + dice.int(12); i > 0; i--) {
-    const at = dice.chance(0.7) ? 3 : dice.pick(voters);
-    if (scenario.cluster.isUp(at)) scenario.writeText(at, [`${scenario.told.length} ${'x'.repeat(dice.int(1500))}`]);
-    scenario.run(dice.between(0, 1.5));
+function burst(scenario: Scenario, random: SeededRandom): void {
+  for (let i = 8 + random.int(12); i > 0; i--) {
+    const at = random.chance(0.7) ? 3 : random.pick(voters);
+    if (scenario.cluster.isUp(at)) scenario.writeText(at, [`${scenario.told.length} ${'x'.repeat(random.int(1500))}`]);
+    scenario.run(random.between(0, 1.5));
   }
 }
 
 /** Cuts the power while at least one disk is in the middle of a group commit. */
-function cutInWrite(scenario: Scenario, dice: SeededDice): void {
+function cutInWrite(scenario: Scenario, random: SeededRandom): void {
   const { cluster } = scenario;
   const isWriting = (): boolean => voters.some((id) => cluster.disk(id).isWriting('segment-'));
   do {
-    burst(scenario, dice);
-    cluster.run(dice.between(0, 3));
+    burst(scenario, random);
+    cluster.run(random.between(0, 3));
   } while (!cluster.runUntil(isWriting, 3));
-  cutAll(scenario, dice, 0);
+  cutAll(scenario, random, 0);
 }
 
 export function runPowerCut(moment: Moment, seed: number): PowerCut {
-  const dice = new SeededDice(`power cut ${moment} ${seed}`);
+  const random = new SeededRandom(`power cut ${moment} ${seed}`);
   const segmentBytes = moment === 'in a change of segment' ? 56 * 1024 : 64 * 1024;
   const scenario = new Scenario({ seed, timing, segmentBytes, tailBytes: 4096, writeMs: [0.3, 3] });
   const { cluster } = scenario;
   cluster.start();
   if (moment === 'in the formation') {
-    cluster.run(dice.between(0, 60));
-    cutAll(scenario, dice, 60);
+    cluster.run(random.between(0, 60));
+    cutAll(scenario, random, 60);
   } else {
-    if (cluster.settleLeader(3, 5000) !== 3) throw new Error(scenario.because(`seed ${seed}: no leader`));
+    if (cluster.settleLeader(3, 5000) !== 3) throw new Error(scenario.withLogLines(`seed ${seed}: no leader`));
     someWrites(
       scenario,
-      dice,
-      (moment === 'in a change of segment' ? 14 : 4) + dice.int(8),
+      random,
+      (moment === 'in a change of segment' ? 14 : 4) + random.int(8),
       moment === 'in a change of segment' ? 1400 : 600,
     );
     if (moment === 'in an election') {
       cluster.kill(3);
-      cutAll(scenario, dice, 400);
-    } else cutInWrite(scenario, dice);
+      cutAll(scenario, random, 400);
+    } else cutInWrite(scenario, random);
   }
   // Recovery also writes: the boot number in both slots, zeros after a torn tail, and the last write once more. Mistakes there
   // show up when later writes are torn at the same place.
   let cuts = 1;
-  for (; cuts < 4 && dice.chance(0.6); cuts++) {
+  for (; cuts < 4 && random.chance(0.6); cuts++) {
     cluster.start();
-    if (dice.chance(0.5) && cluster.settleLeader(3, 10_000) === 3) cutInWrite(scenario, dice);
-    else cutAll(scenario, dice, dice.pick([4, 12, 40]));
+    if (random.chance(0.5) && cluster.settleLeader(3, 10_000) === 3) cutInWrite(scenario, random);
+    else cutAll(scenario, random, random.pick([4, 12, 40]));
   }
   cluster.start();
   const wrong: string[] = [];

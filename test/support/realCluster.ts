@@ -9,7 +9,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Cable, type Direction, type Trouble } from '../../scripts/wan/cable.ts';
+import { Cable, type Direction, type RequestError } from '../../scripts/wan/cable.ts';
 import { judge } from '../history/checkers.ts';
 import type { Event } from '../history/history.ts';
 import { messagesIn } from '../history/messages.ts';
@@ -203,7 +203,7 @@ export class RealCluster {
   /**
    * Injects a fault on the cables between a node and `others` (all nodes if none are given). Returns a function that clears it.
    */
-  trouble(trouble: Trouble, id: number, ...others: readonly number[]): () => void {
+  trouble(trouble: RequestError, id: number, ...others: readonly number[]): () => void {
     const lifts = this.#cablesOf(id)
       .filter(({ from, to }) => others.length === 0 || others.includes(from === id ? to : from))
       .map((cable) => cable.impose(trouble));
@@ -330,13 +330,13 @@ const withoutOwn = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
   );
 
 /** Restores the production defaults of the settings that test clusters lower. */
-export const byDefault: NodeJS.ProcessEnv = { SEGMENT_MB: '32', STABLE_MS: '2000' };
+export const productionDefaults: NodeJS.ProcessEnv = { SEGMENT_MB: '32', STABLE_MS: '2000' };
 
 /**
  * Longer timeouts, so that a briefly busy machine does not cause a leader change. For tests that need a stable leader, or that
  * stall a node for a while.
  */
-export const patient: NodeJS.ProcessEnv = { HEARTBEAT_MS: '100', SUSPECT_MS: '1000' };
+export const longTimeouts: NodeJS.ProcessEnv = { HEARTBEAT_MS: '100', SUSPECT_MS: '1000' };
 
 /** Runs `use` with a cluster that is configured but not started. Always cleans up afterwards. */
 export async function withCluster(
@@ -368,6 +368,6 @@ export const withRunningCluster = (
   });
 
 /** Prints a line for the person reading the test output. The numbers in it do not affect the result. */
-export const tell = (line: string): void => {
+export const printNote = (line: string): void => {
   process.stdout.write(`\n    ${line}\n`);
 };

@@ -5,7 +5,7 @@ import type { SegmentedLog, WriteOutcome } from '../../actors/log/segments.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
 import { findFrames } from '../../actors/protocol/record.ts';
 import {
-  Author,
+  BatchGenerator,
   aDiskWorld,
   call,
   type DiskWorld,
@@ -33,28 +33,28 @@ export const framesOf = ({ platter }: DiskWorld, number: number) => [
 export const imageOf = ({ platter }: DiskWorld): string =>
   platter.names.map((name) => `${name}:${crc32(platter.content(name))}`).join(' ');
 
-export interface Story extends DiskWorld {
-  readonly author: Author;
+export interface RecoveryFixture extends DiskWorld {
+  readonly author: BatchGenerator;
 }
 
 /** Builds a log with `groups` group commits of three batches each. */
-export function aLogOf(groups: number, bytes = 100, fill = 97): Story {
+export function aLogOf(groups: number, bytes = 100, fill = 97): RecoveryFixture {
   const world = aDiskWorld();
-  const author = new Author();
+  const author = new BatchGenerator();
   const { log } = open(world);
   for (let i = 0; i < groups; i++) writeGroup(world.clock, log, author.group(3, bytes, fill), author.end.index - 3);
   return { ...world, author };
 }
 
 /** Expects recovery to find a torn tail and this end. Then appends more, restarts and expects the whole log. */
-export function expectTorn(story: Story, end: Position): void {
+export function expectTorn(story: RecoveryFixture, end: Position): void {
   const { recovered, log } = open(story);
   assert.is(recovered.verdict.kind, 'torn');
   assert.equal(recovered.last, end);
   writeOn(story, log, end);
 }
 
-export function writeOn(story: Story, log: SegmentedLog, end: Position): void {
+export function writeOn(story: RecoveryFixture, log: SegmentedLog, end: Position): void {
   story.author.resume(end);
   for (let i = 0; i < 4; i++) {
     const written = writeGroup(story.clock, log, story.author.group(2, 150), end.index);
@@ -70,7 +70,7 @@ export function writeOn(story: Story, log: SegmentedLog, end: Position): void {
  * Expects recovery to report damage and this end without changing any file. Then quarantines the damage, and expects that nothing
  * was deleted and that the log works.
  */
-export function expectDamage(story: Story, end: Position): void {
+export function expectDamage(story: RecoveryFixture, end: Position): void {
   const before = imageOf(story);
   const rotten = story.platter.names.map((name) => story.platter.content(name));
   const { recovered, log, reported } = open(story);

@@ -3,25 +3,25 @@
  *
  * Every response to a client is recorded. `verdict` checks the responses against the logs, whatever faults happened in between.
  */
-import type { Appended, AppendRequest, OrderOutcome, ReadPoint, ReadRequest, Trouble } from '../../actors/facade.ts';
+import type { Appended, AppendRequest, OrderOutcome, ReadPoint, ReadRequest, RequestError } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
 import type { Change } from '../../actors/protocol/changes.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import { type ClusterOptions, SimulatedCluster } from './simulatedCluster.ts';
 
-export interface Told {
+export interface RecordedWrite {
   readonly texts: readonly string[];
   readonly at: NodeId;
   /** The process that received the write. After a restart, the new process will not answer it. */
   readonly node: Node;
   readonly askedAt: number;
-  answer: Appended | Trouble | null;
+  answer: Appended | RequestError | null;
   answeredAt: number;
 }
 
 export class Scenario {
   readonly cluster: SimulatedCluster;
-  readonly told: Told[] = [];
+  readonly told: RecordedWrite[] = [];
   #count = 0;
   #isWriting = false;
 
@@ -33,20 +33,20 @@ export class Scenario {
     const scenario = new Scenario(options);
     scenario.cluster.start();
     const best = Math.max(...scenario.cluster.voters);
-    if (scenario.cluster.settleLeader(best) !== best) throw new Error(scenario.because(`node ${best} does not lead`));
+    if (scenario.cluster.settleLeader(best) !== best) throw new Error(scenario.withLogLines(`node ${best} does not lead`));
     return scenario;
   }
 
   // ------------------------------------------------------------------------------------------------------- clients
 
-  write(at: NodeId, more: Partial<AppendRequest> = {}, count = 1): Told {
+  write(at: NodeId, more: Partial<AppendRequest> = {}, count = 1): RecordedWrite {
     const texts = Array.from({ length: count }, () => `message ${++this.#count}`);
     return this.writeText(at, texts, more);
   }
-  writeText(at: NodeId, texts: readonly string[], more: Partial<AppendRequest> = {}): Told {
-    const told: Told = { texts, at, node: this.cluster.node(at), askedAt: this.now, answer: null, answeredAt: 0 };
+  writeText(at: NodeId, texts: readonly string[], more: Partial<AppendRequest> = {}): RecordedWrite {
+    const told: RecordedWrite = { texts, at, node: this.cluster.node(at), askedAt: this.now, answer: null, answeredAt: 0 };
     this.told.push(told);
-    const settle = (answer: Appended | Trouble): void => {
+    const settle = (answer: Appended | RequestError): void => {
       if (told.answer) this.cluster.violations.push(`A1: ${texts[0]} was answered twice`);
       Object.assign(told, { answer, answeredAt: this.now });
     };
@@ -57,10 +57,10 @@ export class Scenario {
     return told;
   }
   /** Writes, and waits for the response. */
-  written(at: NodeId, more: Partial<AppendRequest> = {}, count = 1): Appended | Trouble {
+  written(at: NodeId, more: Partial<AppendRequest> = {}, count = 1): Appended | RequestError {
     const told = this.write(at, more, count);
     this.cluster.runUntil(() => told.answer !== null, 30_000);
-    if (!told.answer) throw new Error(this.because(`node ${at} does not answer`));
+    if (!told.answer) throw new Error(this.withLogLines(`node ${at} does not answer`));
     return told.answer;
   }
   /** Sends an admin request to this node and waits for the outcome. */
@@ -71,16 +71,16 @@ export class Scenario {
     };
     this.cluster.ask(at, 'council', { type: 'order.given', order: { revision: null, change }, settle });
     this.cluster.runUntil(() => outcome !== null, 20_000);
-    if (!outcome) throw new Error(this.because(`node ${at} does not answer an order`));
+    if (!outcome) throw new Error(this.withLogLines(`node ${at} does not answer an order`));
     return outcome;
   }
-  read(at: NodeId, request: Partial<ReadRequest> = {}): ReadPoint | Trouble {
-    let answer: ReadPoint | Trouble | null = null;
+  read(at: NodeId, request: Partial<ReadRequest> = {}): ReadPoint | RequestError {
+    let answer: ReadPoint | RequestError | null = null;
     this.cluster.readPoint(at, request, (given) => {
       answer = given;
     });
     this.cluster.runUntil(() => answer !== null, 30_000);
-    if (!answer) throw new Error(this.because(`node ${at} does not answer a read`));
+    if (!answer) throw new Error(this.withLogLines(`node ${at} does not answer a read`));
     return answer;
   }
 
@@ -109,7 +109,7 @@ export class Scenario {
   run(ms: number): void {
     this.cluster.run(ms);
   }
-  done(since = 0): readonly Told[] {
+  done(since = 0): readonly RecordedWrite[] {
     return this.told.filter(({ answer, answeredAt }) => answer?.kind === 'done' && answeredAt >= since);
   }
   /** The leader terms that began after `since`, in order. */
@@ -136,11 +136,11 @@ export class Scenario {
     const since = this.now;
     this.run(2000);
     const { leader } = this.cluster;
-    if (leader === null || !leaders.includes(leader)) throw new Error(this.because(`${leader} leads, not ${leaders}`));
+    if (leader === null || !leaders.includes(leader)) throw new Error(this.withLogLines(`${leader} leads, not ${leaders}`));
     const changes = this.leaderships(since).length;
-    if (changes > 0) throw new Error(this.because(`${changes} leader changes in the last two seconds`));
+    if (changes > 0) throw new Error(this.withLogLines(`${changes} leader changes in the last two seconds`));
     const done = this.done(since).length;
-    if (done < minDone) throw new Error(this.because(`only ${done} writes were done in the last two seconds`));
+    if (done < minDone) throw new Error(this.withLogLines(`only ${done} writes were done in the last two seconds`));
     return leader;
   }
 
@@ -148,7 +148,7 @@ export class Scenario {
   healAll(): void {
     const { cluster } = this;
     cluster.network.heal();
-    cluster.undoom();
+    cluster.clearFailpoints();
     for (const id of cluster.voters) {
       cluster.resume(id);
       cluster.disk(id).faults.slowFsyncMs = 0;
@@ -212,7 +212,7 @@ export class Scenario {
     return wrong;
   }
 
-  because(what: string): string {
+  withLogLines(what: string): string {
     return `${what}\n${this.cluster.story()}`;
   }
 }

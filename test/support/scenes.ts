@@ -1,6 +1,6 @@
 /** Common setup and final checks for directed scenarios: a cluster under write load, and assertions after healing. */
 import * as assert from 'uvu/assert';
-import type { Appended, ReadPoint, Trouble } from '../../actors/facade.ts';
+import type { Appended, ReadPoint, RequestError } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/timing.ts';
 import { Scenario } from './scenario.ts';
@@ -28,32 +28,32 @@ export const troubleOf = (scenario: Scenario, id: NodeId): string | null =>
 export function serves(scenario: Scenario, ...ids: readonly NodeId[]): void {
   const { cluster } = scenario;
   const all = (): boolean => ids.every((id) => cluster.isUp(id) && cluster.node(id).facade.status().serving);
-  assert.ok(cluster.runUntil(all, 5000), scenario.because(`nodes ${ids} do not serve`));
+  assert.ok(cluster.runUntil(all, 5000), scenario.withLogLines(`nodes ${ids} do not serve`));
 }
 
 /** Clears all faults, then waits until all nodes serve and one of them leads. */
 export function restart(scenario: Scenario): void {
   scenario.healAll();
   serves(scenario, ...scenario.cluster.voters);
-  assert.is.not(scenario.cluster.settleLeader(undefined, 20_000), null, scenario.because('no leader'));
+  assert.is.not(scenario.cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines('no leader'));
 }
 
-export function doneOf(answer: Appended | Trouble | null): Appended {
+export function doneOf(answer: Appended | RequestError | null): Appended {
   if (answer?.kind !== 'done') throw new Error(`not done: ${JSON.stringify(answer)}`);
   return answer;
 }
-export const codeOf = (answer: Appended | ReadPoint | Trouble | null): string =>
+export const codeOf = (answer: Appended | ReadPoint | RequestError | null): string =>
   answer?.kind === 'trouble' ? answer.code : String(answer?.kind);
 
 /** Heals the cluster and asserts that it has a leader, equal logs, correct responses and no identity problems. */
 export function assertAgrees(scenario: Scenario, what: string): void {
   scenario.healAll();
-  assert.is.not(scenario.cluster.settleLeader(undefined, 30_000), null, scenario.because(`${what}: no leader`));
+  assert.is.not(scenario.cluster.settleLeader(undefined, 30_000), null, scenario.withLogLines(`${what}: no leader`));
   serves(scenario, ...scenario.cluster.voters);
-  assert.is(scenario.written(1).kind, 'done', scenario.because(what));
+  assert.is(scenario.written(1).kind, 'done', scenario.withLogLines(what));
   assert.equal(scenario.verdict(), [], what);
   const areWell = (): boolean => scenario.cluster.voters.every((id) => troubleOf(scenario, id) === null);
-  assert.ok(scenario.cluster.runUntil(areWell, 5000), scenario.because(`${what}: a node is in trouble`));
+  assert.ok(scenario.cluster.runUntil(areWell, 5000), scenario.withLogLines(`${what}: a node is in trouble`));
 }
 
 /** Heals the cluster and asserts that the highest node leads and that all responses were correct. */
@@ -61,7 +61,7 @@ export function assertHeals(scenario: Scenario, what = ''): void {
   const { voters } = scenario.cluster;
   const best = Math.max(...voters);
   scenario.healAll();
-  assert.is(scenario.cluster.settleLeader(best, 60_000), best, scenario.because(`${what}: node ${best} does not lead`));
+  assert.is(scenario.cluster.settleLeader(best, 60_000), best, scenario.withLogLines(`${what}: node ${best} does not lead`));
   scenario.run(1000);
   assert.equal(scenario.verdict(), [], what);
 }

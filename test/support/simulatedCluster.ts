@@ -8,7 +8,7 @@
 import { crc32 } from 'node:zlib';
 import type { EventObject } from 'xstate';
 import type { CommitAdvanced, Mailboxes } from '../../actors/events.ts';
-import type { Appended, AppendRequest, ReadPoint, ReadRequest, Trouble } from '../../actors/facade.ts';
+import type { Appended, AppendRequest, ReadPoint, ReadRequest, RequestError } from '../../actors/facade.ts';
 import { beginRescue } from '../../actors/log/rescue.ts';
 import { recoverNode } from '../../actors/log/startup.ts';
 import { createNode, type Node } from '../../actors/node.ts';
@@ -21,12 +21,12 @@ import { tell } from '../../actors/system.ts';
 import { logInMemory } from '../../storage/memoryDisk.ts';
 import type { ShownMessage } from '../history/history.ts';
 import { CrashDisk, type Tampering } from './crashDisk.ts';
-import { SeededDice } from './dice.ts';
-import { Invariants, type Speech } from './invariants.ts';
+import { SeededRandom } from './dice.ts';
+import { Invariants, type BindingFrameKind } from './invariants.ts';
 import { PlatterAudit } from './platterAudit.ts';
 import { addressOf, peerPort, SimulatedNetwork, type WireShape } from './simulatedNetwork.ts';
-import { heardBy, SimulatedProcess } from './simulatedProcess.ts';
-import { speechIn } from './speech.ts';
+import { diskSeenBy, SimulatedProcess } from './simulatedProcess.ts';
+import { bindingFrameIn } from './speech.ts';
 import { VirtualClock } from './virtualClock.ts';
 
 export interface ClusterOptions extends WireShape {
@@ -58,7 +58,7 @@ export interface ClusterWatch {
   event?(id: NodeId, target: string, event: EventObject): void;
   line?(line: LogLine): void;
   /** Called when a node sends PREPARE, PROMISE, APPEND, or an ACK that counts towards a quorum. */
-  spoke?(id: NodeId, to: NodeId, what: Speech, epoch: Epoch): void;
+  spoke?(id: NodeId, to: NodeId, what: BindingFrameKind, epoch: Epoch): void;
   began?(id: NodeId): void;
   ended?(id: NodeId, how: Ending): void;
 }
@@ -130,7 +130,7 @@ export class SimulatedCluster {
   readonly failures: { readonly node: NodeId; readonly reason: string }[] = [];
   /** The node, epoch and start time of every leader term. */
   readonly leaderships: { readonly at: number; readonly id: NodeId; readonly epoch: number }[] = [];
-  readonly dice: SeededDice;
+  readonly random: SeededRandom;
   /** Descriptions of invariant violations, plus any that a test adds. */
   readonly violations: string[] = [];
   readonly invariants: Invariants;
@@ -149,7 +149,7 @@ export class SimulatedCluster {
     this.#options = options;
     this.voters = options.voters ?? [1, 2, 3];
     this.nodes = [...this.voters];
-    this.dice = new SeededDice(options.seed ?? 1);
+    this.random = new SeededRandom(options.seed ?? 1);
     this.invariants = new Invariants(
       this.voters,
       ({ invariant, words }) => this.violations.push(`${invariant}: ${words}`),
@@ -159,7 +159,7 @@ export class SimulatedCluster {
     this.network = new SimulatedNetwork({
       ...options,
       clock: this.clock,
-      dice: this.dice.fork('network'),
+      random: this.random.fork('network'),
       onSend: (from, to, frame) => this.#sent(from, to, frame),
     });
     for (const id of this.voters) this.#install(id, id);
@@ -167,10 +167,10 @@ export class SimulatedCluster {
 
   #install(id: NodeId, nodeId: NodeId): void {
     const { writeMs, totalBytes, memory } = this.#options;
-    const dice = this.dice.fork(`disk ${id}`);
+    const random = this.random.fork(`disk ${id}`);
     const disk = new CrashDisk({
       clock: this.clock,
-      dice: () => dice.next(),
+      random: () => random.next(),
       writeMs: writeMs ?? [0.2, 0.5],
       ...(totalBytes !== undefined && { totalBytes }),
       onDurable: (name) => {
@@ -180,7 +180,7 @@ export class SimulatedCluster {
       onTampered: (what) => this.#machine(id).tampered.add(what),
     });
     const process = new SimulatedProcess(this.clock);
-    const wallSkewMs = this.dice.fork(`wall ${id}`).next() * 100_000;
+    const wallSkewMs = this.random.fork(`wall ${id}`).next() * 100_000;
     const audit = this.#audit(id, disk, disk);
     this.#machines.set(id, {
       nodeId,
@@ -230,15 +230,15 @@ export class SimulatedCluster {
   rescue(id: NodeId, ms = 10_000): boolean {
     const machine = this.#machine(id);
     const process = new SimulatedProcess(this.clock);
-    const dice = this.dice.fork(`rescue at ${this.clock.now()}`);
+    const random = this.random.fork(`rescue at ${this.clock.now()}`);
     const { nodeId, disk, audit } = machine;
     let isDone = false;
     recoverNode(
       {
         nodeId,
         voters: this.voters,
-        disk: heardBy(process, disk.restart()),
-        dice,
+        disk: diskSeenBy(process, disk.restart()),
+        random,
         log: { write: () => undefined },
         failpoints: { reach: () => undefined },
         segmentBytes: this.#options.segmentBytes ?? 1024 * 1024,
@@ -248,8 +248,8 @@ export class SimulatedCluster {
       },
       (outcome) => {
         if (outcome.kind === 'failed') throw new Error(outcome.reason);
-        const wish = { nextId: null, wallTime: Math.floor(this.clock.now()), dice };
-        beginRescue(outcome.desk, outcome.recovered, wish, ({ kind }) => {
+        const wish = { nextId: null, wallTime: Math.floor(this.clock.now()), random };
+        beginRescue(outcome.queue, outcome.recovered, wish, ({ kind }) => {
           isDone = kind === 'saved';
         });
       },
@@ -281,13 +281,13 @@ export class SimulatedCluster {
   #audit(id: NodeId, log: CrashDisk, identity: CrashDisk): PlatterAudit {
     return new PlatterAudit(log, identity, {
       wrote: (batch) => this.invariants.wrote(id, batch),
-      began: (index) => this.invariants.beganBehind(id, index),
+      began: (index) => this.invariants.logStartsAfter(id, index),
       lost: () => this.invariants.logLost(id),
     });
   }
 
   #sent(from: NodeId, to: NodeId, frame: Buffer): void {
-    const speech = speechIn(frame);
+    const speech = bindingFrameIn(frame);
     if (!speech) return;
     const { what, epoch, match } = speech;
     if (match !== undefined) this.invariants.acknowledged(from, match);
@@ -305,10 +305,10 @@ export class SimulatedCluster {
     const machine = this.#machine(id);
     const { priorities, segmentBytes, tailBytes, keyMemory, memory, watch } = this.#options;
     const process = new SimulatedProcess(this.clock, { rate: this.#options.clockRates?.get(id) ?? 1 });
-    const dice = this.dice.fork(`node ${id} at ${this.clock.now()}`);
+    const random = this.random.fork(`node ${id} at ${this.clock.now()}`);
     const wallRate = this.#options.wallRates?.get(id) ?? 1;
     this.#auditStart(id, machine);
-    const real = heardBy(process, machine.disk.restart());
+    const real = diskSeenBy(process, machine.disk.restart());
     const { nodeId } = machine;
     const peers = this.#options.membership?.get(id) ?? [...new Set([...this.voters, nodeId])];
     const node = createNode({
@@ -340,7 +340,7 @@ export class SimulatedCluster {
       ports: {
         clock: process.clock,
         wallClock: { now: () => 1.7e12 + this.clock.now() * wallRate + machine.wallSkewMs },
-        dice,
+        random,
         failpoints: {
           reach: (name) => {
             if (machine.process !== process || !machine.doomed.has(name)) return;
@@ -354,7 +354,7 @@ export class SimulatedCluster {
           },
         },
         // Disk callbacks go through the process, so they are held back while it is paused.
-        disk: memory ? logInMemory(real, heardBy(process, this.#memory(id, machine))) : real,
+        disk: memory ? logInMemory(real, diskSeenBy(process, this.#memory(id, machine))) : real,
         links: this.network.linksFor(nodeId, process, id, peers),
         log: {
           write: (level, event, message, fields = {}) => {
@@ -385,7 +385,7 @@ export class SimulatedCluster {
     const { audit, tampered } = machine;
     if (tampered.size > 0 || audit.hasRot) {
       if (tampered.has('foreign')) this.invariants.becameStranger(id);
-      else if (tampered.has('all') && this.invariants.toldBy(id) > 0) this.invariants.identityLost(id);
+      else if (tampered.has('all') && this.invariants.highestEpochSent(id) > 0) this.invariants.identityLost(id);
       else this.invariants.logLost(id);
       audit.startAnew();
       tampered.clear();
@@ -399,7 +399,7 @@ export class SimulatedCluster {
     const instantly = [0, 0] as const;
     const times = { readMs: instantly, writeMs: instantly, createMs: instantly };
     const onDurable = (): void => audit.look();
-    const disk = new CrashDisk({ clock: this.clock, dice: () => 0, ...times, onDurable });
+    const disk = new CrashDisk({ clock: this.clock, random: () => 0, ...times, onDurable });
     const audit = this.#audit(id, disk, machine.disk);
     this.invariants.logLost(id);
     machine.audit = audit;
@@ -436,10 +436,10 @@ export class SimulatedCluster {
     });
   }
   /** Cuts the power the next time, or the n-th time from now, that the node reaches this failpoint. */
-  doom(id: NodeId, at: FailpointName, passage = 1): void {
+  crashAtFailpoint(id: NodeId, at: FailpointName, passage = 1): void {
     this.#machine(id).doomed.set(at, passage);
   }
-  undoom(): void {
+  clearFailpoints(): void {
     for (const { doomed } of this.#machines.values()) doomed.clear();
   }
   pause(id: NodeId): void {
@@ -509,14 +509,14 @@ export class SimulatedCluster {
   append(
     id: NodeId,
     text: string | readonly string[],
-    done?: (o: Appended | Trouble) => void,
+    done?: (o: Appended | RequestError) => void,
     more?: Partial<AppendRequest>,
   ): void {
     const contents = (typeof text === 'string' ? [text] : text).map((one) => Buffer.from(one));
     const request = { contents, timeoutMs: 10_000, ...more };
     this.ask(id, 'ingress', { type: 'write.requested', request, settle: done ?? (() => undefined) });
   }
-  readPoint(id: NodeId, request: Partial<ReadRequest>, done: (o: ReadPoint | Trouble) => void): void {
+  readPoint(id: NodeId, request: Partial<ReadRequest>, done: (o: ReadPoint | RequestError) => void): void {
     this.ask(id, 'sessions', { type: 'read.requested', request: { timeoutMs: 10_000, ...request }, settle: done });
   }
 

@@ -11,14 +11,14 @@
  */
 import type { Caller, Clock, CloseReason, Connection, ConnectionHandlers } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { SeededDice } from './dice.ts';
+import type { SeededRandom } from './dice.ts';
 import type { SimulatedProcess } from './simulatedProcess.ts';
 
 /** The one-way path from one host to another. All connections between the two share it. */
 export interface Wire {
   readonly from: NodeId;
   readonly to: NodeId;
-  readonly dice: SeededDice;
+  readonly random: SeededRandom;
   latencyMs: number;
   jitterMs: number;
   bytesPerSecond: number;
@@ -70,7 +70,7 @@ export class Pipe {
     const bytes = bytesOf(segment);
     this.waitingBytes += bytes;
     wire.freeAt = Math.max(this.#world.now(), wire.freeAt) + (bytes * 1_000) / wire.bytesPerSecond;
-    const arrivesAt = wire.freeAt + wire.latencyMs + wire.jitterMs * wire.dice.next();
+    const arrivesAt = wire.freeAt + wire.latencyMs + wire.jitterMs * wire.random.next();
     this.#inFlight.push({ segment, arrivesAt });
     this.#ended = segment.kind === 'end';
     if (this.#inFlight.length === 1) this.#arm();
@@ -87,7 +87,7 @@ export class Pipe {
 
   /** Keeps a random prefix of the segments in flight and drops the rest. */
   loseTail(): void {
-    this.#inFlight.length = this.#wire.dice.int(this.#inFlight.length + 1);
+    this.#inFlight.length = this.#wire.random.int(this.#inFlight.length + 1);
     this.#ended = this.#inFlight.at(-1)?.segment.kind === 'end'; // The `end` of an earlier reset may be dropped too.
     if (this.#inFlight.length === 0) this.#disarm();
   }

@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededDice } from './dice.ts';
+import { SeededRandom } from './dice.ts';
 import { type NetworkOptions, SimulatedNetwork } from './simulatedNetwork.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
 import { VirtualClock } from './virtualClock.ts';
@@ -10,7 +10,7 @@ import { VirtualClock } from './virtualClock.ts';
 /** A network whose nodes log everything that happens to them, with timestamps. */
 function aNetwork(options: Partial<NetworkOptions> = {}, seed: string | number = 1) {
   const clock = new VirtualClock();
-  const network = new SimulatedNetwork({ clock, dice: new SeededDice(seed), latencyMs: 10, jitterMs: 0, ...options });
+  const network = new SimulatedNetwork({ clock, random: new SeededRandom(seed), latencyMs: 10, jitterMs: 0, ...options });
   const log: string[] = [];
   const processes = new Map<NodeId, SimulatedProcess>();
 
@@ -242,14 +242,14 @@ Network('throws when a frame is changed after it was sent', () => {
 Network('replays exactly from the same seed', () => {
   const run = (seed: number): string[] => {
     const { clock, network, boot, open, taken } = aNetwork({ jitterMs: 20 }, seed);
-    const dice = new SeededDice(seed);
+    const random = new SeededRandom(seed);
     boot(1);
     const { links } = boot(2);
     for (let n = 0; n < 20; n++) {
       const connection = open(links, 2, 1);
       for (let i = 0; i < 10; i++) connection.send(text(i));
-      if (dice.chance(0.5)) network.reset(1, 2);
-      clock.advance(dice.int(50));
+      if (random.chance(0.5)) network.reset(1, 2);
+      clock.advance(random.int(50));
     }
     return taken();
   };

@@ -20,7 +20,7 @@
 
 import type { Clock, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { SeededDice } from './dice.ts';
+import type { SeededRandom } from './dice.ts';
 import { End, Pipe, type Wire } from './simulatedConnection.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
 
@@ -38,7 +38,7 @@ export interface WireShape {
 
 export interface NetworkOptions extends WireShape {
   readonly clock: Clock;
-  readonly dice: SeededDice;
+  readonly random: SeededRandom;
   /** How many bytes the kernels at both ends buffer before `bufferedBytes` starts to grow. */
   readonly windowBytes?: number;
   readonly greetingDeadlineMs?: number;
@@ -265,7 +265,7 @@ export class SimulatedNetwork {
     const name = `${from}>${to}`;
     let wire = this.#wires.get(name);
     if (!wire) {
-      const { latencyMs, jitterMs, bytesPerSecond, dice } = this.#options;
+      const { latencyMs, jitterMs, bytesPerSecond, random } = this.#options;
       const source = this.#host(from);
       const target = this.#host(to);
       wire = {
@@ -274,7 +274,7 @@ export class SimulatedNetwork {
         latencyMs,
         jitterMs,
         bytesPerSecond,
-        dice: dice.fork(name),
+        random: random.fork(name),
         cut: false,
         stalledUntil: 0,
         freeAt: 0,

@@ -129,7 +129,7 @@ export class SimulatedProcess {
 }
 
 /** Wraps a disk so that its callbacks go through the process. A paused process receives them when it resumes. */
-export function heardBy(process: SimulatedProcess, disk: Disk): Disk {
+export function diskSeenBy(process: SimulatedProcess, disk: Disk): Disk {
   const soon =
     <T>(done: DiskCallback<T>): DiskCallback<T> =>
     (outcome) =>

@@ -1,11 +1,11 @@
 /** Extracts the commitments that a node makes from the frames that it sends, rather than from its internal state. */
 import type { Epoch, Index } from '../../actors/protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../../actors/protocol/frameCodec.ts';
-import type { Speech } from './invariants.ts';
+import type { BindingFrameKind } from './invariants.ts';
 
 const position = { epoch: 1, index: 1 };
 /** The frame kinds of interest, by their first byte (the frame code). */
-const speeches = new Map<number | undefined, Speech>(
+const speeches = new Map<number | undefined, BindingFrameKind>(
   (
     [
       { kind: 'prepare', epoch: 1, handover: null },
@@ -22,9 +22,9 @@ const epochAt = 13;
  * `match` is the index that an ACK acknowledges. Returns null for other frame kinds, and for a learner's ACK, which does not
  * count.
  */
-export function speechIn(
+export function bindingFrameIn(
   frame: Buffer,
-): { readonly what: Speech; readonly epoch: Epoch; readonly match?: Index } | null {
+): { readonly what: BindingFrameKind; readonly epoch: Epoch; readonly match?: Index } | null {
   const what = speeches.get(frame[0]);
   if (!what) return null;
   const epoch: Epoch = frame.readDoubleBE(epochAt);

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createActor, createMachine } from 'xstate';
-import { SeededDice } from './dice.ts';
+import { SeededRandom } from './dice.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
 import { VirtualClock } from './virtualClock.ts';
 
@@ -25,16 +25,16 @@ Time('fires timers by due time, and ties in the order they were set', () => {
 
 Time('matches a sorted list when many timers are set and cleared at random', () => {
   const clock = new VirtualClock();
-  const dice = new SeededDice('random settings');
+  const random = new SeededRandom('random settings');
   const fired: number[] = [];
   const expected: { readonly dueAt: number; readonly n: number }[] = [];
   const timers: unknown[] = [];
   for (let n = 0; n < 5_000; n++) {
-    const delayMs = dice.int(500);
+    const delayMs = random.int(500);
     timers.push(clock.setTimeout(() => fired.push(n), delayMs));
     expected.push({ dueAt: delayMs, n });
   }
-  const cleared = new Set(dice.shuffle(timers.map((_, n) => n)).slice(0, 2_500));
+  const cleared = new Set(random.shuffle(timers.map((_, n) => n)).slice(0, 2_500));
   for (const n of cleared) clock.clearTimeout(timers[n]);
   assert.is(clock.pending, 2_500);
   clock.advance(500);
@@ -131,11 +131,11 @@ Time('drives the delayed transitions of an XState actor', () => {
 
 Time('sets, clears and fires a million timers without getting slow', () => {
   const clock = new VirtualClock();
-  const dice = new SeededDice(1);
+  const random = new SeededRandom(1);
   const started = process.hrtime.bigint();
   let fired = 0;
   for (let n = 0; n < 1_000_000; n++) {
-    const timer = clock.setTimeout(() => fired++, dice.next() * 1_000);
+    const timer = clock.setTimeout(() => fired++, random.next() * 1_000);
     if (n % 2) clock.clearTimeout(timer);
   }
   clock.advance(1_000);
@@ -231,32 +231,32 @@ Luck('gives the same numbers for the same seed, and different ones for adjacent 
     Array.from(
       { length: 5 },
       (
-        (dice) => () =>
-          dice.next()
-      )(new SeededDice(seed)),
+        (random) => () =>
+          random.next()
+      )(new SeededRandom(seed)),
     );
   assert.equal(draw(7), draw(7));
   assert.not.equal(draw(7), draw(8));
 });
 
 Luck('gives a fork its own stream, regardless of earlier draws', () => {
-  const a = new SeededDice(7);
-  const b = new SeededDice(7);
+  const a = new SeededRandom(7);
+  const b = new SeededRandom(7);
   b.next();
   assert.is(a.fork('net').next(), b.fork('net').next());
   assert.is.not(a.fork('net').next(), a.fork('disk').next());
 });
 
 Luck('is uniformly distributed over [0, 1)', () => {
-  const dice = new SeededDice('even');
+  const random = new SeededRandom('even');
   const buckets = new Array<number>(20).fill(0);
   for (let n = 0; n < 100_000; n++) {
-    const bucket = dice.int(20);
+    const bucket = random.int(20);
     buckets[bucket] = (buckets[bucket] ?? 0) + 1;
   }
   assert.ok(Math.min(...buckets) > 4_700 && Math.max(...buckets) < 5_300, buckets.join(' '));
-  assert.ok(dice.next() < 1);
-  assert.equal(dice.shuffle([1, 2, 3, 4]).sort(), [1, 2, 3, 4]);
+  assert.ok(random.next() < 1);
+  assert.equal(random.shuffle([1, 2, 3, 4]).sort(), [1, 2, 3, 4]);
 });
 
 Luck.run();

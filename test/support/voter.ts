@@ -35,7 +35,7 @@ export class Voter {
         bound: true,
         damaged: false,
         clock,
-        dice: { next: () => 0.5 },
+        random: { next: () => 0.5 },
         failpoints: noFailpoints,
         log: aLog(),
         ...input,

@@ -3,7 +3,7 @@
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Blocks this whole process, as if it were starved of CPU time. */
-export function standStill(ms: number): void {
+export function blockEventLoop(ms: number): void {
   for (const end = performance.now() + ms; performance.now() < end; );
 }
 

@@ -1,28 +1,28 @@
 /** Runs the ingress actor of node 1 in isolation. Tests play its clients and inspect what it sends to the rest of the node. */
 import type { IngressEvent } from '../../actors/events.ts';
-import type { Appended, AppendRequest, Trouble } from '../../actors/facade.ts';
+import type { Appended, AppendRequest, RequestError } from '../../actors/facade.ts';
 import { Ingress } from '../../actors/ingress.ts';
 import type { Batch } from '../../actors/protocol/batch.ts';
 import { ByteReader } from '../../actors/protocol/bytes.ts';
 import { newestFormat } from '../../actors/protocol/configuration.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import { readWrite } from '../../actors/protocol/write.ts';
-import { aBatch, aScope, aWrite, type Before, type Ear, e, nothingBefore } from './actorWorld.ts';
+import { aBatch, aScope, aWrite, type Before, type EventRecorder, e, nothingBefore } from './actorWorld.ts';
 import { VirtualClock } from './virtualClock.ts';
 
 export const e1 = e(1, 3);
 export const e2 = e(2, 2);
 
 export interface Asked {
-  readonly answers: (Appended | Trouble)[];
+  readonly answers: (Appended | RequestError)[];
   /** 'waits', 'done', or the error's code and outcome. */
   readonly outcome: string;
 }
 
 /** Delivers the ingress actor's events to itself (sends and deadlines) as their timers fire. */
-export class WriteDesk {
+export class IngressWorld {
   readonly clock = new VirtualClock(1000);
-  readonly ear: Ear;
+  readonly ear: EventRecorder;
   readonly ingress: Ingress;
   before: Before = nothingBefore;
   #seen = 0;
@@ -66,7 +66,7 @@ export class WriteDesk {
   }
 
   ask(more: Partial<AppendRequest> & { readonly text?: string } = {}): Asked {
-    const answers: (Appended | Trouble)[] = [];
+    const answers: (Appended | RequestError)[] = [];
     const request = { contents: [Buffer.from(more.text ?? 'text')], timeoutMs: 1000, ...more };
     this.receive({ type: 'write.requested', request, settle: (outcome) => answers.push(outcome) });
     this.advance(0);
@@ -126,15 +126,15 @@ export class WriteDesk {
 }
 
 /** An ingress whose leader is node 3 in `e1`, with the handshake completed on connection 5. */
-export function aDesk(format = newestFormat): WriteDesk {
-  const desk = new WriteDesk(format);
+export function anIngressWorld(format = newestFormat): IngressWorld {
+  const desk = new IngressWorld(format);
   desk.greet(3, 5);
   desk.lead(3, e1);
   return desk;
 }
 
 /** The texts of all forwarded writes, in order. */
-export const textsOf = (desk: WriteDesk): string[] =>
+export const textsOf = (desk: IngressWorld): string[] =>
   desk.ear
     .framesOf('forward')
     .flatMap(({ writes }) => writes)

@@ -2,7 +2,7 @@
 import { unavailability } from '../history/checkers.ts';
 import type { FinalLogs, History, Violation } from '../history/history.ts';
 import { seconds } from './fault.ts';
-import type { CallRecord, Promised } from './recorder.ts';
+import type { CallRecord, AcknowledgedTexts } from './recorder.ts';
 
 /** T1: a restart must not lose or change messages. The recorder interns equal messages, so comparing by identity is enough. */
 export function judgeRestart(before: FinalLogs, after: FinalLogs): Violation[] {
@@ -40,7 +40,7 @@ export function judgeSilence(history: History, from: number, to: number): Violat
 }
 
 /** T7: every message that the library acknowledged without an id must be in the log. */
-export function judgePromises(promises: readonly Promised[], logs: FinalLogs): Violation[] {
+export function judgePromises(promises: readonly AcknowledgedTexts[], logs: FinalLogs): Violation[] {
   const [log = []] = logs.values();
   const there = new Set(log.map(({ text }) => text));
   return promises.flatMap(({ by, texts }) => {

@@ -9,13 +9,13 @@
  */
 import { Agent } from 'node:http';
 import type { Append, Outcome } from '../history/history.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import { now, type Target } from '../support/loadClient.ts';
 import { call, type HttpAnswer, type HttpCall, pause } from '../support/realCluster.ts';
 import { type CallKind, drawnText, type Recorder } from './recorder.ts';
 
 /** What all clients share. */
-export interface Crowd {
+export interface SharedClientState {
   readonly targets: readonly Target[];
   readonly recorder: Recorder;
   /** The average pause after a call. */
@@ -60,17 +60,17 @@ const isExpected = (status: number): boolean => status === 503 || status === 507
 
 export class Client {
   readonly #number: number;
-  readonly #crowd: Crowd;
-  readonly #dice: SeededDice;
+  readonly #crowd: SharedClientState;
+  readonly #random: SeededRandom;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 });
   #at: number;
   #newestId = 0;
   #written = 0;
 
-  constructor(number: number, crowd: Crowd, dice: SeededDice) {
+  constructor(number: number, crowd: SharedClientState, random: SeededRandom) {
     this.#number = number;
     this.#crowd = crowd;
-    this.#dice = dice;
+    this.#random = random;
     this.#at = number % crowd.targets.length;
     crowd.tokens[number] = 0;
   }
@@ -78,12 +78,12 @@ export class Client {
   async run(): Promise<void> {
     const { thinkMs } = this.#crowd;
     while (!this.#crowd.stopping) {
-      if (this.#dice.chance(0.3)) this.#goOn();
-      const luck = this.#dice.next();
+      if (this.#random.chance(0.3)) this.#goOn();
+      const luck = this.#random.next();
       if (luck < 0.45) await this.#append();
       else if (luck < 0.95) await this.#read();
       else this.#hear();
-      await pause(this.#dice.between(0, 2 * thinkMs));
+      await pause(this.#random.between(0, 2 * thinkMs));
     }
     this.#agent.destroy();
   }
@@ -101,13 +101,13 @@ export class Client {
   /** Switches to another node, if there is one. */
   #goOn(): void {
     const { length } = this.#crowd.targets;
-    if (length > 1) this.#at = (this.#at + 1 + this.#dice.int(length - 1)) % length;
+    if (length > 1) this.#at = (this.#at + 1 + this.#random.int(length - 1)) % length;
   }
 
   /** Rejects if no complete response arrives. */
   #ask(path: string, options: HttpCall, timeoutMs: number): Promise<HttpAnswer> {
     // Occasionally disconnect early, so that the node has to finish a call whose client is gone.
-    const withinMs = this.#dice.chance(0.02) ? 1 + this.#dice.int(100) : timeoutMs + graceMs;
+    const withinMs = this.#random.chance(0.02) ? 1 + this.#random.int(100) : timeoutMs + graceMs;
     const separator = path.includes('?') ? '&' : '?';
     return call(this.#target.port, `${path}${separator}timeout=${timeoutMs}`, {
       ...options,
@@ -119,7 +119,7 @@ export class Client {
   /** Picks up another client's Lamport token, as if the two had communicated out of band. */
   #hear(): void {
     const { tokens, recorder } = this.#crowd;
-    const by = this.#dice.int(tokens.length);
+    const by = this.#random.int(tokens.length);
     const token = tokens[by] ?? 0;
     if (by === this.#number || token === 0) return;
     recorder.event({ kind: 'told', client: this.#number, by, at: now(), token });
@@ -130,11 +130,11 @@ export class Client {
 
   async #append(): Promise<void> {
     const { recorder } = this.#crowd;
-    const count = this.#dice.chance(0.3) ? 1 + this.#dice.int(20) : 0;
+    const count = this.#random.chance(0.3) ? 1 + this.#random.int(20) : 0;
     const name = `c${this.#number}-${this.#written++}`;
-    const drawn = Array.from({ length: Math.max(1, count) }, (_, i) => drawnText(this.#dice, `${name}-${i}`));
-    const key = this.#dice.chance(0.4) ? name : undefined;
-    const token = this.#token > 0 && this.#dice.chance(0.7) ? this.#token : undefined;
+    const drawn = Array.from({ length: Math.max(1, count) }, (_, i) => drawnText(this.#random, `${name}-${i}`));
+    const key = this.#random.chance(0.4) ? name : undefined;
+    const token = this.#token > 0 && this.#random.chance(0.7) ? this.#token : undefined;
     const request = this.#requestOf(
       drawn.map(({ sent }) => sent),
       count > 0,
@@ -165,7 +165,7 @@ export class Client {
     this.#learn(tokenAfter, first ? first.firstId + drawn.length - 1 : 0);
     if (outcome.kind !== 'done') {
       this.#goOn();
-      await pause(this.#dice.between(5, 50));
+      await pause(this.#random.between(5, 50));
     }
   }
 
@@ -182,7 +182,7 @@ export class Client {
       const body = JSON.stringify({ message: texts[0] });
       return { kind: 'append', path: '/', options: { body, headers }, count: 1 };
     }
-    const asLines = this.#dice.chance(0.5);
+    const asLines = this.#random.chance(0.5);
     const body = asLines ? texts.map((text) => `${JSON.stringify(text)}\n`).join('') : JSON.stringify(texts);
     const type = asLines ? 'application/x-ndjson' : 'application/json';
     const options = { body, headers: { 'Content-Type': type, ...headers } };
@@ -194,7 +194,7 @@ export class Client {
     for (let n = 0; n < triesMax; n++) {
       if (n > 0) {
         this.#goOn();
-        await pause(this.#dice.between(5, 100));
+        await pause(this.#random.between(5, 100));
       }
       const made = await this.#send(request);
       if (made === undefined) {
@@ -204,7 +204,7 @@ export class Client {
       tries.push(made);
       const isDone = made.outcome.kind === 'done';
       // One acknowledgement is enough, but occasionally repeat the write to check that the response is the same.
-      if (!hasKey || (isDone && (tries.length > 3 || this.#dice.chance(0.8)))) break;
+      if (!hasKey || (isDone && (tries.length > 3 || this.#random.chance(0.8)))) break;
     }
     return tries;
   }
@@ -215,7 +215,7 @@ export class Client {
     const node = this.#target.id;
     let answer: HttpAnswer;
     try {
-      answer = await this.#ask(path, options, this.#dice.pick(timeoutsMs));
+      answer = await this.#ask(path, options, this.#random.pick(timeoutsMs));
     } catch (error) {
       const code = codeOf(error);
       const isUnsent = code === 'ECONNREFUSED';
@@ -254,15 +254,15 @@ export class Client {
   // -------------------------------------------------------------------------------------------------------- reads
 
   async #read(): Promise<void> {
-    const linearizable = this.#dice.chance(0.3);
-    const withToken = this.#dice.chance(0.6);
-    const luck = this.#dice.next();
+    const linearizable = this.#random.chance(0.3);
+    const withToken = this.#random.chance(0.6);
+    const luck = this.#random.next();
     // Mostly read recent messages, sometimes from the middle of the log, and rarely the whole log.
-    let afterId = Math.max(0, this.#newestId - this.#dice.int(30));
-    let limit = this.#dice.chance(0.4) ? 1 + this.#dice.int(40) : undefined;
+    let afterId = Math.max(0, this.#newestId - this.#random.int(30));
+    let limit = this.#random.chance(0.4) ? 1 + this.#random.int(40) : undefined;
     if (luck < 0.1) {
-      afterId = this.#dice.int(this.#newestId + 1);
-      limit ??= 1 + this.#dice.int(100);
+      afterId = this.#random.int(this.#newestId + 1);
+      limit ??= 1 + this.#random.int(100);
     } else if (luck < 0.11 && this.#newestId < 5_000) {
       [afterId, limit] = [0, undefined];
     }
@@ -271,7 +271,7 @@ export class Client {
       const lastId = await this.#list({ linearizable, withToken, afterId, limit });
       if (lastId === undefined) return;
       afterId = lastId;
-      if (this.#dice.chance(0.3)) this.#goOn();
+      if (this.#random.chance(0.3)) this.#goOn();
     }
   }
 
@@ -286,7 +286,7 @@ export class Client {
     const { linearizable, withToken, afterId, limit } = wanted;
     const kind = linearizable ? 'linearizable' : 'read';
     const token = withToken && this.#token > 0 ? this.#token : undefined;
-    const asLines = this.#dice.chance(0.5);
+    const asLines = this.#random.chance(0.5);
     const headers = {
       Accept: asLines ? 'application/x-ndjson' : 'application/json',
       ...(token !== undefined && { 'Lamport-Time': `${token}` }),
@@ -297,7 +297,7 @@ export class Client {
     const beganAt = now();
     let answer: HttpAnswer;
     try {
-      answer = await this.#ask(path, { headers }, this.#dice.pick(timeoutsMs));
+      answer = await this.#ask(path, { headers }, this.#random.pick(timeoutsMs));
     } catch (error) {
       const code = codeOf(error);
       recorder.call(kind, node, beganAt, code === 'ECONNREFUSED' ? 'unsent' : 'unknown', code);

@@ -8,7 +8,7 @@
  *   runs.
  */
 
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import type { RealCluster } from '../support/realCluster.ts';
 
 /** A node's state, as shown in the chart of the run. */
@@ -17,7 +17,7 @@ export type NodeState = 'up' | 'down' | 'paused' | 'cut' | 'slow' | 'disk';
 export interface World {
   readonly cluster: RealCluster;
   /** Acquires a node that no other fault holds, preferring `wanted` if it is free. */
-  take(dice: SeededDice, wanted?: number): number;
+  take(random: SeededRandom, wanted?: number): number;
   /** Releases a node after it has been repaired. */
   giveBack(id: number): void;
   /** The current leader, or the most recent one if there is none. */
@@ -46,7 +46,7 @@ export interface Fault {
   /** Runs once before any node starts, for example to mount a data directory or to create namespaces. */
   readonly prepare?: (world: World) => Promise<void>;
   /** Breaks something, waits, and repairs it. Resolves with a short description, such as `kill 2 for 0.4 s`. */
-  readonly run: (world: World, dice: SeededDice) => Promise<string>;
+  readonly run: (world: World, random: SeededRandom) => Promise<string>;
 }
 
 /** Marks these nodes with `state` while `during` runs. Then repairs and releases them, even if `during` throws. */

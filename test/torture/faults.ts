@@ -5,8 +5,8 @@
  */
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import type { Trouble } from '../../scripts/wan/cable.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { RequestError } from '../../scripts/wan/cable.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import type { NodeEnd } from '../support/realCluster.ts';
 import { broken, type Fault, type NodeState, type Skipped, seconds, type World } from './fault.ts';
 import { rootFaults } from './root/faults.ts';
@@ -14,17 +14,17 @@ import { packetFaults } from './root/packetFaults.ts';
 
 const majorityOf = (world: World): number => Math.floor(world.cluster.ids.length / 2) + 1;
 
-const takeSome = (world: World, dice: SeededDice, count: number, first?: number): number[] =>
-  Array.from({ length: count }, (_, i) => world.take(dice, i === 0 ? first : undefined));
+const takeSome = (world: World, random: SeededRandom, count: number, first?: number): number[] =>
+  Array.from({ length: count }, (_, i) => world.take(random, i === 0 ? first : undefined));
 
 // ------------------------------------------------------------------------------------------------------- processes
 
 /** How long a node stays down: often very briefly, sometimes long enough for the others to carry on without it. */
-const away = (dice: SeededDice): number => (dice.chance(0.4) ? dice.between(0, 300) : dice.between(300, 2_500));
+const away = (random: SeededRandom): number => (random.chance(0.4) ? random.between(0, 300) : random.between(300, 2_500));
 
 interface EndOfNodes {
   readonly name: string;
-  readonly pick: (world: World, dice: SeededDice) => readonly number[];
+  readonly pick: (world: World, random: SeededRandom) => readonly number[];
   readonly signal: NodeJS.Signals;
   readonly alone?: boolean;
 }
@@ -33,7 +33,7 @@ interface EndOfNodes {
  * Checks that a node shut down gracefully: it exited with code 0, or logged that it stopped late. A node that has only just
  * started may not handle the signal yet.
  */
-function endedInPeace(world: World, id: number, end: NodeEnd | undefined): void {
+function assertGracefulExit(world: World, id: number, end: NodeEnd | undefined): void {
   if (end?.code === 0) return;
   const node = world.cluster.node(id);
   const lines = node.logLines();
@@ -45,13 +45,13 @@ function endedInPeace(world: World, id: number, end: NodeEnd | undefined): void 
 const endOf = ({ name, pick, signal, alone = false }: EndOfNodes): Fault => ({
   name,
   alone,
-  run: async (world, dice) => {
-    const ids = pick(world, dice);
-    const ms = away(dice);
+  run: async (world, random) => {
+    const ids = pick(world, random);
+    const ms = away(random);
     await broken(world, ids, 'down', {
       during: async () => {
         const ends = await Promise.all(ids.map((id) => world.cluster.kill(id, signal)));
-        if (signal === 'SIGTERM') for (const [i, id] of ids.entries()) endedInPeace(world, id, ends[i]);
+        if (signal === 'SIGTERM') for (const [i, id] of ids.entries()) assertGracefulExit(world, id, ends[i]);
         await world.pause(ms);
       },
       mend: () => {
@@ -65,10 +65,10 @@ const endOf = ({ name, pick, signal, alone = false }: EndOfNodes): Fault => ({
 /** Kills a node a second time while it recovers its log, connects to its peers or catches up. */
 const killTwice: Fault = {
   name: 'kill twice',
-  run: async (world, dice) => {
-    const id = world.take(dice);
+  run: async (world, random) => {
+    const id = world.take(random);
     const node = world.cluster.node(id);
-    const ms = dice.between(20, 900);
+    const ms = random.between(20, 900);
     await broken(world, [id], 'down', {
       during: async () => {
         await node.kill();
@@ -87,9 +87,9 @@ const killTwice: Fault = {
 const pauseOf = (name: string, pick: EndOfNodes['pick'], alone = false): Fault => ({
   name,
   alone,
-  run: async (world, dice) => {
-    const ids = pick(world, dice);
-    const ms = dice.chance(0.5) ? dice.between(200, 1_000) : dice.between(1_000, 5_000);
+  run: async (world, random) => {
+    const ids = pick(world, random);
+    const ms = random.chance(0.5) ? random.between(200, 1_000) : random.between(1_000, 5_000);
     await broken(world, ids, 'paused', {
       during: async () => {
         for (const id of ids) world.cluster.pause(id);
@@ -106,8 +106,8 @@ const pauseOf = (name: string, pick: EndOfNodes['pick'], alone = false): Fault =
 /** Other processes occupy every core, so timers fire late on all nodes at once. */
 const busyMachine: Fault = {
   name: 'busy machine',
-  run: async (world, dice) => {
-    const ms = dice.between(500, 1_500);
+  run: async (world, random) => {
+    const ms = random.between(500, 1_500);
     const count = 2 * availableParallelism();
     const hogs = Array.from({ length: count }, () => spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' }));
     try {
@@ -119,10 +119,10 @@ const busyMachine: Fault = {
   },
 };
 
-const one = (world: World, dice: SeededDice): number[] => takeSome(world, dice, 1);
-const theLeader = (world: World, dice: SeededDice): number[] => takeSome(world, dice, 1, world.leader());
-const aMajority = (world: World, dice: SeededDice): number[] => takeSome(world, dice, majorityOf(world));
-const everybody = (world: World, dice: SeededDice): number[] => takeSome(world, dice, world.cluster.ids.length);
+const one = (world: World, random: SeededRandom): number[] => takeSome(world, random, 1);
+const theLeader = (world: World, random: SeededRandom): number[] => takeSome(world, random, 1, world.leader());
+const aMajority = (world: World, random: SeededRandom): number[] => takeSome(world, random, majorityOf(world));
+const everybody = (world: World, random: SeededRandom): number[] => takeSome(world, random, world.cluster.ids.length);
 
 const processFaults: readonly Fault[] = [
   endOf({ name: 'kill', pick: one, signal: 'SIGKILL' }),
@@ -142,7 +142,7 @@ const processFaults: readonly Fault[] = [
 
 // ---------------------------------------------------------------------------------------------------------- cables
 
-const cableTime = (dice: SeededDice): number => (dice.chance(0.4) ? dice.between(100, 400) : dice.between(400, 3_000));
+const cableTime = (random: SeededRandom): number => (random.chance(0.4) ? random.between(100, 400) : random.between(400, 3_000));
 const othersOf = (world: World, id: number): number[] => world.cluster.ids.filter((each) => each !== id);
 
 /** A fault on the cables of one node, or on the cables between a group of nodes and the rest. */
@@ -154,20 +154,20 @@ interface CableFault {
   readonly begin: (
     world: World,
     ids: readonly number[],
-    dice: SeededDice,
+    random: SeededRandom,
   ) => { readonly lift: () => void; readonly words?: string };
 }
 
 const cableFault = ({ name, state, pick = one, begin }: CableFault): Fault => ({
   name,
-  run: async (world, dice) => {
-    const ids = pick(world, dice);
-    const ms = cableTime(dice);
+  run: async (world, random) => {
+    const ids = pick(world, random);
+    const ms = cableTime(random);
     let lift = (): void => {};
     let words = '';
     await broken(world, ids, state, {
       during: async () => {
-        const begun = begin(world, ids, dice);
+        const begun = begin(world, ids, random);
         lift = begun.lift;
         words = begun.words === undefined ? '' : ` ${begun.words}`;
         await world.pause(ms);
@@ -182,7 +182,7 @@ const all = (lifts: readonly (() => void)[]) => (): void => {
   for (const lift of lifts) lift();
 };
 /** Injects the same fault on all cables between these nodes and the nodes outside the group. */
-const imposeOn = (world: World, ids: readonly number[], trouble: Trouble): (() => void) =>
+const imposeOn = (world: World, ids: readonly number[], trouble: RequestError): (() => void) =>
   all(
     ids.map((id) =>
       world.cluster.trouble(
@@ -223,14 +223,14 @@ const cableFaults: readonly Fault[] = [
   cableFault({
     name: 'split',
     state: 'cut',
-    pick: (world, dice) => takeSome(world, dice, majorityOf(world) - 1),
+    pick: (world, random) => takeSome(world, random, majorityOf(world) - 1),
     begin: (world, ids) => ({ lift: imposeOn(world, ids, { cut: true }) }),
   }),
   cableFault({
     name: 'cut one cable',
     state: 'cut',
-    begin: (world, [id = 0], dice) => {
-      const peer = dice.pick(othersOf(world, id));
+    begin: (world, [id = 0], random) => {
+      const peer = random.pick(othersOf(world, id));
       return { lift: world.cluster.trouble({ cut: true }, id, peer), words: `from ${peer}` };
     },
   }),
@@ -258,8 +258,8 @@ const cableFaults: readonly Fault[] = [
   cableFault({
     name: 'silent one way',
     state: 'cut',
-    begin: (world, [id = 0], dice) => {
-      const peer = dice.pick(othersOf(world, id));
+    begin: (world, [id = 0], random) => {
+      const peer = random.pick(othersOf(world, id));
       return { lift: silence(world, id, ['says'], [peer]), words: `to ${peer}` };
     },
   }),
@@ -281,8 +281,8 @@ const cableFaults: readonly Fault[] = [
     name: 'slow network',
     state: 'slow',
     pick: () => [],
-    begin: (world, _, dice) => {
-      const delayMs = Math.round(dice.between(5, 120));
+    begin: (world, _, random) => {
+      const delayMs = Math.round(random.between(5, 120));
       return {
         lift: all(world.cluster.ids.map((id) => world.cluster.trouble({ delayMs: delayMs / 2 }, id))),
         words: `${delayMs} ms`,
@@ -292,32 +292,32 @@ const cableFaults: readonly Fault[] = [
   cableFault({
     name: 'slow node',
     state: 'slow',
-    begin: (world, ids, dice) => {
-      const delayMs = Math.round(dice.between(20, 400));
+    begin: (world, ids, random) => {
+      const delayMs = Math.round(random.between(20, 400));
       return { lift: imposeOn(world, ids, { delayMs }), words: `${delayMs} ms` };
     },
   }),
   cableFault({
     name: 'throttled',
     state: 'slow',
-    begin: (world, ids, dice) => {
-      const kib = Math.round(dice.between(10, 300));
+    begin: (world, ids, random) => {
+      const kib = Math.round(random.between(10, 300));
       return { lift: imposeOn(world, ids, { bytesPerSecond: kib * 1024 }), words: `to ${kib} KiB/s` };
     },
   }),
   cableFault({
     name: 'stutter',
     state: 'slow',
-    begin: (world, [id = 0], dice) => {
+    begin: (world, [id = 0], random) => {
       let lift = (): void => {};
       let timer: NodeJS.Timeout | undefined;
       const stall = (): void => {
         lift = silence(world, id, ['says', 'hears']);
-        timer = setTimeout(go, dice.between(20, 350));
+        timer = setTimeout(go, random.between(20, 350));
       };
       const go = (): void => {
         lift();
-        timer = setTimeout(stall, dice.between(20, 200));
+        timer = setTimeout(stall, random.between(20, 200));
       };
       stall();
       return {
@@ -331,8 +331,8 @@ const cableFaults: readonly Fault[] = [
   cableFault({
     name: 'resets',
     state: 'cut',
-    begin: (world, ids, dice) => {
-      const bytes = 200 + dice.int(30_000);
+    begin: (world, ids, random) => {
+      const bytes = 200 + random.int(30_000);
       return { lift: imposeOn(world, ids, { resetAfterBytes: bytes }), words: `after ${bytes} bytes each` };
     },
   }),

@@ -9,41 +9,41 @@
  */
 import { connect } from '../../client/node.ts';
 import type { Log } from '../../client/types.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import { pause } from '../support/realCluster.ts';
-import type { Crowd } from './clients.ts';
+import type { SharedClientState } from './clients.ts';
 import { LibraryUser } from './libraryUser.ts';
 
 /** How long a follower may take to catch up. This limit only detects hangs. */
 const comeWithinMs = 60_000;
 /** Library users pause this many times longer than plain clients, because there may be many of them. */
-const restful = 10;
+const thinkTimeFactor = 10;
 
 export class LibraryClient {
   readonly #log: Log<string>;
-  readonly #crowd: Crowd;
+  readonly #crowd: SharedClientState;
   readonly #writer: LibraryUser;
   readonly #follower: LibraryUser;
 
   /** The first argument gives the client numbers of the two users. */
-  constructor([writer, follower]: readonly [number, number], crowd: Crowd, dice: SeededDice) {
+  constructor([writer, follower]: readonly [number, number], crowd: SharedClientState, random: SeededRandom) {
     const urls = crowd.targets.map(({ port }) => `http://127.0.0.1:${port}`);
-    this.#log = connect(dice.shuffle(urls));
+    this.#log = connect(random.shuffle(urls));
     this.#crowd = crowd;
-    this.#writer = new LibraryUser(writer, this.#log, crowd.recorder, dice.fork('writer'));
-    this.#follower = new LibraryUser(follower, this.#log, crowd.recorder, dice.fork('follower'));
+    this.#writer = new LibraryUser(writer, this.#log, crowd.recorder, random.fork('writer'));
+    this.#follower = new LibraryUser(follower, this.#log, crowd.recorder, random.fork('follower'));
   }
 
   async run(): Promise<void> {
     await Promise.all([
-      this.#often((dice) => {
-        const luck = dice.next();
+      this.#often((random) => {
+        const luck = random.next();
         if (luck < 0.03) return this.#writer.appendFrom();
-        if (luck < 0.2) return this.#writer.appendAtOnce(2 + dice.int(8));
+        if (luck < 0.2) return this.#writer.appendAtOnce(2 + random.int(8));
         return luck < 0.6 ? this.#writer.append() : this.#writer.read();
       }, this.#writer),
-      this.#often(async (dice) => {
-        await this.#follower.follow(dice.between(100, 15_000));
+      this.#often(async (random) => {
+        await this.#follower.follow(random.between(100, 15_000));
         await this.#follower.read();
       }, this.#follower),
     ]);
@@ -56,10 +56,10 @@ export class LibraryClient {
     await last;
   }
 
-  async #often(act: (dice: SeededDice) => Promise<void>, { dice }: LibraryUser): Promise<void> {
+  async #often(act: (random: SeededRandom) => Promise<void>, { random }: LibraryUser): Promise<void> {
     while (!this.#crowd.stopping) {
-      await act(dice);
-      await pause(dice.between(0, 2 * restful * this.#crowd.thinkMs));
+      await act(random);
+      await pause(random.between(0, 2 * thinkTimeFactor * this.#crowd.thinkMs));
     }
   }
 }

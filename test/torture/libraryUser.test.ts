@@ -13,7 +13,7 @@ import type {
   Tally,
 } from '../../client/types.ts';
 import { judge } from '../history/checkers.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { pause } from '../support/waiting.ts';
 import { judgePromises } from './accounts.ts';
 import { LibraryUser } from './libraryUser.ts';
@@ -107,14 +107,14 @@ class FalseLog implements Log<string> {
 async function found(lie?: Lie): Promise<string[]> {
   const log = new FalseLog(lie);
   const recorder = new Recorder();
-  const user = new LibraryUser(1, log, recorder, new SeededDice('honest'));
+  const user = new LibraryUser(1, log, recorder, new SeededRandom('honest'));
   for (let i = 0; i < 20; i++) {
     await user.append();
     await user.read();
   }
   await user.appendAtOnce(5);
   await user.appendFrom();
-  const reader = new LibraryUser(2, log, recorder, new SeededDice('honest'));
+  const reader = new LibraryUser(2, log, recorder, new SeededRandom('honest'));
   await reader.follow(30);
   const shown = log.messages.map(({ id, text: content, lamport, seen }) =>
     recorder.message({ id, content, lamport_timestamp: lamport, node_id: 1, seen }),

@@ -10,7 +10,7 @@ import { LogError } from '../../client/errors.ts';
 import type { CallOptions, Log, Message, Position, ReadOptions, Session } from '../../client/types.ts';
 import { errors } from '../../http/answer/errors.ts';
 import type { Append, List, Outcome, Read, ShownMessage } from '../history/history.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
 import { type CallKind, drawnText, type Recorder } from './recorder.ts';
 
@@ -21,7 +21,7 @@ const usualMs = 30_000;
 type Done = Extract<Outcome, { kind: 'done' }>;
 
 /** The options for a call, and the time within which it must end. */
-interface Limits {
+interface CallBounds {
   readonly options: CallOptions;
   readonly withinMs: number;
 }
@@ -39,7 +39,7 @@ const gravest = (outcomes: readonly Outcome[]): Outcome =>
   outcomes.reduce((most, each) => (gravity.indexOf(each.kind) > gravity.indexOf(most.kind) ? each : most));
 
 export class LibraryUser {
-  readonly dice: SeededDice;
+  readonly random: SeededRandom;
   /** The highest id that this user has written or read. */
   newestId = 0;
   readonly #number: number;
@@ -48,11 +48,11 @@ export class LibraryUser {
   #session: Session<string>;
   #written = 0;
 
-  constructor(number: number, log: Log<string>, recorder: Recorder, dice: SeededDice) {
+  constructor(number: number, log: Log<string>, recorder: Recorder, random: SeededRandom) {
     this.#number = number;
     this.#log = log;
     this.#recorder = recorder;
-    this.dice = dice;
+    this.random = random;
     this.#session = log.session();
   }
 
@@ -66,20 +66,20 @@ export class LibraryUser {
 
   async append(lane?: Append['lane']): Promise<void> {
     const name = `l${this.#number}-${this.#written++}`;
-    const dice = this.dice.fork(name);
-    const count = dice.chance(0.3) ? 1 + dice.int(20) : 1;
-    const drawn = Array.from({ length: count }, (_, i) => drawnText(dice, `${name}-${i}`));
+    const random = this.random.fork(name);
+    const count = random.chance(0.3) ? 1 + random.int(20) : 1;
+    const drawn = Array.from({ length: count }, (_, i) => drawnText(random, `${name}-${i}`));
     const texts = drawn.map(({ sent }) => sent);
     const kept = drawn.map((text) => text.kept);
-    const ownKey = dice.chance(0.3) ? name : undefined;
+    const ownKey = random.chance(0.3) ? name : undefined;
     const token = this.#token;
     const beganAt = now();
-    const outcomes = [await this.#append({ texts, kept, key: ownKey }, this.#limits(dice))];
+    const outcomes = [await this.#append({ texts, kept, key: ownKey }, this.#limits(random))];
     // Retry with the user's own key, except for concurrent appends, because a retry would not keep their order.
     const mayRepeat = ownKey !== undefined && lane === undefined;
-    while (mayRepeat && outcomes.length < triesMax && (outcomes.at(-1)?.kind !== 'done' || dice.chance(0.1))) {
+    while (mayRepeat && outcomes.length < triesMax && (outcomes.at(-1)?.kind !== 'done' || random.chance(0.1))) {
       this.#session = this.#log.session(this.#session.bookmark);
-      outcomes.push(await this.#append({ texts, kept, key: ownKey }, this.#limits(dice)));
+      outcomes.push(await this.#append({ texts, kept, key: ownKey }, this.#limits(random)));
     }
     const [first, ...repeats] = outcomes.filter((outcome): outcome is Done => outcome.kind === 'done');
     const lamport = first && first.firstLamport + count - 1;
@@ -96,7 +96,7 @@ export class LibraryUser {
 
   async #append(
     write: { readonly texts: readonly string[]; readonly kept: readonly string[]; readonly key: string | undefined },
-    { options, withinMs }: Limits,
+    { options, withinMs }: CallBounds,
   ): Promise<Outcome> {
     const { texts, kept, key } = write;
     const beganAt = now();
@@ -124,14 +124,14 @@ export class LibraryUser {
   /** Appends a stream, and resumes it where it stopped after a failure. */
   async appendFrom(): Promise<void> {
     const name = `l${this.#number}-${this.#written++}`;
-    const dice = this.dice.fork(name);
-    const texts = Array.from({ length: 1 + dice.int(300) }, (_, i) => `${name}-${i}`);
+    const random = this.random.fork(name);
+    const texts = Array.from({ length: 1 + random.int(300) }, (_, i) => `${name}-${i}`);
     const token = this.#token;
     const streamBeganAt = now();
     const outcomes: Outcome[] = [];
     let next = 1;
     for (let tries = 0; next <= texts.length && tries < triesMax; tries++) {
-      const { options, withinMs } = this.#limits(dice);
+      const { options, withinMs } = this.#limits(random);
       const beganAt = now();
       let answeredAt = beganAt;
       const progress = (done: { readonly next: number }): void => {
@@ -165,15 +165,15 @@ export class LibraryUser {
   // -------------------------------------------------------------------------------------------------------- reads
 
   async read(): Promise<void> {
-    const { dice } = this;
-    const luck = dice.next();
+    const { random } = this;
+    const luck = random.next();
     if (luck < 0.1 && this.newestId > 0) return this.#get(this.newestId);
-    const linearizable = dice.chance(0.3);
-    const limit = dice.chance(0.4) ? 1 + dice.int(40) : undefined;
-    const place = luck < 0.2 ? { last: 1 + dice.int(30) } : { after: Math.max(0, this.newestId - dice.int(30)) };
+    const linearizable = random.chance(0.3);
+    const limit = random.chance(0.4) ? 1 + random.int(40) : undefined;
+    const place = luck < 0.2 ? { last: 1 + random.int(30) } : { after: Math.max(0, this.newestId - random.int(30)) };
     const token = this.#token;
     const beganAt = now();
-    const { options, withinMs } = this.#limits(dice);
+    const { options, withinMs } = this.#limits(random);
     const wanted = { ...options, ...place, linearizable, ...(limit !== undefined && { limit }) };
     const shown: ShownMessage[] = [];
     let complete = limit === undefined;
@@ -196,7 +196,7 @@ export class LibraryUser {
   async #get(id: number): Promise<void> {
     const token = this.#token;
     const beganAt = now();
-    const { options, withinMs } = this.#limits(this.dice);
+    const { options, withinMs } = this.#limits(this.random);
     try {
       const message = await this.#session.get(id, options);
       this.#recorder.call('libraryRead', 0, beganAt, 'acknowledged', '', withinMs);
@@ -215,7 +215,7 @@ export class LibraryUser {
 
   /** Follows the log for `forMs`, or until `untilId` arrives. */
   async follow(forMs: number, untilId = Number.POSITIVE_INFINITY): Promise<void> {
-    const { dice } = this;
+    const { random } = this;
     const after = this.newestId;
     if (after >= untilId) return;
     const beganAt = now();
@@ -223,7 +223,7 @@ export class LibraryUser {
     const options: ReadOptions = {
       after,
       signal: AbortSignal.timeout(Math.round(forMs)),
-      ...(untilId === Number.POSITIVE_INFINITY && dice.chance(0.3) && { timeoutMs: dice.pick([500, 3_000]) }),
+      ...(untilId === Number.POSITIVE_INFINITY && random.chance(0.3) && { timeoutMs: random.pick([500, 3_000]) }),
     };
     try {
       for await (const message of this.#session.follow(options)) {
@@ -264,10 +264,10 @@ export class LibraryUser {
   }
 
   /** Randomly gives a call a short deadline, an abort signal, or neither. */
-  #limits(dice: SeededDice): Limits {
-    const timeoutMs = dice.chance(0.4) ? dice.pick([100, 500, 2_000, 5_000]) : undefined;
-    if (dice.chance(0.04)) {
-      const withinMs = dice.int(100);
+  #limits(random: SeededRandom): CallBounds {
+    const timeoutMs = random.chance(0.4) ? random.pick([100, 500, 2_000, 5_000]) : undefined;
+    if (random.chance(0.04)) {
+      const withinMs = random.int(100);
       return { options: { signal: AbortSignal.timeout(withinMs) }, withinMs };
     }
     return { options: timeoutMs === undefined ? {} : { timeoutMs }, withinMs: timeoutMs ?? usualMs };

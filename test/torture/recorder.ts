@@ -5,7 +5,7 @@
  * - Long texts are abbreviated: `name:length:` followed by dots is stored as `name:length`. Any other text is stored in full.
  */
 import type { Event, ShownMessage } from '../history/history.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
 
 /** The last two kinds are library calls, each including its retries. */
@@ -27,7 +27,7 @@ export interface CallRecord {
 }
 
 /** Messages that were acknowledged without their position in the log. */
-export interface Promised {
+export interface AcknowledgedTexts {
   readonly by: string;
   readonly texts: readonly string[];
 }
@@ -36,10 +36,10 @@ export const longText = (name: string, length: number): string => `${name}:${len
 export const shortText = (name: string, length: number): string => `${name}:${length}`;
 
 /** Draws a random message text. Most are short, some are longer than a packet, and a few exceed a socket's buffers. */
-export function drawnText(dice: SeededDice, name: string): { readonly sent: string; readonly kept: string } {
-  const luck = dice.next();
+export function drawnText(random: SeededRandom, name: string): { readonly sent: string; readonly kept: string } {
+  const luck = random.next();
   if (luck > 0.03) return { sent: name, kept: name };
-  const length = 64 + dice.int(luck < 0.002 ? 300_000 : 8_000);
+  const length = 64 + random.int(luck < 0.002 ? 300_000 : 8_000);
   return { sent: longText(name, length), kept: shortText(name, length) };
 }
 
@@ -54,7 +54,7 @@ export class Recorder {
   readonly calls: CallRecord[] = [];
   /** Responses that the API does not allow. */
   readonly complaints: string[] = [];
-  readonly promises: Promised[] = [];
+  readonly promises: AcknowledgedTexts[] = [];
   readonly #shown = new Map<number, ShownMessage>();
 
   event(event: Event): void {

@@ -22,7 +22,7 @@ export interface Second {
   readonly unsent: number;
 }
 /** A period in which a node was in this state. Outside of all such periods, the node was up. */
-export interface Spell {
+export interface StatePeriod {
   readonly node: number;
   readonly state: NodeState;
   readonly fromMs: number;
@@ -70,7 +70,7 @@ export interface Result {
   }[];
   readonly skipped: readonly Skipped[];
   readonly leaders: readonly { readonly leader: number | null; readonly fromMs: number; readonly toMs: number }[];
-  readonly spells: readonly Spell[];
+  readonly spells: readonly StatePeriod[];
   /** The periods in which a node did not report itself as healthy. */
   readonly unready: readonly { readonly node: number; readonly fromMs: number; readonly toMs: number }[];
   /** For each kind of call, one entry per second. */
@@ -96,7 +96,7 @@ function secondsOf(calls: readonly CallRecord[], beganAt: number, count: number)
 }
 
 /** Turns state changes into periods. Each period ends at the same node's next state change. */
-function spellsOf({ marks, beganAt, endedAt }: Torture): Spell[] {
+function spellsOf({ marks, beganAt, endedAt }: Torture): StatePeriod[] {
   return marks.flatMap(({ node, state, at }, i) => {
     if (state === 'up') return [];
     const next = marks.slice(i + 1).find((mark) => mark.node === node);

@@ -19,17 +19,17 @@
 
 import { judge } from '../history/checkers.ts';
 import type { FaultWindow, FinalLogs, History, ShownMessage, Violation } from '../history/history.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
 import { pause, RealCluster, type RealNode, until } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
 import { judgeAnswers, judgeCounters, judgeDeadlines, judgePromises, judgeRestart, judgeSilence } from './accounts.ts';
-import { Client, type Crowd } from './clients.ts';
+import { Client, type SharedClientState } from './clients.ts';
 import type { Fault, Skipped } from './fault.ts';
 import { LibraryClient } from './library.ts';
 import { type CallKind, type CallRecord, Recorder } from './recorder.ts';
 import { TailClient } from './tails.ts';
-import { type Mark, type Readiness, type Reign, TortureWorld } from './tortureWorld.ts';
+import { type Mark, type Readiness, type ObservedLeaderTerm, TortureWorld } from './tortureWorld.ts';
 
 export interface TortureOptions {
   readonly seed: string;
@@ -70,7 +70,7 @@ export interface Torture {
   readonly calls: readonly CallRecord[];
   readonly episodes: readonly Episode[];
   readonly marks: readonly Mark[];
-  readonly reigns: readonly Reign[];
+  readonly reigns: readonly ObservedLeaderTerm[];
   readonly readiness: readonly Readiness[];
   readonly messages: number;
   readonly skipped: readonly Skipped[];
@@ -115,7 +115,7 @@ class Run {
   readonly #cluster: RealCluster;
   readonly #world: TortureWorld;
   readonly #recorder = new Recorder();
-  readonly #dice: SeededDice;
+  readonly #random: SeededRandom;
   readonly #windows: FaultWindow[] = [];
   readonly #episodes: Episode[] = [];
   readonly #violations: Violation[] = [];
@@ -127,7 +127,7 @@ class Run {
     this.#options = options;
     this.#cluster = cluster;
     this.#world = new TortureWorld(cluster);
-    this.#dice = new SeededDice(options.seed);
+    this.#random = new SeededRandom(options.seed);
     for (const { name, needs } of options.faults) if (needs !== undefined) this.#world.skip(needs, name);
     this.#faults = options.faults.filter(({ needs }) => needs === undefined);
   }
@@ -169,10 +169,10 @@ class Run {
   }
 
   #mixReleases(node: RealNode): void {
-    const dice = this.#dice.fork(`releases of ${node.id}`);
+    const random = this.#random.fork(`releases of ${node.id}`);
     const start = node.start.bind(node);
     node.start = () => {
-      node.release = dice.pick([undefined, ...keptReleases]);
+      node.release = random.pick([undefined, ...keptReleases]);
       start();
     };
   }
@@ -190,12 +190,12 @@ class Run {
   #startClients(): { stop(): Promise<void> } {
     const { clients, library = 0, thinkMs = 20 } = this.#options;
     const recorder = this.#recorder;
-    const crowd: Crowd = { targets: this.#cluster.targets, recorder, thinkMs, stopping: false, tokens: [] };
+    const crowd: SharedClientState = { targets: this.#cluster.targets, recorder, thinkMs, stopping: false, tokens: [] };
     const clientOf = (number: number): { run(): Promise<void> } => {
-      const dice = this.#dice.fork(`client ${number}`);
-      if (number >= clients) return new LibraryClient([number, number + library], crowd, dice);
+      const random = this.#random.fork(`client ${number}`);
+      if (number >= clients) return new LibraryClient([number, number + library], crowd, random);
       const isTail = number % clientsPerTail === clientsPerTail - 1;
-      return isTail ? new TailClient(number, crowd, dice) : new Client(number, crowd, dice);
+      return isTail ? new TailClient(number, crowd, random) : new Client(number, crowd, random);
     };
     const running = Array.from({ length: clients + library }, async (_, number) => {
       try {
@@ -224,11 +224,11 @@ class Run {
     for (let number = 0; !this.#isHung; number++) {
       const isOver = now() - beganAt > ('minutes' in length ? length.minutes * 60_000 : length.orMs);
       if (isOver) break;
-      const dice = this.#dice.fork(`episode ${number}`);
+      const random = this.#random.fork(`episode ${number}`);
       const fault = this.#next();
       if (fault === undefined) break;
-      await this.#episode(fault, dice);
-      if (dice.chance(0.6)) await pause(dice.between(0, this.#options.calmMs ?? 1_500));
+      await this.#episode(fault, random);
+      if (random.chance(0.6)) await pause(random.between(0, this.#options.calmMs ?? 1_500));
     }
     const done = new Set(this.#windows.map(({ name }) => name));
     for (const { name } of this.#faults)
@@ -240,16 +240,16 @@ class Run {
     if (this.#left.length === 0) {
       const { length } = this.#options;
       if ('rounds' in length && this.#rounds === length.rounds) return undefined;
-      this.#left.push(...this.#dice.fork(`round ${this.#rounds++}`).shuffle(this.#faults));
+      this.#left.push(...this.#random.fork(`round ${this.#rounds++}`).shuffle(this.#faults));
     }
     const at = this.#left.findIndex(isWanted);
     return at < 0 ? undefined : this.#left.splice(at, 1)[0];
   }
 
-  async #episode(first: Fault, dice: SeededDice): Promise<void> {
+  async #episode(first: Fault, random: SeededRandom): Promise<void> {
     const { overlap = 0.4, together: most = 2 } = this.#options;
     const together = [first];
-    while (first.alone !== true && together.length < most && dice.chance(overlap) && this.#left.length > 0) {
+    while (first.alone !== true && together.length < most && random.chance(overlap) && this.#left.length > 0) {
       const another = this.#next(({ alone }) => alone !== true);
       if (another === undefined) break;
       together.push(another);
@@ -257,8 +257,8 @@ class Run {
     const beganAt = now();
     const words = await Promise.all(
       together.map(async (fault, i) => {
-        if (i > 0) await pause(dice.between(0, 800));
-        return this.#break(fault, dice.fork(fault.name));
+        if (i > 0) await pause(random.between(0, 800));
+        return this.#break(fault, random.fork(fault.name));
       }),
     );
     const mendedAt = now();
@@ -268,10 +268,10 @@ class Run {
     this.#say(words.join(' + '), works ? `ready after ${((readyAt - mendedAt) / 1000).toFixed(2)} s` : 'HANGS');
   }
 
-  async #break(fault: Fault, dice: SeededDice): Promise<string> {
+  async #break(fault: Fault, random: SeededRandom): Promise<string> {
     const beganAt = now();
     try {
-      return await within(breakWithinMs, fault.run(this.#world, dice));
+      return await within(breakWithinMs, fault.run(this.#world, random));
     } catch (error) {
       const words = `${fault.name} failed: ${error instanceof Error ? error.message : error}`;
       this.#violations.push({ invariant: 'T2', words });

@@ -5,41 +5,41 @@
  */
 import { request } from 'node:http';
 import type { ShownMessage } from '../history/history.ts';
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
 import { pause } from '../support/realCluster.ts';
-import type { Crowd } from './clients.ts';
+import type { SharedClientState } from './clients.ts';
 
 export class TailClient {
   readonly #number: number;
-  readonly #crowd: Crowd;
-  readonly #dice: SeededDice;
+  readonly #crowd: SharedClientState;
+  readonly #random: SeededRandom;
   /** The newest id that this client has received. */
   #lastId = 0;
   #failed = false;
 
-  constructor(number: number, crowd: Crowd, dice: SeededDice) {
+  constructor(number: number, crowd: SharedClientState, random: SeededRandom) {
     this.#number = number;
     this.#crowd = crowd;
-    this.#dice = dice;
+    this.#random = random;
     crowd.tokens[number] = 0;
   }
 
   async run(): Promise<void> {
     while (!this.#crowd.stopping) {
-      await this.#follow(this.#dice.between(300, 5_000));
-      await pause(this.#dice.between(0, this.#failed ? 400 : 50));
+      await this.#follow(this.#random.between(300, 5_000));
+      await pause(this.#random.between(0, this.#failed ? 400 : 50));
     }
   }
 
   #follow(forMs: number): Promise<void> {
     const { targets, recorder, tokens } = this.#crowd;
-    const { id: node, port } = this.#dice.pick(targets);
+    const { id: node, port } = this.#random.pick(targets);
     const afterId = this.#lastId;
     const own = tokens[this.#number] ?? 0;
-    const token = own > 0 && this.#dice.chance(0.5) ? own : undefined;
+    const token = own > 0 && this.#random.chance(0.5) ? own : undefined;
     // Exercise both ways of giving the start position: `Last-Event-ID` and `after`.
-    const resumes = afterId > 0 && this.#dice.chance(0.7);
+    const resumes = afterId > 0 && this.#random.chance(0.7);
     const shown: ShownMessage[] = [];
     const beganAt = now();
     return new Promise((resolve) => {

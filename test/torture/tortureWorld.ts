@@ -2,7 +2,7 @@
  * The state of a torture run: which nodes faults hold, each node's state and the leader. It polls the nodes and records changes.
  */
 
-import type { SeededDice } from '../support/dice.ts';
+import type { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
 import { pause, type RealCluster } from '../support/realCluster.ts';
 import type { NodeState, Skipped, World } from './fault.ts';
@@ -19,7 +19,7 @@ export interface Readiness {
   readonly at: number;
 }
 /** The start of a leader term. `leader` is null if no majority agrees on a leader. */
-export interface Reign {
+export interface ObservedLeaderTerm {
   readonly leader: number | null;
   readonly at: number;
 }
@@ -31,7 +31,7 @@ const countEveryMs = 1_000;
 export class TortureWorld implements World {
   readonly cluster: RealCluster;
   readonly marks: Mark[] = [];
-  readonly reigns: Reign[] = [];
+  readonly reigns: ObservedLeaderTerm[] = [];
   readonly readiness: Readiness[] = [];
   readonly skipped: Skipped[] = [];
   /** The highest count of causality violations that any node has reported. */
@@ -47,10 +47,10 @@ export class TortureWorld implements World {
     this.cluster = cluster;
   }
 
-  take(dice: SeededDice, wanted?: number): number {
+  take(random: SeededRandom, wanted?: number): number {
     const free = this.cluster.ids.filter((id) => !this.#held.has(id));
     if (free.length === 0) throw new Error('every node is broken already');
-    const drawn = dice.pick(free);
+    const drawn = random.pick(free);
     const id = wanted !== undefined && free.includes(wanted) ? wanted : drawn;
     this.#held.add(id);
     return id;

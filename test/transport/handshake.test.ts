@@ -9,16 +9,16 @@ import {
   encodeAnswer,
   encodeChallenge,
   encodeWelcome,
-  type Greeting,
+  type HandshakeTranscript,
   highestVersion,
-  judgeAnswer,
-  judgeWelcome,
+  verifyAnswer,
+  verifyWelcome,
   nonceBytes,
   nonceOf,
   proofOf,
   type Self,
 } from '../../transport/handshake.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 
 const Handshake = suite('handshake');
 
@@ -31,7 +31,7 @@ const isPeer = (id: number): boolean => id <= 3;
 const challengeOf = (listener: Self): Buffer =>
   encodeChallenge({ version: highestVersion, listener: listener.id, nonce: listener.nonce });
 
-function answerOf(dialler: Self, listener: Self): { readonly answer: Buffer; readonly greeting: Greeting } {
+function answerOf(dialler: Self, listener: Self): { readonly answer: Buffer; readonly greeting: HandshakeTranscript } {
   const answered = answerChallenge(dialler, listener.id, challengeOf(listener));
   if (!answered.ok) throw new Error(answered.refusal);
   return answered;
@@ -42,15 +42,15 @@ const refusalOf = (verdict: { readonly ok: true } | { readonly ok: false; readon
 
 Handshake('lets two nodes with the same secret authenticate each other', () => {
   const { answer, greeting } = answerOf(aDialler(), aListener());
-  const verdict = judgeAnswer(aListener(), isPeer, answer);
+  const verdict = verifyAnswer(aListener(), isPeer, answer);
   assert.ok(verdict.ok && verdict.dialler === 2);
-  assert.is(refusalOf(judgeWelcome(aDialler(), greeting, verdict.welcome)), 'accepted');
+  assert.is(refusalOf(verifyWelcome(aDialler(), greeting, verdict.welcome)), 'accepted');
 });
 
 Handshake('identifies the dialling process to the listener, unless the dialler is an older release', () => {
   const name = { pid: 4711, life: '0123456789abcdef' };
   const processOf = (dialler: Self): unknown => {
-    const verdict = judgeAnswer(aListener(), isPeer, answerOf(dialler, aListener()).answer);
+    const verdict = verifyAnswer(aListener(), isPeer, answerOf(dialler, aListener()).answer);
     return verdict.ok && verdict.process;
   };
   assert.equal(processOf(aDialler({ nonce: nonceOf(name, nonce(5)) })), name);
@@ -60,33 +60,33 @@ Handshake('identifies the dialling process to the listener, unless the dialler i
 
 Handshake('refuses a dialler with another secret', () => {
   const { answer } = answerOf(aDialler({ secret: 'guess' }), aListener());
-  assert.is(refusalOf(judgeAnswer(aListener(), isPeer, answer)), 'wrong cluster secret');
+  assert.is(refusalOf(verifyAnswer(aListener(), isPeer, answer)), 'wrong cluster secret');
 });
 
 Handshake('refuses a listener with another secret', () => {
   const { greeting } = answerOf(aDialler(), aListener());
   const proof = proofOf('guess', 'listener', greeting);
-  assert.is(refusalOf(judgeWelcome(aDialler(), greeting, encodeWelcome({ proof }))), 'wrong cluster secret');
+  assert.is(refusalOf(verifyWelcome(aDialler(), greeting, encodeWelcome({ proof }))), 'wrong cluster secret');
 });
 
 Handshake('refuses an answer replayed from another handshake', () => {
   const { answer } = answerOf(aDialler(), aListener({ nonce: nonce(7) }));
-  assert.is(refusalOf(judgeAnswer(aListener(), isPeer, answer)), 'wrong cluster secret');
+  assert.is(refusalOf(verifyAnswer(aListener(), isPeer, answer)), 'wrong cluster secret');
 });
 
 Handshake('refuses a welcome replayed from another handshake', () => {
   const old = answerOf(aDialler({ nonce: nonce(7) }), aListener());
-  const verdict = judgeAnswer(aListener(), isPeer, old.answer);
+  const verdict = verifyAnswer(aListener(), isPeer, old.answer);
   assert.ok(verdict.ok);
   const { greeting } = answerOf(aDialler(), aListener());
-  assert.is(refusalOf(judgeWelcome(aDialler(), greeting, verdict.welcome)), 'wrong cluster secret');
+  assert.is(refusalOf(verifyWelcome(aDialler(), greeting, verdict.welcome)), 'wrong cluster secret');
 });
 
 Handshake("refuses a dialler's own proof sent back as the welcome", () => {
   const { answer, greeting } = answerOf(aDialler(), aListener());
   const decoded = decodeAnswer(answer);
   assert.ok(decoded !== 'malformed');
-  assert.is(refusalOf(judgeWelcome(aDialler(), greeting, encodeWelcome(decoded))), 'wrong cluster secret');
+  assert.is(refusalOf(verifyWelcome(aDialler(), greeting, encodeWelcome(decoded))), 'wrong cluster secret');
 });
 
 Handshake('agrees on the highest version that both sides speak (R39)', () => {
@@ -97,12 +97,12 @@ Handshake('agrees on the highest version that both sides speak (R39)', () => {
   const answered = answerChallenge(aDialler(), listener.id, old);
   assert.ok(answered.ok && answered.greeting.version === 1);
   if (!answered.ok) return;
-  assert.ok(judgeAnswer(listener, isPeer, answered.answer, 1).ok);
-  assert.match(refusalOf(judgeAnswer(listener, isPeer, answered.answer, 2)), /version 1, this node speaks 2 here/);
+  assert.ok(verifyAnswer(listener, isPeer, answered.answer, 1).ok);
+  assert.match(refusalOf(verifyAnswer(listener, isPeer, answered.answer, 2)), /version 1, this node speaks 2 here/);
 });
 
 Handshake('covers every field: a proof is valid for only one role, one pair of ids and one pair of nonces', () => {
-  const greeting: Greeting = { version: 1, dialler: 2, listener: 1, diallerNonce: nonce(2), listenerNonce: nonce(1) };
+  const greeting: HandshakeTranscript = { version: 1, dialler: 2, listener: 1, diallerNonce: nonce(2), listenerNonce: nonce(1) };
   const proofs = [
     proofOf(secret, 'dialler', greeting),
     proofOf(secret, 'listener', greeting),
@@ -123,14 +123,14 @@ Handshake("does not accept one node's proof for another node's id", () => {
   const decoded = decodeAnswer(answer);
   assert.ok(decoded !== 'malformed');
   const forged = encodeAnswer({ ...decoded, dialler: 3 });
-  assert.is(refusalOf(judgeAnswer(aListener(), isPeer, forged)), 'wrong cluster secret');
+  assert.is(refusalOf(verifyAnswer(aListener(), isPeer, forged)), 'wrong cluster secret');
 });
 
 Handshake('gives a readable reason for an unknown id, a lower id, a wrong address and a different version', () => {
   const answers = (id: number, listener: Self, version: number): string => {
     const challenge = encodeChallenge({ version, listener: listener.id, nonce: listener.nonce });
     const answered = answerChallenge(aDialler({ id }), listener.id, challenge);
-    return answered.ok ? refusalOf(judgeAnswer(listener, isPeer, answered.answer, version)) : 'no answer';
+    return answered.ok ? refusalOf(verifyAnswer(listener, isPeer, answered.answer, version)) : 'no answer';
   };
   assert.is(answers(9, aListener(), 2), 'unknown id 9: not a peer of node 1');
   assert.is(answers(1, aListener({ id: 2 }), 2), 'the higher id dials, and 1 is lower than 2');
@@ -144,7 +144,7 @@ Handshake('gives a readable reason for an unknown id, a lower id, a wrong addres
     /node 3 answers at the address of node 1/,
   );
   const { answer: elsewhere } = answerOf(aDialler(), aListener({ id: 3 }));
-  assert.is(refusalOf(judgeAnswer(aListener(), isPeer, elsewhere)), 'this is node 1, not 3');
+  assert.is(refusalOf(verifyAnswer(aListener(), isPeer, elsewhere)), 'this is node 1, not 3');
   const newer = encodeChallenge({ version: highestVersion + 1, listener: 1, nonce: nonce(1) });
   assert.match(
     refusalOf(answerChallenge(aDialler(), 1, newer)),
@@ -154,12 +154,12 @@ Handshake('gives a readable reason for an unknown id, a lower id, a wrong addres
 
 Handshake('reveals nothing about the members to a caller without the secret', () => {
   const { answer } = answerOf(aDialler({ id: 9, secret: 'guess' }), aListener());
-  assert.is(refusalOf(judgeAnswer(aListener(), isPeer, answer)), 'wrong cluster secret');
+  assert.is(refusalOf(verifyAnswer(aListener(), isPeer, answer)), 'wrong cluster secret');
 });
 
 Handshake("reports the id that a refused caller claimed, but only if it is a peer's", () => {
   const claimedBy = (id: number): unknown => {
-    const verdict = judgeAnswer(aListener(), isPeer, answerOf(aDialler({ id, secret: 'guess' }), aListener()).answer);
+    const verdict = verifyAnswer(aListener(), isPeer, answerOf(aDialler({ id, secret: 'guess' }), aListener()).answer);
     return verdict.ok || verdict.claimed;
   };
   assert.equal([2, 3, 9].map(claimedBy), [2, 3, undefined]); // biome-ignore format: one line
@@ -182,9 +182,9 @@ Handshake('treats truncated, oversized and wrong-kind frames as malformed, and n
       assert.is(decode(Buffer.concat([bytes, Buffer.alloc(1)])), 'malformed');
       for (let length = 0; length < bytes.length; length++) assert.is(decode(bytes.subarray(0, length)), 'malformed');
     }
-    const dice = new SeededDice(n);
+    const random = new SeededRandom(n);
     for (let round = 0; round < 500; round++) {
-      const noise = Buffer.from(Array.from({ length: dice.int(200) }, () => dice.int(256)));
+      const noise = Buffer.from(Array.from({ length: random.int(200) }, () => random.int(256)));
       assert.not.throws(() => decode(noise));
     }
   }
@@ -195,7 +195,7 @@ Handshake('refuses an answer with any one bit changed', () => {
   for (let bit = 0; bit < answer.length * 8; bit++) {
     const changed = Buffer.from(answer);
     changed[bit >> 3] = (answer[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-    assert.not.ok(judgeAnswer(aListener(), () => true, changed).ok, `bit ${bit}`);
+    assert.not.ok(verifyAnswer(aListener(), () => true, changed).ok, `bit ${bit}`);
   }
 });
 

@@ -4,15 +4,15 @@ import { createServer as createTlsServer } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection } from '../../actors/ports.ts';
-import { identified, identityOf, secretsIn, tlsFailureOf, tlsGreetingIn, tlsOptions } from '../../transport/peerTls.ts';
-import type { RefusedGreeting } from '../../transport/refusals.ts';
+import { identified, identityOf, secretsIn, tlsFailureOf, clientHelloIn, tlsOptions } from '../../transport/peerTls.ts';
+import type { RefusedHandshake } from '../../transport/refusals.ts';
 import type { WebSocketLinksOptions } from '../../transport/webSocketLinks.ts';
-import { addressOf, host, inTown, type Node, secret, type Town, until } from '../support/peerTown.ts';
+import { addressOf, host, withPeerTestbed, type Node, secret, type PeerTestbed, until } from '../support/peerTown.ts';
 import { RecordingProxy } from '../support/recordingProxy.ts';
 
 const Tls = suite('TLS between peers');
 
-const it = (sentence: string, body: (town: Town) => Promise<void>): void => void Tls(sentence, inTown(body));
+const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void => void Tls(sentence, withPeerTestbed(body));
 
 /** Node 2 dials node 1. Returns whether each side sees an encrypted connection, or the reason why the dial failed. */
 async function meet(one: Node, two: Node): Promise<string | readonly (boolean | undefined)[]> {
@@ -27,7 +27,7 @@ async function meet(one: Node, two: Node): Promise<string | readonly (boolean | 
 
 /** Sets up two nodes with a proxy between them. */
 async function meetThrough(
-  town: Town,
+  town: PeerTestbed,
   prepare: (proxy: RecordingProxy) => void,
   use: (proxy: RecordingProxy, nodes: readonly [Node, Node]) => Promise<void>,
 ): Promise<void> {
@@ -115,8 +115,8 @@ it('falls back to plain if either node lacks TLS, unless TLS is required', async
 // --------------------------------------------------------------------------------------------------- secret rotation
 
 it('finds the shared secret when either side has two, and reports no refusal for the other one', async (town) => {
-  const heard: RefusedGreeting[] = [];
-  const onRefused = (refused: RefusedGreeting): void => void heard.push(refused);
+  const heard: RefusedHandshake[] = [];
+  const onRefused = (refused: RefusedHandshake): void => void heard.push(refused);
   const [old, next] = ['the-old-secret', 'the-new-secret'];
   for (const tls of ['preferred', 'off'] as const) {
     for (const [here, there] of [
@@ -201,7 +201,7 @@ Tls('identifies the caller, and its secret by a salted hash', () => {
 
 Tls('reads a ClientHello only once it is complete', () => {
   const greeting = Buffer.concat([Buffer.from([0x16, 3, 1, 0, 5]), Buffer.from('hello'), Buffer.from('more')]);
-  const read = Array.from(greeting, (_, length) => tlsGreetingIn(greeting.subarray(0, length)));
+  const read = Array.from(greeting, (_, length) => clientHelloIn(greeting.subarray(0, length)));
   assert.equal(read, [...Array<null>(10).fill(null), 'hello', 'hello', 'hello', 'hello'].slice(0, 14));
 });
 

@@ -1,17 +1,17 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { wrongSecret } from '../../transport/handshake.ts';
-import { Refusals, type RefusedGreeting } from '../../transport/refusals.ts';
+import { Refusals, type RefusedHandshake } from '../../transport/refusals.ts';
 
 const Refused = suite('refused handshakes');
 
 interface World {
   readonly refusals: Refusals;
-  readonly told: RefusedGreeting[];
+  readonly told: RefusedHandshake[];
   now: number;
 }
 function aWorld(): World {
-  const told: RefusedGreeting[] = [];
+  const told: RefusedHandshake[] = [];
   const world: World = {
     told,
     now: 1000,
@@ -22,7 +22,7 @@ function aWorld(): World {
   };
   return world;
 }
-const from = (address: string, claimed: number | null = 2, refusal = wrongSecret): RefusedGreeting => ({
+const from = (address: string, claimed: number | null = 2, refusal = wrongSecret): RefusedHandshake => ({
   address,
   claimed,
   refusal,

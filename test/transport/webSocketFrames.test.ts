@@ -5,11 +5,11 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection } from '../../actors/ports.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { addressOf, host, inTown, secret, type Town, until } from '../support/peerTown.ts';
+import { addressOf, host, withPeerTestbed, secret, type PeerTestbed, until } from '../support/peerTown.ts';
 
 const Sockets = suite('web socket links: frames and closing');
 
-const it = (sentence: string, body: (town: Town) => Promise<void>): void => void Sockets(sentence, inTown(body));
+const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void => void Sockets(sentence, withPeerTestbed(body));
 
 it('ends the connection on a text frame', async (town) => {
   const one = await town.node(1);

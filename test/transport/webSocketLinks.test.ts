@@ -14,13 +14,13 @@ import {
   encodeChallenge,
   encodeWelcome,
 } from '../../transport/handshake.ts';
-import type { RefusedGreeting } from '../../transport/refusals.ts';
+import type { RefusedHandshake } from '../../transport/refusals.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { addressOf, host, inTown, nonce, secret, type Town, until } from '../support/peerTown.ts';
+import { addressOf, host, withPeerTestbed, nonce, secret, type PeerTestbed, until } from '../support/peerTown.ts';
 
 const Sockets = suite('web socket links');
 
-const it = (sentence: string, body: (town: Town) => Promise<void>): void => void Sockets(sentence, inTown(body));
+const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void => void Sockets(sentence, withPeerTestbed(body));
 
 // ----------------------------------------------------------------------------------------------------- handshakes
 
@@ -34,7 +34,7 @@ it('refuses a dialler with the wrong secret, and reports no connection', async (
 });
 
 it('reports a wrong secret on both sides, rate-limited at the listener, until the secrets match', async (town) => {
-  const heard: RefusedGreeting[] = [];
+  const heard: RefusedHandshake[] = [];
   const one = await town.node(1, { onRefused: (refused) => heard.push(refused) });
   const two = await town.node(2, { secret: 'another' });
   for (let dials = 1; dials <= 3; dials++) {

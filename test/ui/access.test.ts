@@ -1,7 +1,7 @@
 /** The dashboard tracks whether it is locked out, whatever order the responses arrive in. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isShut, lookForLock, mayNotRead, showToken } from '../../ui/access.ts';
+import { needsSignIn, checkSession, mayNotRead, signInWith } from '../../ui/access.ts';
 
 const Access = suite('dashboard access');
 
@@ -25,26 +25,26 @@ async function withNode(body: (answers: (() => void)[]) => Promise<void>): Promi
 
 Access('is locked while the node requires a token, and unlocked after signing in', () =>
   withNode(async (answers) => {
-    const looking = lookForLock();
+    const looking = checkSession();
     answers.shift()?.();
     await looking;
-    assert.is(isShut.value, true);
-    const showing = showToken('right');
+    assert.is(needsSignIn.value, true);
+    const showing = signInWith('right');
     answers.shift()?.();
     assert.is(await showing, 'in');
-    assert.is(isShut.value, false);
+    assert.is(needsSignIn.value, false);
   }),
 );
 
 Access('stays unlocked when a response from before the sign-in arrives late', () =>
   withNode(async (answers) => {
-    const looking = lookForLock();
-    const showing = showToken('right');
+    const looking = checkSession();
+    const showing = signInWith('right');
     answers.pop()?.();
     assert.is(await showing, 'in');
     answers.pop()?.();
     await looking;
-    assert.is(isShut.value, false);
+    assert.is(needsSignIn.value, false);
   }),
 );
 
@@ -54,8 +54,8 @@ Access('is locked for a token without read access, and names that token', async 
     globalThis.fetch = async () => Response.json({ token_for: 'all', signed_in: true, name: 'ci', may });
   };
   const seen = async (): Promise<unknown[]> => {
-    await lookForLock();
-    return [isShut.value, mayNotRead.value];
+    await checkSession();
+    return [needsSignIn.value, mayNotRead.value];
   };
   try {
     say(['write']);

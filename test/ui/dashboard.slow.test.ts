@@ -2,7 +2,7 @@
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hasBrowser, hasSaid } from '../support/browser.ts';
+import { hasBrowser, waitForStatusTexts } from '../support/browser.ts';
 import { all, besidesLive, onPage, rowsOf, see, showsRows } from '../support/dashboardPage.ts';
 import { aHello, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
 import { exampleIncidents } from '../support/incidents.ts';
@@ -16,35 +16,35 @@ test('goes through connecting, live, stale, reconnecting and live again without 
   feed.isSilent = true;
   await onPage(feed, async ({ page, faults }) => {
     await see(page, 'Messages sent');
-    await hasSaid(page, 'Connecting…', 'No response from the node yet');
+    await waitForStatusTexts(page, 'Connecting…', 'No response from the node yet');
     feed.hello = aHello({ history: { messages: [aMessage(1), aMessage(2)] } });
     feed.drop();
     const told = ['Live'];
-    await hasSaid(page, ...told);
+    await waitForStatusTexts(page, ...told);
     await showsRows(page, ['message 2', 'message 1']);
     const want = await until('what the page wants', () => feed.wants.at(-1));
     assert.equal(want, { type: 'want', trace: false, actors: false, oneOf: 1, everyMs: 200, messages: true });
 
     told.push('No data for');
-    await hasSaid(page, ...told);
+    await waitForStatusTexts(page, ...told);
     assert.is(await page.locator('.card .figure').first().innerText(), '38,113');
     feed.isSilent = false;
     feed.tick({ views: all({ messages: [aMessage(3)] }) });
     told.push('Live');
-    await hasSaid(page, ...told);
+    await waitForStatusTexts(page, ...told);
     await showsRows(page, ['message 3', 'message 2', 'message 1']);
 
     feed.isDown = true;
     feed.drop();
     await see(page, 'Not connected: sending is disabled until the node is back.');
     told.push('Connection lost');
-    await hasSaid(page, ...told);
+    await waitForStatusTexts(page, ...told);
     assert.is((await rowsOf(page)).length, 3);
     feed.hello = aHello({ history: { messages: [aMessage(2), aMessage(3), aMessage(4)] } });
     feed.isDown = false;
-    await hasSaid(page, ...told, 'Live');
+    await waitForStatusTexts(page, ...told, 'Live');
     await showsRows(page, ['message 4', 'message 3', 'message 2', 'message 1']);
-    await hasSaid(page, ...told, 'Connection to the node restored');
+    await waitForStatusTexts(page, ...told, 'Connection to the node restored');
     assert.equal(besidesLive(faults), []);
   });
 });
@@ -98,7 +98,7 @@ test('reports problems: a node down, no leader, nodes that disagree, violations,
     feed.tick({ views: all({ status: { leader: 8001 } }) });
     await head.getByText('ME').waitFor();
     assert.is(await page.title(), '★ 8001 · distributed-log');
-    await hasSaid(page, 'Node 8001 is the leader');
+    await waitForStatusTexts(page, 'Node 8001 is the leader');
 
     const cut = [{ peer: 8002, up: false, link: 'waiting', error: 'connection refused' }] as const;
     feed.tick({ views: [seen(aView(8001, { links: cut })), seen(aView(8003))] });
@@ -110,7 +110,7 @@ test('reports problems: a node down, no leader, nodes that disagree, violations,
     await see(page, 'The nodes disagree about the leader');
     await see(page, 'node 8002 reports 8002, epoch 5');
     feed.tick({ views: all({ metrics: { violations: 2 } }) });
-    await hasSaid(page, '2 causality violations');
+    await waitForStatusTexts(page, '2 causality violations');
     await page.getByRole('link', { name: 'show them' }).click();
     const chosen = page.getByLabel('Show', { exact: true }).locator('option:checked');
     await chosen.getByText('only violations').waitFor({ state: 'attached' });

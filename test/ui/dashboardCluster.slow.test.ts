@@ -2,10 +2,10 @@
 import type { Browser } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { accessFaults, clippedTexts, hasBrowser, hasSaid, inBrowser, type Visit, visitOf } from '../support/browser.ts';
+import { accessibilityViolations, clippedTexts, hasBrowser, waitForStatusTexts, inBrowser, type Visit, visitOf } from '../support/browser.ts';
 import { builtPage } from '../support/fakeFeed.ts';
 import { startLoad } from '../support/loadClient.ts';
-import { byDefault, type RealNode, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { productionDefaults, type RealNode, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Cluster = suite('dashboards of a real cluster');
 const test = hasBrowser() ? Cluster : Cluster.skip;
@@ -43,7 +43,7 @@ const write = (node: RealNode, text: string): Promise<void> =>
 
 test('show every write as text, show the new leader after a crash, and reconnect to a restarted node', async () => {
   builtPage();
-  await withRunningCluster({ env: byDefault }, (cluster) =>
+  await withRunningCluster({ env: productionDefaults }, (cluster) =>
     inBrowser(async (browser) => {
       const visits: Visit[] = [];
       for (const node of cluster.nodes) visits.push(await open(browser, node));
@@ -79,16 +79,16 @@ test('show every write as text, show the new leader after a crash, and reconnect
 
       leader.start();
       await cluster.ready(leader.id);
-      await hasSaid(ofLeader.page, 'Connection lost', 'Live');
+      await waitForStatusTexts(ofLeader.page, 'Connection lost', 'Live');
       await see(ofLeader, 'without the leader');
-      await hasSaid(first.page, `Node ${leader.id} is unreachable`, `Node ${leader.id} is reachable again`);
+      await waitForStatusTexts(first.page, `Node ${leader.id} is unreachable`, `Node ${leader.id} is reachable again`);
 
       for (const visit of visits) {
         for (const hash of ['incidents', 'network', 'cluster', 'trace', 'actors', 'overview']) {
           await visit.page.evaluate(`location.hash = '${hash}'`);
           await visit.page.locator('main .panel').first().waitFor();
           await visit.page.waitForTimeout(500);
-          if (visit === first) assert.equal(await accessFaults(visit.page), [], hash);
+          if (visit === first) assert.equal(await accessibilityViolations(visit.page), [], hash);
           // A message gets one line, and is truncated on purpose.
           const clipped = (await clippedTexts(visit.page)).filter((text) => !text.includes('<img'));
           assert.equal(clipped, [], hash);
@@ -141,7 +141,7 @@ test('paint each page, idle and under load, and print paint times, long tasks an
   builtPage();
   const watchedMs = 1000;
   const lines: string[] = [];
-  await withRunningCluster({ env: byDefault }, (cluster) =>
+  await withRunningCluster({ env: productionDefaults }, (cluster) =>
     inBrowser(async (browser) => {
       await (await open(browser, cluster.nodes[0] as RealNode)).close(); // Warm up the browser.
       for (const connections of process.env.CI ? [64] : [0, 64]) {

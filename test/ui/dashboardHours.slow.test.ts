@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { hasBrowser } from '../support/browser.ts';
 import { onPage } from '../support/dashboardPage.ts';
 import { aMessage, aView, fakeFeed, seen, voters } from '../support/fakeFeed.ts';
-import { tell } from '../support/realCluster.ts';
+import { printNote } from '../support/realCluster.ts';
 
 const Hours = suite('dashboard after eight hours');
 const test = hasBrowser() ? Hours : Hours.skip;
@@ -41,7 +41,7 @@ test('uses less than 100 MB, however much data it has received', async () => {
       await page.evaluate('new Promise(requestAnimationFrame)');
       if (i % (ticks / 8) < atOnce) sizes.push(await heapOf(page));
     }
-    tell(`megabytes after each hour: ${sizes.map((size) => size.toFixed(1)).join(', ')}`);
+    printNote(`megabytes after each hour: ${sizes.map((size) => size.toFixed(1)).join(', ')}`);
     assert.ok(Math.max(...sizes) < mostMegabytes, `${sizes}`);
     assert.equal(faults, []);
   });

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { accessFaults, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
+import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import {
   aHello,
   aMessage,
@@ -88,7 +88,7 @@ const canvasContrasts = (page: Page): Promise<readonly number[]> =>
 async function judge(page: Page, label: string): Promise<void> {
   const folder = process.env.DASHBOARD_PICTURES;
   if (folder) await page.screenshot({ path: join(folder, `${label.replaceAll(' ', '-')}.png`), fullPage: true });
-  assert.equal(await accessFaults(page), [], label);
+  assert.equal(await accessibilityViolations(page), [], label);
   // A message is truncated to one line on purpose: a list only needs its beginning.
   const clipped = (await clippedTexts(page)).filter((text) => !cutContent.test(text));
   assert.equal(clipped, [], label);

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { packed } from '../../http/live/packedTrace.ts';
-import { accessFaults, clippedTexts, hasBrowser } from '../support/browser.ts';
+import { accessibilityViolations, clippedTexts, hasBrowser } from '../support/browser.ts';
 import { all, onPage, rowsOf, see, showsRows, type World } from '../support/dashboardPage.ts';
 import { aHello, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
 import { until } from '../support/waiting.ts';
@@ -105,7 +105,7 @@ test('loads older messages on scrolling back, and says which range a search cove
     await page.getByRole('button', { name: 'Search all 300 in the log' }).click();
     await see(page, 'Searched the log, ids 1 to 300. Found: 1.');
     assert.equal(await rowsOf(page), ['the needle']);
-    assert.equal(await accessFaults(page, '.messages'), []);
+    assert.equal(await accessibilityViolations(page, '.messages'), []);
     assert.equal(faults, []);
   });
 });
@@ -149,7 +149,7 @@ test('shows only violations, by keyboard and in both languages, also from the wh
       await see(page, done);
       await showsRows(page, ['old 42']);
       assert.is(await page.locator('.rows tr.violation').count(), 1);
-      assert.equal(await accessFaults(page, '.messages'), []);
+      assert.equal(await accessibilityViolations(page, '.messages'), []);
       assert.equal(faults, []);
     };
     await onPage(feed, onlyThem, { lang });
@@ -217,7 +217,7 @@ test('shows a full message as text, by mouse and keyboard, on a phone, and expla
       assert.is(await dialog.locator('b').count(), 0);
       await dialog.getByText(why).waitFor();
       assert.is(await dialog.locator('a[href="#trace/8001:9"]').count(), 1);
-      assert.equal(await accessFaults(page, 'dialog'), []);
+      assert.equal(await accessibilityViolations(page, 'dialog'), []);
       // The rows behind the dialog are truncated to one line.
       const clipped = (await clippedTexts(page)).filter((text) => !/so long|bytes\)$/.test(text));
       assert.equal(clipped, []);

@@ -17,7 +17,7 @@ interface World {
   readonly kind: Connection['kind'] | undefined;
 }
 
-function aFeed(dice = 1): World {
+function aFeed(random = 1): World {
   let now = 0;
   let tasks: { readonly at: number; readonly task: () => void }[] = [];
   const said: string[] = [];
@@ -33,7 +33,7 @@ function aFeed(dice = 1): World {
           return { send: (text) => said.push(text), close: () => world.closed++ };
         },
         now: () => now,
-        dice: () => dice,
+        random: () => random,
         later: (delayMs, task) => {
           const entry = { at: now + delayMs, task };
           tasks.push(entry);
@@ -106,8 +106,8 @@ Connecting('abandons a socket after a long silence', () => {
 });
 
 Connecting('backs off exponentially up to ten seconds, with jitter', () => {
-  const delaysOf = (dice: number): number[] => {
-    const world = aFeed(dice);
+  const delaysOf = (random: number): number[] => {
+    const world = aFeed(random);
     const delays: number[] = [];
     for (let i = 0; i < 8; i++) {
       const before = world.sockets.length;

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { accessFaults, hasBrowser } from '../support/browser.ts';
+import { accessibilityViolations, hasBrowser } from '../support/browser.ts';
 import { onPage, see } from '../support/dashboardPage.ts';
 import { fakeFeed } from '../support/fakeFeed.ts';
 import { exampleIncidents } from '../support/incidents.ts';
@@ -64,7 +64,7 @@ test('saves its data to a file, reopens it without the cluster, and says why it 
       await see(page, /Showing the file three.json, saved from node 8001/);
       await page.getByRole('button', { name: why }).click();
       await page.locator('.why').getByText(why).waitFor();
-      assert.equal(await accessFaults(page), []);
+      assert.equal(await accessibilityViolations(page), []);
       await page.getByRole('button', { name: 'Back to this cluster' }).click();
 
       await page.evaluate(`(() => {

@@ -9,7 +9,7 @@ import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
-import { pause, type RealCluster, type RealNode, tell, until } from '../support/realCluster.ts';
+import { pause, type RealCluster, type RealNode, printNote, until } from '../support/realCluster.ts';
 
 /** Writes one message at a time, and records each latency. */
 class Writer {
@@ -69,7 +69,7 @@ export async function picture(page: Page, name: string): Promise<void> {
   if (folder) await page.screenshot({ path: join(folder, `outage-${name.replaceAll(' ', '-')}.png`), fullPage: true });
 }
 
-export class Story {
+export class OutageRecorder {
   readonly cluster: RealCluster;
   readonly overview: Page;
   readonly incidents: Page;
@@ -98,8 +98,8 @@ export class Story {
     await this.cluster.ready(1, 2);
     const to = Date.now();
     const view = await until(`what is known of ${name}`, () => this.#knownOf(from, to), 30_000, 250);
-    tell(`${name}:`);
-    for (const one of view.incidents) tell(`  ${one.from - from} to ${one.to - from} ms: ${sentence(one)}`);
+    printNote(`${name}:`);
+    for (const one of view.incidents) printNote(`  ${one.from - from} to ${one.to - from} ms: ${sentence(one)}`);
     this.#compare(view);
     await this.#judgeOverview();
 
@@ -127,14 +127,14 @@ export class Story {
       const slices = nodes.find((node) => node.id === id)?.slices ?? [];
       const shown = Math.round(Math.max(0, ...slices.map(({ writes }) => writes.max_ms ?? 0)));
       const had = writer.longest(slices[0]?.from ?? from, Math.max(...slices.map((slice) => slice.from + slice.ms)));
-      tell(`  longest write at ${id}: ${had} ms for its client, ${shown} shown; ${Math.abs(had - shown)} apart`);
+      printNote(`  longest write at ${id}: ${had} ms for its client, ${shown} shown; ${Math.abs(had - shown)} apart`);
     }
     for (const reign of leaders) {
       if (reign.leader === null) continue;
       const logged = electionsAt(this.cluster.node(reign.leader)).find(({ epoch }) => epoch === reign.epoch);
       assert.is(logged?.leader, reign.leader, `its log knows nothing of ${JSON.stringify(reign)}`);
       if (logged && logged.at > from)
-        tell(
+        printNote(
           `  ${reign.leader} leads from ${logged.at - from} ms by its log; ${Math.abs(reign.from - logged.at)} apart`,
         );
     }

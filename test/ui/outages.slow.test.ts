@@ -8,7 +8,7 @@ import { builtPage } from '../support/fakeFeed.ts';
 import { allowed } from '../support/needs.ts';
 import { pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 import { reasonAgainstTracing, refuseRoom, slowSyncs } from '../torture/root/tracing.ts';
-import { pageSays, picture, Story } from './outageStory.ts';
+import { pageSays, picture, OutageRecorder } from './outageStory.ts';
 
 const Outages = suite('ten outages');
 const test = hasBrowser() ? Outages : Outages.skip;
@@ -30,7 +30,7 @@ test('are shown as what they are, each with its cause', async () => {
     inBrowser(async (browser) => {
       const pageOf = async (hash: string) =>
         (await visitOf(browser, `http://127.0.0.1:${cluster.node(1).port}/dashboard?lang=en#${hash}`)).page;
-      const story = new Story(cluster, await pageOf('overview'), await pageOf('incidents'));
+      const story = new OutageRecorder(cluster, await pageOf('overview'), await pageOf('incidents'));
       try {
         await story.begin();
         await cluster.leads(3);
@@ -44,7 +44,7 @@ test('are shown as what they are, each with its cause', async () => {
   );
 });
 
-async function silences(story: Story): Promise<void> {
+async function silences(story: OutageRecorder): Promise<void> {
   const { cluster, overview } = story;
   const frozen = await story.outage(
     'a leader that is frozen',
@@ -109,7 +109,7 @@ async function silences(story: Story): Promise<void> {
   assert.ok(far.incidents.some((one) => one.kind === 'link_slow' && one.node === 1 && one.peer === 3));
 }
 
-async function disks(story: Story): Promise<void> {
+async function disks(story: OutageRecorder): Promise<void> {
   const { cluster } = story;
   const { pid } = cluster.node(3).process as { pid: number };
   const slow = await story.outage(
@@ -134,7 +134,7 @@ async function disks(story: Story): Promise<void> {
   says(full, 'no_leader', { kind: 'disk_full', nodes: [3] });
 }
 
-async function comingsAndGoings(story: Story): Promise<void> {
+async function comingsAndGoings(story: OutageRecorder): Promise<void> {
   const { cluster, overview, incidents } = story;
   const killed = await story.outage(
     'a leader that is killed',

@@ -2,17 +2,17 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { columnsOf, compareRows, MessageRing, PointRing, sampleOf } from '../../ui/rings.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { aMessage } from '../support/fakeFeed.ts';
 
 const Ring = suite('message ring');
 const ids = (ring: MessageRing): number[] => ring.rows.map(({ id }) => id);
 
 Ring('keeps log order, whatever order the rows arrive in', () => {
-  const dice = new SeededDice(7);
+  const random = new SeededRandom(7);
   const rows = Array.from({ length: 400 }, (_, i) => aMessage(i + 1));
   const ring = new MessageRing(1000);
-  const shuffled = rows.map((row) => ({ row, at: dice.next() })).sort((a, b) => a.at - b.at);
+  const shuffled = rows.map((row) => ({ row, at: random.next() })).sort((a, b) => a.at - b.at);
   for (const { row } of shuffled) ring.add([row]);
   assert.equal(
     ids(ring),

@@ -5,7 +5,7 @@ import type { TraceEvent } from '../../actors/observation.ts';
 import { axisOf, orderedBy } from '../../ui/trace/axis.ts';
 import { CausalGraph, type Fate } from '../../ui/trace/causal.ts';
 import { chainOf, maxLinks } from '../../ui/trace/chain.ts';
-import { reignsOf } from '../../ui/trace/leadership.ts';
+import { leaderTermsOf } from '../../ui/trace/leadership.ts';
 import { lostAfterMs, maxRecorded, type Told, type Traced, TraceRecord } from '../../ui/trace/record.ts';
 import { dotAt, type Scene, sceneOf } from '../../ui/trace/scene.ts';
 import { aTruth, lanesOf, startMs, traced } from './traceWorld.ts';
@@ -307,7 +307,7 @@ const size = { width: 800, height: 600 };
 function aScene(seed: number, selected: string | null = null, part?: readonly [number, number]): [Scene, CausalGraph] {
   const graph = new CausalGraph(aTruth(seed).record.lanes());
   const window = part === undefined ? graph.order : graph.order.slice(...part);
-  const reigns = reignsOf(lanesOf(graph.order), null);
+  const reigns = leaderTermsOf(lanesOf(graph.order), null);
   const nodes = [1, 2, 3];
   const chosen = selected === null ? null : (graph.event(selected) ?? null);
   return [sceneOf({ graph, window, nodes, reigns, axis: 'lamport', selected: chosen, size }), graph];

@@ -3,7 +3,7 @@ import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeView } from '../../actors/observation.ts';
-import { hasBrowser, hasSaid, inBrowser, visitOf } from '../support/browser.ts';
+import { hasBrowser, waitForStatusTexts, inBrowser, visitOf } from '../support/browser.ts';
 import { aView, fakeFeed, seen, voters } from '../support/fakeFeed.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 import { aTracedHello } from './traceWorld.ts';
@@ -90,7 +90,7 @@ test('works by keyboard: the selection appears in the table and the URL, and is 
       assert.match(await chosen(page), /VIOLATION/);
       const link = new URL(page.url()).hash;
       assert.match(link, /^#trace\/8001:\d+$/);
-      await hasSaid(page, 'VIOLATION');
+      await waitForStatusTexts(page, 'VIOLATION');
       await see(page, /Events before it: \d+/);
       const before = await page.locator('.events tbody tr').count();
       await page.keyboard.press('ArrowUp');

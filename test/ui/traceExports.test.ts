@@ -4,11 +4,11 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { reignsOf } from '../../ui/trace/leadership.ts';
+import { leaderTermsOf } from '../../ui/trace/leadership.ts';
 import { chromeTraceOf, jsonLinesOf, type Scale } from '../../ui/trace/otherExports.ts';
 import { linkOf, type Traced } from '../../ui/trace/record.ts';
 import { graphOf, maxExported, shivizOf } from '../../ui/trace/shiviz.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { aTruth, lanesOf, traced } from './traceWorld.ts';
 
 interface Loaded {
@@ -91,10 +91,10 @@ ShiViz('loads wherever the window is cut', () => {
 
 ShiViz('loads with sampled or missing events, in any order', () => {
   for (const seed of [4, 5, 6]) {
-    const dice = new SeededDice(seed);
+    const random = new SeededRandom(seed);
     const { events } = aTruth(seed);
     const thirds = events.filter((_, at) => at % 3 !== 0);
-    const luck = dice.shuffle(events.filter(() => dice.chance(0.4)));
+    const luck = random.shuffle(events.filter(() => random.chance(0.4)));
     for (const kept of [thirds, luck]) assert.is(loadedByShiViz(textOf(kept)).length, kept.length);
   }
 });
@@ -178,7 +178,7 @@ interface ChromeEvent {
 }
 function chromeEvents(scale: Scale, seed = 9): [ChromeEvent[], readonly Traced[]] {
   const { events } = aTruth(seed);
-  const text = chromeTraceOf(graphOf(events), reignsOf(lanesOf(events), null), scale);
+  const text = chromeTraceOf(graphOf(events), leaderTermsOf(lanesOf(events), null), scale);
   return [(JSON.parse(text) as { traceEvents: ChromeEvent[] }).traceEvents, events];
 }
 

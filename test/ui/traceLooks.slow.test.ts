@@ -1,7 +1,7 @@
 /** The Trace and Actors pages: accessibility (axe) and clipped text, on phones, in both themes and both languages. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { accessFaults, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
+import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { fakeFeed } from '../support/fakeFeed.ts';
 import { anActorsHello } from './actorsWorld.ts';
 import { aTracedHello } from './traceWorld.ts';
@@ -32,7 +32,7 @@ for (const { hash, ...reader } of readers) {
           await page.keyboard.press('[');
           await page.locator('tr[aria-current]').waitFor();
         }
-        assert.equal(await accessFaults(page), []);
+        assert.equal(await accessibilityViolations(page), []);
         assert.equal(await clippedTexts(page), []);
         const [wide, here] = await page.evaluate<[number, number]>(
           '[document.documentElement.scrollWidth, innerWidth]',

@@ -3,14 +3,14 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StoryView } from '../../actors/observation.ts';
 import { absencesOf } from '../../ui/trace/absence.ts';
-import { patienceMs, toldByAll } from '../../ui/trace/edge.ts';
-import { reignsOf } from '../../ui/trace/leadership.ts';
+import { patienceMs, reportedByAll } from '../../ui/trace/edge.ts';
+import { leaderTermsOf } from '../../ui/trace/leadership.ts';
 import { lanesOf, startMs, traced } from './traceWorld.ts';
 
 const Reigns = suite('leader terms');
 const local = (seq: number, what: string, rest = {}) => traced(1, seq, { what, group: 'election', epoch: 9, ...rest });
 const bounds = (events: Parameters<typeof lanesOf>[0], leader: number | null = null) =>
-  reignsOf(lanesOf(events), leader).map(({ from, to }) => [from?.lamport ?? null, to?.lamport ?? null]);
+  leaderTermsOf(lanesOf(events), leader).map(({ from, to }) => [from?.lamport ?? null, to?.lamport ?? null]);
 
 Reigns('last from when a node starts leading until it stops or restarts', () => {
   assert.equal(bounds([local(1, 'campaigns'), local(2, 'leads'), local(5, 'steps down')]), [[2, 5]]);
@@ -43,7 +43,7 @@ Reigns(
     const lane = lanesOf([traced(1, 400, { kind: 'send' }), traced(1, 420, { kind: 'send' })]);
     const story = [told(5, 5, 'follows'), told(9, 9, 'leads')];
     const spans = (leader: number | null, more: readonly StoryView[] = [], heardAt = 430) =>
-      reignsOf(
+      leaderTermsOf(
         lane,
         leader,
         new Map([[1, { story: [...story, ...more], heard: { lamport: heardAt, wallMs: startMs + heardAt } }]]),
@@ -56,7 +56,7 @@ Reigns(
     assert.equal(spans(2, [told(700, 700, 'started')], 800), [[9, 420, 9]], 'a new life without an event');
     const both = [local(9, 'leads'), local(15, 'steps down')];
     assert.is(
-      reignsOf(lanesOf(both), 2, new Map([[1, { story, heard: null }]])).length,
+      leaderTermsOf(lanesOf(both), 2, new Map([[1, { story, heard: null }]])).length,
       1,
       'what both tell counts once',
     );
@@ -100,7 +100,7 @@ Away("ends in Lamport time when the restarted node's clock advances, and in wall
 Away.run();
 
 const Edge = suite('the newest edge');
-const ids = (lanes: ReturnType<typeof toldByAll>): unknown => [...lanes.values()].flat().map(({ id }) => id);
+const ids = (lanes: ReturnType<typeof reportedByAll>): unknown => [...lanes.values()].flat().map(({ id }) => id);
 
 Edge('is how far all nodes have reported, each by its own clock, ignoring silent nodes', () => {
   const lanes = lanesOf([traced(1, 10), traced(1, 50), traced(2, 1010), traced(2, 1060)]);
@@ -110,10 +110,10 @@ Edge('is how far all nodes have reported, each by its own clock, ignoring silent
       [1, { madeAtMs: first, wallMs: startMs + first }],
       [2, { madeAtMs: second, wallMs: startMs + 1000 + second }],
     ]);
-  assert.equal(ids(toldByAll(lanes, tellings(100, 100))), ['1:1:10', '1:1:50', '2:1:1010', '2:1:1060']);
-  assert.equal(ids(toldByAll(lanes, tellings(55, 100))), ['1:1:10', '1:1:50', '2:1:1010']);
-  assert.equal(ids(toldByAll(lanes, tellings(100, 20))), ['1:1:10', '2:1:1010', '2:1:1060']);
-  assert.is((ids(toldByAll(lanes, tellings(20, 21 + patienceMs))) as unknown[]).length, 4);
-  assert.is((ids(toldByAll(lanes, new Map())) as unknown[]).length, 4);
+  assert.equal(ids(reportedByAll(lanes, tellings(100, 100))), ['1:1:10', '1:1:50', '2:1:1010', '2:1:1060']);
+  assert.equal(ids(reportedByAll(lanes, tellings(55, 100))), ['1:1:10', '1:1:50', '2:1:1010']);
+  assert.equal(ids(reportedByAll(lanes, tellings(100, 20))), ['1:1:10', '2:1:1010', '2:1:1060']);
+  assert.is((ids(reportedByAll(lanes, tellings(20, 21 + patienceMs))) as unknown[]).length, 4);
+  assert.is((ids(reportedByAll(lanes, new Map())) as unknown[]).length, 4);
 });
 Edge.run();

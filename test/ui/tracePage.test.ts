@@ -9,7 +9,7 @@ import { type Palette, type Pen, paint, type Words } from '../../ui/trace/paint.
 import { crowdedEvents, mostOneOf, Sampling } from '../../ui/trace/sampling.ts';
 import { type Saying, sayBeside, sayEvent } from '../../ui/trace/sayings.ts';
 import { type Scene, sceneOf } from '../../ui/trace/scene.ts';
-import { type Command, commandOf, firstOf, following, obey, type Viewing } from '../../ui/trace/viewing.ts';
+import { type Command, commandOf, firstOf, following, applyCommand, type Viewing } from '../../ui/trace/viewing.ts';
 import { traceWords } from '../../ui/trace/words.ts';
 import { aView } from '../support/fakeFeed.ts';
 import { aTruth, lanesOf, traced } from './traceWorld.ts';
@@ -25,7 +25,7 @@ const events = Array.from({ length: 100 }, (_, at) =>
 );
 const size = 30;
 const after = (...commands: Command[]): Viewing =>
-  commands.reduce<Viewing>((viewing, command) => obey(command, viewing, events, size), following);
+  commands.reduce<Viewing>((viewing, command) => applyCommand(command, viewing, events, size), following);
 const place = ({ selected }: Viewing): number => events.findIndex(({ id }) => id === selected);
 
 Keys('follows the newest until the user pauses, scrolls or selects', () => {
@@ -50,9 +50,9 @@ Keys('steps from event to event, and the window follows', () => {
 
 Keys('stays in place when there is nothing in that direction', () => {
   const last = after('up');
-  assert.is(obey('down', last, events, size), last, 'the newest is the end');
+  assert.is(applyCommand('down', last, events, size), last, 'the newest is the end');
   const violated = after('first', 'nextViolation');
-  assert.is(obey('previousViolation', violated, events, size), violated);
+  assert.is(applyCommand('previousViolation', violated, events, size), violated);
 });
 
 Keys('moves sideways to the nearest event of the neighbouring node', () => {
@@ -60,7 +60,7 @@ Keys('moves sideways to the nearest event of the neighbouring node', () => {
   assert.equal([events[70]!.node, events[place(middle)]!.node], [2, 3]);
   assert.is(Math.abs(place(middle) - 70), 1);
   const edge = after('nextViolation', 'left');
-  assert.is(obey('left', edge, events, size), edge, 'there is no node further left');
+  assert.is(applyCommand('left', edge, events, size), edge, 'there is no node further left');
 });
 
 Keys('jumps to violations and elections, in both directions', () => {

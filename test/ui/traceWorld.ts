@@ -3,7 +3,7 @@ import type { TraceEvent } from '../../actors/observation.ts';
 import { packed } from '../../http/live/packedTrace.ts';
 import type { Hello } from '../../http/live/protocol.ts';
 import { type Traced, TraceRecord } from '../../ui/trace/record.ts';
-import { SeededDice } from '../support/dice.ts';
+import { SeededRandom } from '../support/dice.ts';
 import { aHello, voters } from '../support/fakeFeed.ts';
 
 export interface Truth {
@@ -18,9 +18,9 @@ export interface Truth {
 export const startMs = 1_790_000_000_000;
 
 export function aTruth(seed: number, steps = 120, nodes: readonly number[] = [1, 2, 3]): Truth {
-  const dice = new SeededDice(seed);
+  const random = new SeededRandom(seed);
   const state = new Map(
-    nodes.map((node) => [node, { lamport: dice.int(5), seq: dice.int(1000), clock: new Map<number, number>() }]),
+    nodes.map((node) => [node, { lamport: random.int(5), seq: random.int(1000), clock: new Map<number, number>() }]),
   );
   const lanes = new Map<number, TraceEvent[]>(nodes.map((node) => [node, []]));
   const clocks = new Map<string, ReadonlyMap<number, number>>();
@@ -35,27 +35,27 @@ export function aTruth(seed: number, steps = 120, nodes: readonly number[] = [1,
     const own = state.get(node)!;
     own.seq++;
     own.clock.set(node, (own.clock.get(node) ?? 0) + 1);
-    wallMs += dice.pick([0, 1, 2, 5, 400]);
+    wallMs += random.pick([0, 1, 2, 5, 400]);
     lanes.get(node)!.push({ ...event, seq: own.seq, lamport: own.lamport, wallMs });
     clocks.set(`${node}:1:${own.seq}`, new Map(own.clock));
   };
   for (let step = 0; step < steps; step++) {
-    const node = dice.pick(nodes);
+    const node = random.pick(nodes);
     const own = state.get(node)!;
     const inbox = nodes.filter((peer) => (links.get(`${peer}>${node}`) ?? []).length > 0);
-    const chance = dice.next();
+    const chance = random.next();
     if (chance < 0.1) {
-      own.lamport += dice.pick([1, 1, 40]);
+      own.lamport += random.pick([1, 1, 40]);
       happen(node, {
         kind: 'local',
-        what: dice.pick(['campaigns', 'leads', 'cut']),
+        what: random.pick(['campaigns', 'leads', 'cut']),
         group: 'election',
         epoch: 65_536 + node,
       });
     } else if (chance < 0.62 && inbox.length > 0) {
-      const from = dice.pick(inbox);
+      const from = random.pick(inbox);
       const { frame, lamport, group, clock } = links.get(`${from}>${node}`)!.shift()!;
-      if (dice.chance(0.15)) {
+      if (random.chance(0.15)) {
         lost.add(frame);
         continue;
       }
@@ -63,10 +63,10 @@ export function aTruth(seed: number, steps = 120, nodes: readonly number[] = [1,
       for (const [peer, count] of clock) own.clock.set(peer, Math.max(count, own.clock.get(peer) ?? 0));
       happen(node, { kind: 'receive', what: 'append', group, frame, peer: from });
     } else {
-      const peer = dice.pick(nodes.filter((each) => each !== node));
+      const peer = random.pick(nodes.filter((each) => each !== node));
       own.lamport++;
       const frame = `${node}>${peer}:${own.lamport}`;
-      const group = dice.pick(['election', 'replication'] as const);
+      const group = random.pick(['election', 'replication'] as const);
       happen(node, { kind: 'send', what: 'append', group, frame, peer, ids: [step, step + 1] });
       const link = links.get(`${node}>${peer}`) ?? [];
       link.push({ frame, lamport: own.lamport, group, clock: new Map(own.clock) });

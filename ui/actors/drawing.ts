@@ -126,10 +126,10 @@ export function takenBy(
 }
 
 /** Changes within this time are shown as one sequence, because an election takes a few round trips. */
-const storyMs = 2000;
+const sequenceMs = 2000;
 /** The keys of the arrows that led to the current state: those of the last change, and of the changes shortly before it. */
 export function wayOf(changes: readonly Change[], chart: ChartView): ReadonlySet<string> {
-  const since = (changes.at(-1)?.wallMs ?? 0) - storyMs;
+  const since = (changes.at(-1)?.wallMs ?? 0) - sequenceMs;
   const edges = changes.filter(({ wallMs }) => wallMs >= since).flatMap((change) => takenBy(change, chart));
   return new Set(edges.map(({ from, to }) => `${from}>${to}`));
 }

@@ -5,7 +5,7 @@ import type { ActorView, ChartView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { place } from '../address.ts';
 import { isHeard } from '../cluster.ts';
-import { members, state, useWish } from '../live.ts';
+import { members, state, useSubscription } from '../live.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { Chart } from './chart.tsx';
 import { drawingOf, type Layouts, pathsOf, wayOf } from './drawing.ts';
@@ -249,7 +249,7 @@ function Chosen({ row }: { readonly row: ActorRow }) {
 }
 
 export function ActorsPage() {
-  useWish({ actors: true, everyMs });
+  useSubscription({ actors: true, everyMs });
   const w = wordsOf(actorWords);
   const hello = state.hello.value;
   return (

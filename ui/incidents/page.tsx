@@ -4,7 +4,7 @@
 import { useSignal } from '@preact/signals';
 import type { Incident, IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
-import { isLive, useWish } from '../live.ts';
+import { isLive, useSubscription } from '../live.ts';
 import { format } from '../preferences.ts';
 import { answerFor, isBrief, nameOf } from './answer.ts';
 import { Controls } from './controls.tsx';
@@ -29,7 +29,7 @@ import { timeOf, zone } from './times.ts';
 const everyMs = 1000;
 
 export function IncidentsPage() {
-  useWish({ everyMs });
+  useSubscription({ everyMs });
   useAnswers();
   const w = words.value;
   const isOver = useSignal(false);

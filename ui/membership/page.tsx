@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
 import { viewOf } from '../../http/figures/clusterView.ts';
-import { members, own, state, useWish } from '../live.ts';
+import { members, own, state, useSubscription } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import { format, language, wordsOf, words as wordsOfAll } from '../preferences.ts';
 import { copiedShare, cutOffIn, votersOf } from './parts.ts';
@@ -14,7 +14,7 @@ const everyMs = 500;
 const words = computed(() => ({ ...wordsOfAll.value, ...wordsOf(clusterWords) }));
 
 export function ClusterPage() {
-  useWish({ everyMs });
+  useSubscription({ everyMs });
   const w = words.value;
   const self = state.hello.value?.node;
   const cluster = state.cluster.value;

@@ -1,6 +1,6 @@
 /** The network page: the nodes, their roles and progress, the round-trip times between them, and fault injection. */
 import { ChaosPanel } from '../chaos/panel.tsx';
-import { useWish } from '../live.ts';
+import { useSubscription } from '../live.ts';
 import { Graph } from './graph.tsx';
 import { StoriesPanel } from './stories.tsx';
 import { HeatMap, NodesTable } from './tables.tsx';
@@ -9,7 +9,7 @@ import { words } from './texts.ts';
 const everyMs = 200;
 
 export function NetworkPage() {
-  useWish({ everyMs });
+  useSubscription({ everyMs });
   return (
     <div class="network">
       <section class="panel" aria-labelledby="graph">

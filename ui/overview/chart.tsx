@@ -116,7 +116,7 @@ function Canvas({
   return <div class="canvas" ref={place} />;
 }
 
-function Twin({ title, lines, points, say }: Pick<ChartProps, 'title' | 'lines' | 'points' | 'say'>) {
+function ChartTable({ title, lines, points, say }: Pick<ChartProps, 'title' | 'lines' | 'points' | 'say'>) {
   const w = words.value;
   const step = Math.max(1, Math.ceil(points.length / tableRows));
   const rows = points.filter((_, i) => (points.length - 1 - i) % step === 0).reverse();
@@ -184,7 +184,7 @@ export function Chart({ id, title, lines, points, say, choice, gaps }: ChartProp
         ))}
       </ul>
       {points.length === 0 && <p class="empty">{w.noPoints}</p>}
-      {points.length > 0 && asTable.value && <Twin title={title} lines={lines} points={points} say={say} />}
+      {points.length > 0 && asTable.value && <ChartTable title={title} lines={lines} points={points} say={say} />}
       {points.length > 0 && !asTable.value && (
         <div class="picture" role="img" aria-label={label}>
           <Canvas

@@ -11,13 +11,13 @@ import type { Traced } from './record.ts';
 export const patienceMs = 600;
 
 /** When a node last reported, by the page's clock and by its own. */
-export interface Telling {
+export interface LastReport {
   readonly madeAtMs: number;
   readonly wallMs: number;
 }
 type Lanes = ReadonlyMap<NodeId, readonly Traced[]>;
 
-export function toldByAll(lanes: Lanes, tellings: ReadonlyMap<NodeId, Telling>): Lanes {
+export function reportedByAll(lanes: Lanes, tellings: ReadonlyMap<NodeId, LastReport>): Lanes {
   const made = [...tellings.values()].map(({ madeAtMs }) => madeAtMs);
   const newest = Math.max(...made);
   const until = Math.min(...made.filter((at) => at >= newest - patienceMs));

@@ -18,7 +18,7 @@ export interface Told {
 export type Moment = Traced | Told;
 
 /** A leader term, between two moments of one node. A null `from` means before the record begins; a null `to` means until now. */
-export interface Reign {
+export interface LeaderTerm {
   readonly node: NodeId;
   readonly from: Moment | null;
   readonly to: Moment | null;
@@ -37,14 +37,14 @@ const begins = new Set(['leads']);
 /** A leader that is transferring leadership still leads, so 'hands over' does not end a term. */
 const ends = new Set(['steps down', 'follows', 'campaigns', 'failed']);
 /** Only a leader reports these events. */
-const betrays = new Set(['hands over', 'handover failed', 'steps down']);
+const leaderOnlyEvents = new Set(['hands over', 'handover failed', 'steps down']);
 
 /** `leader` is the current leader, if known. If it has no recorded election, it is taken to have led all along. */
-export function reignsOf(
+export function leaderTermsOf(
   lanes: ReadonlyMap<NodeId, readonly Traced[]>,
   leader: NodeId | null,
   known: ReadonlyMap<NodeId, Known> = new Map(),
-): readonly Reign[] {
+): readonly LeaderTerm[] {
   return [...new Set([...lanes.keys(), ...known.keys()])].flatMap((node) =>
     reignsOfOne(node, lanes.get(node) ?? [], known.get(node) ?? nothingKnown, node === leader),
   );
@@ -102,9 +102,9 @@ function reignsOfOne(
   events: readonly Traced[],
   { story, heard }: Known,
   leadsNow: boolean,
-): readonly Reign[] {
+): readonly LeaderTerm[] {
   const all = saidBy(node, events, story);
-  const reigns: Reign[] = [];
+  const reigns: LeaderTerm[] = [];
   let from: Said | null = null;
   let leads = false;
   let told = false;
@@ -121,9 +121,9 @@ function reignsOfOne(
       [from, leads, told] = [one, true, true];
     } else if (ends.has(what)) {
       // If only a leader reports this event, the node has led since before the record begins.
-      if (leads || (!told && betrays.has(what))) end(moment, epoch);
+      if (leads || (!told && leaderOnlyEvents.has(what))) end(moment, epoch);
       told = true;
-    } else if (!told && betrays.has(what)) [leads, told] = [true, true];
+    } else if (!told && leaderOnlyEvents.has(what)) [leads, told] = [true, true];
   }
   // The node no longer leads but never said so, so its term ends at its last sign of life.
   if (leads && !leadsNow) end(lastHeard(all.at(-1)?.moment, heard && { node, ...heard }));

@@ -1,6 +1,6 @@
 /** Exports for tools other than ShiViz: JSON lines, and Chrome's trace format, which Perfetto reads. */
 import type { CausalGraph } from './causal.ts';
-import type { Moment, Reign } from './leadership.ts';
+import type { Moment, LeaderTerm } from './leadership.ts';
 import type { Traced } from './record.ts';
 import { maxExported } from './shiviz.ts';
 
@@ -24,7 +24,7 @@ export type Scale = 'wall' | 'lamport';
 const longestSliceUs = 500;
 const lamportUs = 1000;
 
-export function chromeTraceOf(graph: CausalGraph, reigns: readonly Reign[], scale: Scale): string {
+export function chromeTraceOf(graph: CausalGraph, reigns: readonly LeaderTerm[], scale: Scale): string {
   const events = graph.order.slice(-maxExported);
   const firstMs = events.reduce((least, { wallMs }) => Math.min(least, wallMs), Number.POSITIVE_INFINITY);
   const ideal = ({ wallMs, lamport }: Moment): number =>

@@ -1,7 +1,7 @@
 /** The space-time page (after Lamport 1978): the diagram, its table view, the selected event's causal chain, and exports. */
 import { useSignal, useSignalEffect } from '@preact/signals';
 import type { AriaAttributes } from 'preact';
-import { spoken, useWish } from '../live.ts';
+import { spoken, useSubscription } from '../live.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { Diagram, positionWords } from './diagram.tsx';
 import { maxRecorded } from './record.ts';
@@ -143,7 +143,7 @@ function Choices() {
   );
 }
 
-function Honesty() {
+function SamplingNote() {
   const w = wordsOf(traceWords);
   const { oneOf, dropped } = picture.value;
   const count = (value: number): string => format.value.count(value);
@@ -156,7 +156,7 @@ function Honesty() {
 }
 
 export function TracePage() {
-  useWish({ trace: true, oneOf: wantedOneOf.value, everyMs });
+  useSubscription({ trace: true, oneOf: wantedOneOf.value, everyMs });
   useSignalEffect(watchAddress);
   useSignalEffect(() => {
     recordVersion.value; // Subscribes, because the event named in the URL may have just arrived.
@@ -179,7 +179,7 @@ export function TracePage() {
             <Diagram />
           </div>
         </div>
-        <Honesty />
+        <SamplingNote />
         <p class="faint keys" id="trace-keys">
           {w.keys}: {w.keysText}
         </p>

@@ -7,7 +7,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Absence } from './absence.ts';
 import { type AxisKind, axisOf } from './axis.ts';
 import { type CausalGraph, type Fate, parseFrame, type Relation } from './causal.ts';
-import type { Moment, Reign, Told } from './leadership.ts';
+import type { Moment, LeaderTerm, Told } from './leadership.ts';
 import type { Traced } from './record.ts';
 
 export interface Size {
@@ -75,7 +75,7 @@ export interface SceneInput {
   /** In the order of the axis. */
   readonly window: readonly Traced[];
   readonly nodes: readonly NodeId[];
-  readonly reigns: readonly Reign[];
+  readonly reigns: readonly LeaderTerm[];
   readonly absences?: readonly Absence[];
   readonly axis: AxisKind;
   readonly selected: Traced | null;
@@ -198,7 +198,7 @@ function stretcher(
   xOf: ReadonlyMap<NodeId, number>,
   kind: AxisKind,
   extent: Extent,
-): (lasting: Pick<Reign, 'node' | 'from' | 'to'>) => readonly Break[] {
+): (lasting: Pick<LeaderTerm, 'node' | 'from' | 'to'>) => readonly Break[] {
   const placeOf = new Map(dots.map(({ event, y }) => [event.id, y]));
   const place = (moment: Moment): number =>
     'id' in moment ? (placeOf.get(moment.id) ?? outside(moment, dots, extent)) : between(moment, dots, kind, extent);

@@ -8,12 +8,12 @@ import { format, language, wordsOf } from '../preferences.ts';
 import { absencesOf } from './absence.ts';
 import { type AxisKind, orderedBy } from './axis.ts';
 import { CausalGraph } from './causal.ts';
-import { toldByAll } from './edge.ts';
-import { type Known, reignsOf } from './leadership.ts';
+import { reportedByAll } from './edge.ts';
+import { type Known, leaderTermsOf } from './leadership.ts';
 import { linkOf, type Traced, TraceRecord, toldBy } from './record.ts';
 import { Sampling } from './sampling.ts';
 import type { Saying } from './sayings.ts';
-import { type Command, chooseAt, firstOf, following, obey, type Viewing } from './viewing.ts';
+import { type Command, chooseAt, firstOf, following, applyCommand, type Viewing } from './viewing.ts';
 import { traceWords } from './words.ts';
 
 const record = new TraceRecord();
@@ -63,7 +63,7 @@ const current = (): Picture => {
   const tellings = [...state.nodes.peek()].map(
     ([node, { view, madeAtMs }]) => [node, { madeAtMs, wallMs: view.wallMs }] as const,
   );
-  const lanes = toldByAll(record.lanes(), new Map(tellings));
+  const lanes = reportedByAll(record.lanes(), new Map(tellings));
   // If events are held back, subscribe to the views, since any new view may release them.
   if (sizeOf(lanes) < record.size) state.nodes.value;
   return { lanes, graph: new CausalGraph(lanes, record.untilMs), oneOf: record.oneOf, dropped: record.dropped };
@@ -98,7 +98,7 @@ const known = computed<ReadonlyMap<number, Known>>(() => {
     }),
   );
 });
-export const reigns = computed(() => reignsOf(picture.value.lanes, knownLeader.value, known.value));
+export const reigns = computed(() => leaderTermsOf(picture.value.lanes, knownLeader.value, known.value));
 export const absences = computed(() => {
   const unheard = members.value.filter(({ standing }) => standing === 'unheard').map(({ node }) => node);
   return absencesOf(picture.value.lanes, new Set(unheard), known.value);
@@ -131,7 +131,7 @@ export function look(next: Viewing): void {
 /** Runs a command. Returns true if it changed anything. */
 export function command(what: Command): boolean {
   const before = viewing.peek();
-  const next = obey(what, before, ordered.peek(), windowSize.peek());
+  const next = applyCommand(what, before, ordered.peek(), windowSize.peek());
   if (next === before) return false;
   look(next);
   return true;

@@ -52,7 +52,7 @@ export const firstOf = ({ first }: Viewing, total: number, size: number): number
   Math.max(0, Math.min(first ?? total, total - size));
 
 /** Applies a command. Returns the same object if there is no event to select in that direction. */
-export function obey(command: Command, viewing: Viewing, events: readonly Traced[], size: number): Viewing {
+export function applyCommand(command: Command, viewing: Viewing, events: readonly Traced[], size: number): Viewing {
   const first = firstOf(viewing, events.length, size);
   const chosen = events.findIndex(({ id }) => id === viewing.selected);
   const choose = (at: number): Viewing => chooseAt(at, viewing, events, size);

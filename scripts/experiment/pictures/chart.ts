@@ -34,7 +34,7 @@ export const colours = {
   grey: '#6b7280',
   faint: '#e3e6ea',
 } as const;
-export const letters = 15;
+export const baseFontSize = 15;
 export const family = 'Helvetica, Arial, Liberation Sans, DejaVu Sans, sans-serif';
 /** The character width of the widest of these fonts, relative to the font size, so that labels overlap in none of them. */
 const letterWidth = 0.58;
@@ -43,7 +43,7 @@ export const pictureWidth = 504;
 // There is no canvas to measure text with, so estimate its width.
 setPlatformAPI({
   measureText: (text: string, font?: string) => ({
-    width: textWidth(text, Number(/(\d+(?:\.\d+)?)px/.exec(font ?? '')?.[1] ?? letters)),
+    width: textWidth(text, Number(/(\d+(?:\.\d+)?)px/.exec(font ?? '')?.[1] ?? baseFontSize)),
   }),
 });
 
@@ -53,10 +53,10 @@ export const axis = (words: Words, name: string, more: object = {}): object => (
   name,
   nameLocation: 'middle',
   nameGap: 30,
-  nameTextStyle: { color: colours.ink, fontSize: letters },
+  nameTextStyle: { color: colours.ink, fontSize: baseFontSize },
   axisLabel: {
     color: colours.ink,
-    fontSize: letters - 1,
+    fontSize: baseFontSize - 1,
     hideOverlap: true,
     formatter: (value: number | string) => (typeof value === 'number' ? number(value, words, 3) : value),
   },
@@ -73,7 +73,7 @@ export const grid = (sides: { left: number; right: number; top: number; bottom: 
 });
 /** The margin that these axis labels need. */
 export const roomFor = (names: readonly string[]): number =>
-  Math.ceil(Math.max(0, ...names.map((name) => textWidth(name, letters - 1)))) + 14;
+  Math.ceil(Math.max(0, ...names.map((name) => textWidth(name, baseFontSize - 1)))) + 14;
 
 const iconWidth = 22;
 const itemGap = 14;
@@ -85,7 +85,7 @@ function rowsOf(names: readonly string[], width: number): number {
   let rows = 1;
   let used = 0;
   for (const name of names) {
-    const own = iconWidth + 5 + textWidth(name, letters - 1) + itemGap;
+    const own = iconWidth + 5 + textWidth(name, baseFontSize - 1) + itemGap;
     if (used > 0 && used + own > width) [rows, used] = [rows + 1, 0];
     used += own;
   }
@@ -102,7 +102,7 @@ export function legend(names: readonly string[]): { readonly option: object; rea
     itemWidth: iconWidth,
     itemHeight: 11,
     itemGap,
-    textStyle: { color: colours.ink, fontSize: letters - 1 },
+    textStyle: { color: colours.ink, fontSize: baseFontSize - 1 },
   };
   return { option, bottom: 12 + rowHeight * rowsOf(names, pictureWidth - 20) };
 }
@@ -156,7 +156,7 @@ export function picture(name: string, option: EChartsCoreOption, height = 300): 
   chart.setOption({
     animation: false,
     backgroundColor: '#ffffff',
-    textStyle: { fontFamily: family, fontSize: letters, color: colours.ink },
+    textStyle: { fontFamily: family, fontSize: baseFontSize, color: colours.ink },
     ...option,
   });
   const svg = plain(chart.renderToSVGString(), name);

@@ -1,7 +1,7 @@
 /** A heat map of the round trips between each ordered pair of nodes: average, standard deviation, minimum and maximum. */
 import type { Picture } from '../files.ts';
 import type { PairFigures, RunOf } from '../results.ts';
-import { axis, colours, grid, letters, picture, roomFor } from './chart.ts';
+import { axis, colours, grid, baseFontSize, picture, roomFor } from './chart.ts';
 import { nodeIds } from './lanes.ts';
 import { fixed, type Words } from './words.ts';
 
@@ -20,8 +20,8 @@ function cell(pair: PairFigures, ids: readonly number[], highest: number, words:
       show: true,
       formatter: `{a|${fixed(average, words)}}\n{b|± ${fixed(stdev, words)}}\n{b|${fixed(min, words)}–${fixed(max, words)}}`,
       rich: {
-        a: { fontSize: letters + 4, fontWeight: 'bold', color: isDark ? '#ffffff' : colours.ink, lineHeight: 24 },
-        b: { fontSize: letters - 2, color: isDark ? '#ffffff' : colours.ink, lineHeight: 16 },
+        a: { fontSize: baseFontSize + 4, fontWeight: 'bold', color: isDark ? '#ffffff' : colours.ink, lineHeight: 24 },
+        b: { fontSize: baseFontSize - 2, color: isDark ? '#ffffff' : colours.ink, lineHeight: 16 },
       },
     },
   };
@@ -57,7 +57,7 @@ export function heatMapPictures(run: RunOf<'latency'>, words: Words): readonly P
           top: 'middle',
           itemHeight: 120,
           text: [`${fixed(highest, words)} ms`, '0 ms'],
-          textStyle: { color: colours.ink, fontSize: letters - 2 },
+          textStyle: { color: colours.ink, fontSize: baseFontSize - 2 },
           inRange: { color: shades },
         },
         series: [

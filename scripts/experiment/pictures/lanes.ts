@@ -1,7 +1,7 @@
 /** The building blocks of all timelines: bars in lanes, and bands that span all lanes. */
 import type { CustomSeriesRenderItem } from 'echarts/types/dist/echarts';
 import type { LeaderSpell, RunOf } from '../results.ts';
-import { axis, colours, family, letters } from './chart.ts';
+import { axis, colours, family, baseFontSize } from './chart.ts';
 import type { Words } from './words.ts';
 
 export interface Bar {
@@ -19,7 +19,7 @@ export interface Span {
   readonly to: number;
 }
 
-const wordsSize = letters - 2;
+const wordsSize = baseFontSize - 2;
 const wordWidth = 0.6 * wordsSize;
 
 /** Draws bars in the grid with this index, clipped to the span. `share` is their height as a fraction of the lane's. */

@@ -6,7 +6,7 @@
  */
 import type { Picture } from '../files.ts';
 import type { CausalMessage, CausalRound, RunOf } from '../results.ts';
-import { axis, colours, grid, legend, letters, picture, pictureWidth, roomFor, roundAxis, textWidth } from './chart.ts';
+import { axis, colours, grid, legend, baseFontSize, picture, pictureWidth, roomFor, roundAxis, textWidth } from './chart.ts';
 import { bars, laneAxis, stroke, swatch } from './lanes.ts';
 import type { Words } from './words.ts';
 
@@ -67,7 +67,7 @@ export function spaceTimePictures({ samples }: RunOf<'causality'>, words: Words)
   /** How far a label must move right so that it does not touch the previous label in its lane. */
   const crowding = (message: CausalMessage): number => {
     const previous = messages.filter((other) => lane(other) === lane(message) && other.sentAtMs < message.sentAtMs);
-    const ends = previous.map((other) => other.sentAtMs / msPerPx + textWidth(lamportOf(other), letters - 2) + 6);
+    const ends = previous.map((other) => other.sentAtMs / msPerPx + textWidth(lamportOf(other), baseFontSize - 2) + 6);
     return Math.max(0, ...ends.map((end) => end - message.sentAtMs / msPerPx));
   };
   const before = { at: 0, colour: colours.ink, type: 'solid' } as const;
@@ -135,7 +135,7 @@ export function spaceTimePictures({ samples }: RunOf<'causality'>, words: Words)
               position: [0, 16],
               align: 'left',
               color: colours.ink,
-              fontSize: letters - 2,
+              fontSize: baseFontSize - 2,
               backgroundColor: '#ffffff',
               padding: [1, 2],
               formatter: ({ dataIndex }: { dataIndex: number }) => {

@@ -1,12 +1,12 @@
 /** Per-producer ordering of writes, in lanes (R10a, R24). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { aDesk, e1, e2, textsOf } from '../../support/writeDesk.ts';
+import { anIngressWorld, e1, e2, textsOf } from '../../support/writeDesk.ts';
 
 const Lanes = suite('ingress: writes of one lane keep their order');
 
 Lanes('resent writes go before later ones', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const lane = {};
   desk.ask({ lane, text: 'a' });
   desk.ask({ lane, text: 'b' });
@@ -19,7 +19,7 @@ Lanes('resent writes go before later ones', () => {
 });
 
 Lanes('a later write waits while an earlier one is backing off', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const lane = {};
   desk.ask({ lane, text: 'a' });
   desk.no(1, true);
@@ -31,7 +31,7 @@ Lanes('a later write waits while an earlier one is backing off', () => {
 });
 
 Lanes('a later write waits until the earlier ones from an older connection are resolved', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const lane = {};
   const asked = ['a', 'b'].map((text) => desk.ask({ lane, text }));
   desk.gone(3);
@@ -45,7 +45,7 @@ Lanes('a later write waits until the earlier ones from an older connection are r
 });
 
 Lanes('after the first failure, no later write of the lane is done', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const lane = {};
   const first = desk.ask({ lane, text: 'a', timeoutMs: 500 });
   desk.lead(2, e2);

@@ -1,21 +1,21 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Numbered } from '../../../actors/ingress/numbered.ts';
-import { SeededDice } from '../../support/dice.ts';
+import { SortedNumberMap } from '../../../actors/ingress/numbered.ts';
+import { SeededRandom } from '../../support/dice.ts';
 
 const Things = suite('Numbered');
 
 Things('behaves like a sorted map under random inserts, deletes and reinserts', () => {
-  const dice = new SeededDice(1);
-  const things = new Numbered<{ n: number }>();
+  const random = new SeededRandom(1);
+  const things = new SortedNumberMap<{ n: number }>();
   const model = new Set<number>();
   const add = (n: number): void => {
     if (!model.has(n)) things.set(n, { n });
     model.add(n);
   };
   for (let newest = 1; newest < 20_000; newest++) {
-    const some = (): number => newest - Math.floor(dice.next() * 20);
-    add(dice.next() < 0.01 ? some() : newest);
+    const some = (): number => newest - Math.floor(random.next() * 20);
+    add(random.next() < 0.01 ? some() : newest);
     for (const n of [some(), some(), some(), some()]) {
       assert.is(things.get(n)?.n, model.has(n) ? n : undefined);
       things.delete(n);

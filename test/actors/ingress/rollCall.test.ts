@@ -1,13 +1,13 @@
 /** Linger (adaptive batching) with several kinds of clients, against a leader that commits one batch at a time. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SeededDice } from '../../support/dice.ts';
-import { e1, WriteDesk } from '../../support/writeDesk.ts';
+import { SeededRandom } from '../../support/dice.ts';
+import { e1, IngressWorld } from '../../support/writeDesk.ts';
 
 const Calls = suite('ingress: linger');
 
 class Office {
-  readonly desk = new WriteDesk();
+  readonly desk = new IngressWorld();
   /** The size of each batch. */
   readonly sizes: number[] = [];
   /** How long each write was held. */
@@ -124,9 +124,9 @@ Calls('backs off when the clients take longer than a commit to write again', () 
 
 Calls('backs off when the clients write at their own pace', () => {
   for (const inMs of [0.5, 2, 10]) {
-    const dice = new SeededDice(`pace ${inMs}`);
+    const random = new SeededRandom(`pace ${inMs}`);
     const office = new Office();
-    for (let i = 0; i < 4000 * inMs; i++) office.run(-Math.log(1 - dice.next()) / inMs).write();
+    for (let i = 0; i < 4000 * inMs; i++) office.run(-Math.log(1 - random.next()) / inMs).write();
     assert.ok(office.partHeld < 0.03, `${office.partHeld} of ${inMs} a millisecond`);
   }
 });

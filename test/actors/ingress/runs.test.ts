@@ -1,12 +1,12 @@
 /** How the ingress actor handles runs of keys (R10e). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { aDesk, e1, e2, textsOf, type WriteDesk } from '../../support/writeDesk.ts';
+import { anIngressWorld, e1, e2, textsOf, type IngressWorld } from '../../support/writeDesk.ts';
 
 const Runs = suite('ingress, runs of keys (R10e)');
 
 /** Requests a run. The returned array fills up with ids and errors as the outcomes arrive. */
-function askRun(desk: WriteDesk, first: number, texts: string, lane = {}): (number | string)[] {
+function askRun(desk: IngressWorld, first: number, texts: string, lane = {}): (number | string)[] {
   const said: (number | string)[] = [];
   const contents = [...texts].map((text) => Buffer.from(text));
   desk.receive({
@@ -20,7 +20,7 @@ function askRun(desk: WriteDesk, first: number, texts: string, lane = {}): (numb
 }
 
 Runs('a run is one send, and reserves the send numbers after its own', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const said = askRun(desk, 1, 'abc');
   desk.ask();
   assert.equal(desk.sends, [1, 5]);
@@ -30,7 +30,7 @@ Runs('a run is one send, and reserves the send numbers after its own', () => {
 });
 
 Runs('in an older log format, the messages of a run are sent one by one with their keys', () => {
-  const desk = aDesk(3);
+  const desk = anIngressWorld(3);
   const said = askRun(desk, 9, 'ab');
   const writes = desk.ear.framesOf('forward').flatMap((frame) => frame.writes);
   assert.equal(
@@ -42,7 +42,7 @@ Runs('in an older log format, the messages of a run are sent one by one with the
 });
 
 Runs('if the leader splits a run, each message gets its own outcome', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const said = askRun(desk, 1, 'abcd');
   desk.commit(e1, [{ n: 3 }]);
   desk.ok(2, 50);
@@ -54,7 +54,7 @@ Runs('if the leader splits a run, each message gets its own outcome', () => {
 });
 
 Runs('the next leader gets the rest of a run before the next run', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const lane = {};
   askRun(desk, 1, 'abc', lane);
   askRun(desk, 4, 'de', lane);
@@ -66,7 +66,7 @@ Runs('the next leader gets the rest of a run before the next run', () => {
 });
 
 Runs('what a newer connection reports about a run also applies to its parts (R10a)', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   askRun(desk, 1, 'ab');
   desk.gone(3);
   desk.greet(3, 6, e1, 2, 1);

@@ -2,13 +2,13 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
-import { SeededDice } from '../../support/dice.ts';
-import { type Asked, aDesk, e1, e2, WriteDesk } from '../../support/writeDesk.ts';
+import { SeededRandom } from '../../support/dice.ts';
+import { type Asked, anIngressWorld, e1, e2, IngressWorld } from '../../support/writeDesk.ts';
 
 const Resolving = suite('ingress: when a send is resolved (R10a)');
 
 Resolving('a send is done when the leader answers', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   assert.equal(desk.sends, [1]);
   desk.ok(1, 33);
@@ -20,7 +20,7 @@ Resolving('a send is done when the leader answers', () => {
 });
 
 Resolving('a send is done when its tag appears in the committed log, whichever node leads by then', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   desk.lead(2, e2);
   desk.commit(e1, [{ n: 1 }]);
@@ -28,7 +28,7 @@ Resolving('a send is done when its tag appears in the committed log, whichever n
 });
 
 Resolving('the same n from another origin or an earlier boot does not resolve a send', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   desk.commit(e1, [{ n: 1, boot: 0 }]);
   desk.commit(e1, [{ n: 1, origin: 2 }]);
@@ -36,7 +36,7 @@ Resolving('the same n from another origin or an earlier boot does not resolve a 
 });
 
 Resolving('a send that the leader refuses with certainty is repeated with a fresh n', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   desk.no(1, true);
   assert.equal(desk.sends, [1]);
@@ -49,7 +49,7 @@ Resolving('a send that the leader refuses with certainty is repeated with a fres
 });
 
 Resolving('the outcome is unknown if the leader refuses without certainty', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   desk.no(1, false);
   desk.advance(999);
@@ -59,7 +59,7 @@ Resolving('the outcome is unknown if the leader refuses without certainty', () =
 });
 
 Resolving('a send is repeated once the barrier of a later leader is committed without it', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   desk.greet(2, 6);
   desk.lead(2, e2);
@@ -71,14 +71,14 @@ Resolving('a send is repeated once the barrier of a later leader is committed wi
 });
 
 Resolving('the barrier of its own epoch does not resolve a send', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   desk.ask();
   desk.commit(e1, 'barrier');
   assert.equal(desk.sends, [1]);
 });
 
 Resolving('a send is done if its tag precedes the barrier of the later leader', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   const first = aBatch(nothingBefore, e1, [aWrite({ n: 1 })]);
   const barrier = aBatch(first, e2, 'barrier');
@@ -89,7 +89,7 @@ Resolving('a send is done if its tag precedes the barrier of the later leader', 
 });
 
 Resolving('a send is repeated if the handshake on a newer connection says that its n never arrived', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   desk.ask();
   desk.gone(3);
   desk.greet(3, 6, e1, 0, 50);
@@ -97,7 +97,7 @@ Resolving('a send is repeated if the handshake on a newer connection says that i
 });
 
 Resolving('if the handshake says that its n was appended, a send waits until the commit reaches `last`', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   desk.gone(3);
   desk.greet(3, 6, e1, 1, 2);
@@ -110,7 +110,7 @@ Resolving('if the handshake says that its n was appended, a send waits until the
 });
 
 Resolving('a send is done if it is committed before the `last` of the handshake', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const asked = desk.ask();
   desk.gone(3);
   desk.greet(3, 6, e1, 1, 2);
@@ -121,7 +121,7 @@ Resolving('a send is done if it is committed before the `last` of the handshake'
 });
 
 Resolving('a handshake from another node, of another or no epoch, or on the same connection resolves nothing', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   desk.ask();
   desk.greet(2, 7, e1, 0, 0);
   desk.greet(3, 8, e2, 0, 0);
@@ -131,7 +131,7 @@ Resolving('a handshake from another node, of another or no epoch, or on the same
 });
 
 Resolving('a local send is repeated if this node stops leading before appending it', () => {
-  const desk = new WriteDesk();
+  const desk = new IngressWorld();
   desk.lead(1, e(1, 1));
   desk.ask();
   assert.equal(desk.sends, [1]);
@@ -143,8 +143,8 @@ Resolving('a local send is repeated if this node stops leading before appending 
 
 Resolving('a write never has two unresolved sends, and no n is used twice', () => {
   for (let seed = 0; seed < 60; seed++) {
-    const dice = new SeededDice(`ingress ${seed}`);
-    const desk = new WriteDesk();
+    const random = new SeededRandom(`ingress ${seed}`);
+    const desk = new IngressWorld();
     const asked: Asked[] = [];
     /** The test's own record of which sends are unresolved. */
     const unresolved = new Set<number>();
@@ -154,22 +154,22 @@ Resolving('a write never has two unresolved sends, and no n is used twice', () =
     let counted = 0;
     const epochOf = new Map<number, number>();
     for (let step = 0; step < 120; step++) {
-      const what = dice.next();
+      const what = random.next();
       if (what < 0.25) asked.push(desk.ask({ timeoutMs: 100_000 }));
       else if (what < 0.4) {
         round++;
-        leader = dice.pick([1, 2, 3]);
+        leader = random.pick([1, 2, 3]);
         desk.lead(leader, e(round, leader));
-      } else if (what < 0.6) desk.greet(dice.pick([2, 3]), ++key);
+      } else if (what < 0.6) desk.greet(random.pick([2, 3]), ++key);
       else if (what < 0.75 && unresolved.size > 0) {
-        const n = dice.pick([...unresolved]);
+        const n = random.pick([...unresolved]);
         unresolved.delete(n);
-        if (dice.chance(0.5)) desk.ok(n);
+        if (random.chance(0.5)) desk.ok(n);
         else desk.no(n, true);
       } else if (what < 0.85) {
         desk.commit(e(round, leader || 1), 'barrier');
         for (const n of unresolved) if ((epochOf.get(n) ?? 0) < e(round, leader || 1)) unresolved.delete(n);
-      } else desk.advance(dice.int(40));
+      } else desk.advance(random.int(40));
       const { sends } = desk;
       assert.is(new Set(sends).size, sends.length, `seed ${seed}: an n came twice`);
       for (; counted < sends.length; counted++) {
@@ -184,7 +184,7 @@ Resolving('a write never has two unresolved sends, and no n is used twice', () =
 });
 
 Resolving('after the log is replaced, keyed writes are resent, and stay unknown if the resend is refused (R36)', () => {
-  const desk = aDesk();
+  const desk = anIngressWorld();
   const key = { key: 'order 7', bodyHash: Buffer.alloc(16) };
   const [refused, late, repeated] = [desk.ask({ key }), desk.ask({ key }), desk.ask({ key })];
   desk.receive({ type: 'log.begun' });

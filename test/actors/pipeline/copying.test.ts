@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Copying } from '../../../actors/pipeline/copying.ts';
+import { LearnerPacing } from '../../../actors/pipeline/copying.ts';
 
 const Pace = suite('learner pacing');
 
@@ -9,7 +9,7 @@ const done = { idle: true, quickestMs: 0 };
 const underWay = { idle: false, quickestMs: 0 };
 
 Pace('while clients write, each chunk is followed by a pause four times as long as it took', () => {
-  const copying = new Copying(pieceBytes);
+  const copying = new LearnerPacing(pieceBytes);
   const begins = (peer: number, progress: typeof done, at: number): boolean => {
     copying.appended(1, at);
     return copying.begins(peer, progress, at);
@@ -25,7 +25,7 @@ Pace('while clients write, each chunk is followed by a pause four times as long 
 });
 
 Pace('the round trip does not count as work, and a stalled learner does not get a long pause', () => {
-  const copying = new Copying(pieceBytes);
+  const copying = new LearnerPacing(pieceBytes);
   const far = { idle: true, quickestMs: 200 };
   copying.begins(4, far, 0);
   copying.appended(1, 210);
@@ -39,7 +39,7 @@ Pace('the round trip does not count as work, and a stalled learner does not get 
 });
 
 Pace('there is no pause when no client writes, or when the learner would fall behind', () => {
-  const copying = new Copying(pieceBytes);
+  const copying = new LearnerPacing(pieceBytes);
   copying.appended(1, 0);
   assert.ok(copying.begins(4, done, 0));
   assert.ok(copying.begins(4, underWay, 100), 'nobody writes: the next one before the answer');

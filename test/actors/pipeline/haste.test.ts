@@ -5,7 +5,7 @@ import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { aWrite } from '../../support/actorWorld.ts';
 import { aLeader, done, e1, forward, type PipelineWorld, submit } from '../../support/pipelineWorld.ts';
 
-const Haste = suite('pacing a stream of writes');
+const Pacing = suite('pacing a stream of writes');
 
 function commit(world: PipelineWorld, by: readonly NodeId[]): void {
   world.persist();
@@ -31,17 +31,17 @@ function sparedNext(world: PipelineWorld): NodeId[] {
   return spared(world);
 }
 
-Haste('only the fastest majority gets a batch immediately', () => {
+Pacing('only the fastest majority gets a batch immediately', () => {
   assert.equal(sparedNext(aStream()), [3]);
   assert.equal(sparedNext(aStream({ quick: [3] })), [2]);
   assert.equal(sparedNext(aStream({ voters: [1, 2, 3, 4, 5], quick: [3, 5] })), [2, 4]);
 });
 
-Haste('nothing is delayed when there are pauses between the writes', () => {
+Pacing('nothing is delayed when there are pauses between the writes', () => {
   assert.equal(sparedNext(aStream({ pauseMs: 2 })), []);
 });
 
-Haste('with many clients, the gaps may be longer and frames are delayed for longer', () => {
+Pacing('with many clients, the gaps may be longer and frames are delayed for longer', () => {
   const world = aLeader();
   for (let batch = 0; batch < 40; batch++) {
     const writes = Array.from({ length: 100 }, (_, i) => ({ write: aWrite({ n: 100 * batch + i + 1 }), firstTry: 0 }));
@@ -55,13 +55,13 @@ Haste('with many clients, the gaps may be longer and frames are delayed for long
   assert.is(world.ear.framesOf('append', 3).at(-1)?.commit, world.log.last.index);
 });
 
-Haste('a follower that forwarded a write gets the batch immediately, however slow it is', () => {
+Pacing('a follower that forwarded a write gets the batch immediately, however slow it is', () => {
   const world = aStream();
   forward(world, 3, { n: 1 });
   assert.equal(spared(world), [2]);
 });
 
-Haste('the other follower takes over when the fast one stalls or disconnects', () => {
+Pacing('the other follower takes over when the fast one stalls or disconnects', () => {
   const stalled = aStream();
   submit(stalled, { n: 21 });
   commit(stalled, [3]);
@@ -71,7 +71,7 @@ Haste('the other follower takes over when the fast one stalls or disconnects', (
   assert.equal(sparedNext(gone), []);
 });
 
-Haste('when the stream ends, all followers get the commit index, which flushes the delayed frames', () => {
+Pacing('when the stream ends, all followers get the commit index, which flushes the delayed frames', () => {
   const world = aStream();
   world.turn(3);
   const news = world.ear.framesOf('append', 3).map(({ commit, holdMs }) => [commit, holdMs]);
@@ -79,7 +79,7 @@ Haste('when the stream ends, all followers get the commit index, which flushes t
   assert.equal(sparedNext(world), []);
 });
 
-Haste('nothing that a linearizable read needs is delayed', () => {
+Pacing('nothing that a linearizable read needs is delayed', () => {
   const world = aStream();
   const frame = { kind: 'readIndex', nonce: 1, epoch: e1 } as const;
   world.receive({ type: 'readIndex.received', peer: 3, connection: 1, frame });
@@ -87,7 +87,7 @@ Haste('nothing that a linearizable read needs is delayed', () => {
   assert.is(world.ear.framesOf('readIndexOk', 3)[0]?.index, world.log.commit);
 });
 
-Haste('writes wait for the previous commit only if the round trip is short', () => {
+Pacing('writes wait for the previous commit only if the round trip is short', () => {
   const sizes = (rttMs: number): number[] => {
     const world = aStream({ rttMs });
     for (const n of [21, 22, 23]) {
@@ -101,7 +101,7 @@ Haste('writes wait for the previous commit only if the round trip is short', () 
   assert.equal(sizes(2), [1, 1, 1]);
 });
 
-Haste('the commit index is piggybacked on the next batch, or sent immediately after a pause (R8)', () => {
+Pacing('the commit index is piggybacked on the next batch, or sent immediately after a pause (R8)', () => {
   const world = aLeader();
   const told = () => world.ear.framesOf('append', 2).map(({ commit, batch }) => [commit, batch?.endIndex ?? null]);
   const write = (n: number) => {
@@ -139,4 +139,4 @@ Haste('the commit index is piggybacked on the next batch, or sent immediately af
   assert.equal(told(), [[5, null]], 'its writer may have waited for the last news');
 });
 
-Haste.run();
+Pacing.run();

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type EncodedWrite, partsOfRun } from '../../../actors/protocol/write.ts';
 import { aRun } from '../../support/actorWorld.ts';
-import { SeededDice } from '../../support/dice.ts';
+import { SeededRandom } from '../../support/dice.ts';
 import { aLeader, done, e1, e2, type PipelineWorld, refused } from '../../support/pipelineWorld.ts';
 
 const Runs = suite('pipeline, runs of keys (R10e)');
@@ -48,21 +48,21 @@ Runs('a run of new keys is one write with one answer', () => {
 
 Runs('the log and the answers are the same as for single writes, however the runs overlap', () => {
   for (let seed = 0; seed < 40; seed++) {
-    const dice = new SeededDice(`runs ${seed}`);
+    const random = new SeededRandom(`runs ${seed}`);
     const [mixed, single] = [aLeader(), aLeader()];
-    const base = dice.pick([1, 85, 985]);
+    const base = random.pick([1, 85, 985]);
     const runs = Array.from({ length: 8 }, (_, at) => {
-      const [session, first] = [dice.pick(['s', 's', 's:1']), base + dice.int(30)];
-      const texts = Array.from({ length: 1 + dice.int(12) }, (_, i) =>
-        dice.chance(0.05) ? 'other' : `${session} ${first + i}`,
+      const [session, first] = [random.pick(['s', 's', 's:1']), base + random.int(30)];
+      const texts = Array.from({ length: 1 + random.int(12) }, (_, i) =>
+        random.chance(0.05) ? 'other' : `${session} ${first + i}`,
       );
       return aRun(100 * at + 1, session, first, texts);
     });
     for (const run of runs) {
-      submit(mixed, ...(dice.chance(0.8) ? [run] : partsOfRun(run)));
+      submit(mixed, ...(random.chance(0.8) ? [run] : partsOfRun(run)));
       submit(single, ...partsOfRun(run));
-      if (dice.chance(0.5)) mixed.persist();
-      if (dice.chance(0.3)) settle(mixed);
+      if (random.chance(0.5)) mixed.persist();
+      if (random.chance(0.3)) settle(mixed);
     }
     for (const world of [mixed, single]) settle(world);
     assert.equal(textsOf(mixed), textsOf(single), `seed ${seed}`);

@@ -12,9 +12,9 @@ import {
   numbersIn,
   type Shape,
   type System,
-  type Told,
+  type ClientCallbacks,
   textOf,
-  type Way,
+  type WritePath,
 } from '../systems.ts';
 import { type CallHeard, GrpcConnection } from './grpc.ts';
 import { missing, type PeerStatus, runPeer } from './servers.ts';
@@ -96,12 +96,12 @@ const transact = '/etcdserverpb.KV/Txn';
 const clientsPerConnection = 64;
 interface Shared {
   readonly connection: GrpcConnection;
-  readonly clients: Set<Told>;
+  readonly clients: Set<ClientCallbacks>;
   isReady: boolean;
 }
 const shared = new Map<string, Shared>();
 
-function share(at: Endpoint, told: Told): Shared {
+function share(at: Endpoint, told: ClientCallbacks): Shared {
   const place = `${at.host}:${at.port}`;
   const known = shared.get(place);
   if (known?.connection.isOpen && known.clients.size < clientsPerConnection) {
@@ -126,7 +126,7 @@ function share(at: Endpoint, told: Told): Shared {
   return made;
 }
 
-function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: Told): Client {
+function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: ClientCallbacks): Client {
   const { connection, clients } = share(at, told);
   /** The prefix keeps keys distinct from those of earlier loads, and orders them by each client's start time. */
   const prefix = Date.now().toString(36);
@@ -153,7 +153,7 @@ function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: Told): Cl
 
 // ---------------------------------------------------------------------------------------------------------- system
 
-const grpc: Way = {
+const grpc: WritePath = {
   name: 'grpc',
   words: 'Put, or Txn of puts, over HTTP/2',
   isSingle: true,

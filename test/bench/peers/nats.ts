@@ -16,9 +16,9 @@ import {
   numbersIn,
   type Shape,
   type System,
-  type Told,
+  type ClientCallbacks,
   textOf,
-  type Way,
+  type WritePath,
 } from '../systems.ts';
 import { tcpClient } from '../wires.ts';
 import { missing, type PeerStatus, runPeer, untilDone } from './servers.ts';
@@ -83,7 +83,7 @@ export function refusalOf(payload: Buffer): string | undefined {
 
 const newInbox = (): string => `_INBOX.${randomBytes(8).toString('hex')}`;
 
-function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: Told): Client {
+function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: ClientCallbacks): Client {
   const inbox = newInbox();
   const textsFrom = (n: number): string =>
     Array.from({ length: batch }, (_, index) => publish(stream, inbox, textOf(n * batch + index, bytes))).join('');
@@ -219,7 +219,7 @@ async function tryConsume(at: Endpoint, policy: 'all' | 'new', got: (payload: Bu
 
 // ---------------------------------------------------------------------------------------------------------- system
 
-const jetstream: Way = {
+const jetstream: WritePath = {
   name: 'jetstream',
   words: 'PUB with a reply inbox, over TCP',
   isSingle: true,

@@ -15,9 +15,9 @@ import {
   numbersIn,
   type Shape,
   type System,
-  type Told,
+  type ClientCallbacks,
   textOf,
-  type Way,
+  type WritePath,
 } from '../systems.ts';
 import { tcpClient } from '../wires.ts';
 import { missing, type PeerStatus, runPeer } from './servers.ts';
@@ -96,7 +96,7 @@ export function respReader(got: (reply: Reply) => void): (chunk: Buffer) => void
 
 const wait = command('WAIT', '1', '0');
 
-function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: Told): Client {
+function writer(at: Endpoint, { bytes, batch, numbered }: Shape, told: ClientCallbacks): Client {
   const request = (n: number): Buffer => {
     const adds = Array.from({ length: batch }, (_, index) =>
       command('XADD', stream, '*', 'm', textOf(n * batch + index, bytes)),
@@ -161,7 +161,7 @@ type Entry = [string, string[]];
 
 // ---------------------------------------------------------------------------------------------------------- system
 
-const xadd: Way = {
+const xadd: WritePath = {
   name: 'xadd',
   words: 'XADD and WAIT 1 in one write, over TCP',
   isSingle: true,

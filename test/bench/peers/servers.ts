@@ -8,7 +8,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { accessSync, constants, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pause, until } from '../../support/realCluster.ts';
-import type { Endpoint, Running, Way } from '../systems.ts';
+import type { Endpoint, Running, WritePath } from '../systems.ts';
 
 // ------------------------------------------------------------------------------------------------------- installed
 
@@ -48,7 +48,7 @@ export interface Peer {
   readonly settings: Readonly<Record<string, string>>;
   readonly nodes: readonly PeerNode[];
   /** The write path used to probe whether the cluster accepts writes. */
-  readonly way: Way;
+  readonly way: WritePath;
   /** Whether another node takes over when the leader crashes. */
   readonly isFailingOver: boolean;
   /** Queries the nodes with these indices. Rejects or resolves with undefined while there is no leader. */
@@ -107,7 +107,7 @@ class Server {
 
 const writeMs = 500;
 /** Resolves when one message has been acknowledged. */
-export function writeOnce(way: Way, at: Endpoint): Promise<void> {
+export function writeOnce(way: WritePath, at: Endpoint): Promise<void> {
   return new Promise((resolve, reject) => {
     const end = (error?: Error): void => {
       clearTimeout(late);

@@ -12,7 +12,7 @@ import { openApiOf, templateOf, version } from '../../../http/docs/openapi/docum
 import { operationsOf } from '../../../http/docs/openapi/operations.ts';
 import type { Operation } from '../../../http/docs/openapi/vocabulary.ts';
 import { defaultLimits, type Edge } from '../../../http/edge.ts';
-import { DescribedApi, type OpenApi } from '../../support/describedApi.ts';
+import { OpenApiValidator, type OpenApi } from '../../support/describedApi.ts';
 import { anHttpWorld, type HttpWorld, inWorld } from '../../support/httpWorld.ts';
 import { trouble } from '../../support/memoryFacade.ts';
 import { call, type HttpCall } from '../../support/realCluster.ts';
@@ -41,7 +41,7 @@ Document('fails validation if an error is planted in it', async () => {
 
 Document('has only schemas that are valid JSON Schema 2020-12', () => {
   const document = documentOf(true);
-  const api = new DescribedApi(document);
+  const api = new OpenApiValidator(document);
   let count = 0;
   const look = (value: unknown, name: string): void => {
     if (typeof value !== 'object' || value === null) return;
@@ -86,7 +86,7 @@ Document('has unique operation ids, and declares every path parameter', () => {
 });
 
 Document('has example requests and responses that match its own schemas', () => {
-  const api = new DescribedApi(documentOf(true));
+  const api = new OpenApiValidator(documentOf(true));
   for (const operation of operationsOf(true)) {
     const described = api.operation(operation.method, templateOf(operation.path));
     for (const { path, status, body, type = 'application/json', answer } of operation.examples) {
@@ -236,7 +236,7 @@ Served.run();
 
 const Answers = suite('openapi responses');
 
-const api = new DescribedApi(documentOf(true));
+const api = new OpenApiValidator(documentOf(true));
 
 /** The request of the operation's first example, with additions. */
 function requestOf({ method, examples }: Operation, more: HttpCall & { readonly query?: string }): [string, HttpCall] {

@@ -1,7 +1,7 @@
 /** The /docs page in a real browser. It must be complete, readable and accessible at every width and in both themes. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { accessFaults, clippedTexts, hasBrowser, inBrowser, visitOf } from '../../support/browser.ts';
+import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../../support/browser.ts';
 import { anHttpWorld } from '../../support/httpWorld.ts';
 import { untilTrue } from '../../support/waiting.ts';
 
@@ -24,7 +24,7 @@ test('is accessible and unclipped in both languages, on phones and wide screens,
         const label = Object.values(reader).join(' ');
         const { page, faults, close } = await visitOf(browser, `${world.url}/docs`, reader);
         assert.is(await page.getAttribute('html', 'lang'), reader.locale.slice(0, 2), label);
-        if (reader.axe) assert.equal(await accessFaults(page), [], label);
+        if (reader.axe) assert.equal(await accessibilityViolations(page), [], label);
         assert.equal(await clippedTexts(page), [], label);
         const tall = `[...document.querySelectorAll('td:nth-child(2)')].filter((cell) => {
           const range = document.createRange();
@@ -95,7 +95,7 @@ test('has checks that detect clipped and overflowing text, foreign requests and 
       await page.evaluate(
         `document.body.insertAdjacentHTML('beforeend', '<p id="pale" style="color:#999;background:#aaa">pale</p>')`,
       );
-      assert.match((await accessFaults(page, '#pale')).join(), /^color-contrast: <p id="pale"/);
+      assert.match((await accessibilityViolations(page, '#pale')).join(), /^color-contrast: <p id="pale"/);
       await close();
     });
   } finally {

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { standStill } from '../../support/waiting.ts';
+import { blockEventLoop } from '../../support/waiting.ts';
 
 const Bodies = suite('http bodies');
 const head = (length: number, method = 'POST', path = '/'): string =>
@@ -52,7 +52,7 @@ Bodies(
       const [socket] = (await accepted) as [Socket];
       await until(() => socket.timeout === 100 && socket.bytesRead >= head(10).length + 5, 'the body is being read');
       client.say('s end');
-      standStill(300);
+      blockEventLoop(300);
       await client.hears(/^HTTP\/1.1 200 /);
       client.hangUp();
     },

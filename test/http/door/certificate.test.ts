@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Certificate, validityOf } from '../../../http/door/certificate.ts';
-import { DoorFiles } from '../../../scripts/node/doorFiles.ts';
+import { CredentialFiles } from '../../../scripts/node/doorFiles.ts';
 import { aCertificate } from '../../support/certificate.ts';
 import { inWorld, until } from '../../support/httpWorld.ts';
 
@@ -74,7 +74,7 @@ Certificates('that is valid stays in use until its replacement is valid too', as
   };
   const warnings: string[] = [];
   const valid = save(aCertificate());
-  const files = new DoorFiles(
+  const files = new CredentialFiles(
     { tls, tokensFile: null },
     { write: (level, _, message) => level === 'warn' && warnings.push(message) },
   );

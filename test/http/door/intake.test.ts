@@ -5,7 +5,7 @@ import { WebSocket } from 'ws';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
 import { pause } from '../../support/waiting.ts';
 
-const Intake = suite('admission control');
+const AdmissionControl = suite('admission control');
 const host = 'Host: localhost\r\n';
 const write = (name: string): string => `POST /?message=${name} HTTP/1.1\r\n${host}\r\n`;
 const read = `GET /leader HTTP/1.1\r\n${host}\r\n`;
@@ -24,7 +24,7 @@ const aWhile = (): Promise<void> => pause(150);
 /** Paused connections are resumed twenty times per `holdMs` regardless of load. With this value, that never happens in a test. */
 const patientMs = 20 * 60_000;
 
-Intake(
+AdmissionControl(
   'pauses connections while the node is busy, and resumes them in the order in which they were paused',
   inWorld(
     async (world) => {
@@ -47,7 +47,7 @@ Intake(
     { limits: { maxWaiting: 5, holdMs: patientMs } },
   ),
 );
-Intake(
+AdmissionControl(
   'resumes clients that wait for each response before those that pipeline',
   inWorld(
     async (world) => {
@@ -70,7 +70,7 @@ Intake(
     { limits: { maxWaiting: 5, holdMs: patientMs } },
   ),
 );
-Intake(
+AdmissionControl(
   'pauses a connection after a body, never in the middle of it',
   inWorld(
     async (world) => {
@@ -94,7 +94,7 @@ Intake(
     { limits: { maxWaiting: 5, holdMs: patientMs } },
   ),
 );
-Intake(
+AdmissionControl(
   'answers reads while writes wait for a leader',
   inWorld(
     async (world) => {
@@ -109,7 +109,7 @@ Intake(
     { limits: { maxWaiting: 5, holdMs: 400 } },
   ),
 );
-Intake(
+AdmissionControl(
   'does not count incomplete bodies or live tails as load',
   inWorld(
     async (world) => {
@@ -133,7 +133,7 @@ Intake(
     { limits: { maxWaiting: 5, holdMs: patientMs } },
   ),
 );
-Intake(
+AdmissionControl(
   'turns away a connection that has waited too long, without reading what it has sent',
   inWorld(
     async (world) => {
@@ -165,7 +165,7 @@ Intake(
     { limits: { maxWaiting: 5, holdMs: 1 } },
   ),
 );
-Intake(
+AdmissionControl(
   'does not mistake a connection for a backlogged one because of its earlier traffic',
   inWorld(
     async (world) => {
@@ -185,7 +185,7 @@ Intake(
     { limits: { maxWaiting: 5, holdMs: 500 } },
   ),
 );
-Intake(
+AdmissionControl(
   'leaves a connection alone that Node itself has paused because the client reads no responses',
   inWorld(
     async (world) => {
@@ -206,7 +206,7 @@ Intake(
     { limits: { maxWaiting: 5, holdMs: 1_000 } },
   ),
 );
-Intake(
+AdmissionControl(
   'spreads a burst of requests over several turns of the event loop',
   inWorld(async ({ port, node }) => {
     let turns = 0;
@@ -226,7 +226,7 @@ Intake(
     client.hangUp();
   }),
 );
-Intake(
+AdmissionControl(
   'starts only part of a pipelined burst, and the rest only while the client takes its responses',
   inWorld(async ({ port, node }) => {
     node.holding = true;
@@ -248,7 +248,7 @@ Intake(
     assert.is(node.appends.length, 116);
   }),
 );
-Intake(
+AdmissionControl(
   'forgets the requests of disconnected clients, including pipelined ones',
   inWorld(
     async ({ port, node }) => {
@@ -269,7 +269,7 @@ Intake(
     { limits: { maxRequests: 5 } },
   ),
 );
-Intake(
+AdmissionControl(
   'does not count an open WebSocket as a request',
   inWorld(
     async ({ port }) => {
@@ -283,4 +283,4 @@ Intake(
     { limits: { maxRequests: 5 } },
   ),
 );
-Intake.run();
+AdmissionControl.run();

@@ -6,7 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { takePlainFrames } from '../../../http/door/plainFrames.ts';
 import { createWebSockets } from '../../../http/door/upgrades.ts';
-import { SeededDice } from '../../support/dice.ts';
+import { SeededRandom } from '../../support/dice.ts';
 
 const Frames = suite('plain frames');
 
@@ -35,22 +35,22 @@ async function heardOf(pieces: readonly Buffer[], isPlain: boolean): Promise<str
   return heard;
 }
 
-function aFrame(dice: SeededDice, first: number, length: number, mask = 0x80): Buffer {
+function aFrame(random: SeededRandom, first: number, length: number, mask = 0x80): Buffer {
   const head = length < 126 ? [mask | length] : [mask | 126, length >> 8, length & 0xff];
   // Much of the payload looks like the start of a frame.
-  const rest = Array.from({ length: length + (mask ? 4 : 0) }, () => dice.pick([0x81, 0x82, dice.int(256)]));
+  const rest = Array.from({ length: length + (mask ? 4 : 0) }, () => random.pick([0x81, 0x82, random.int(256)]));
   return Buffer.from([first, ...head, ...rest]);
 }
-function someFrames(dice: SeededDice): Buffer[] {
-  const plain = aFrame(dice, dice.pick([0x81, 0x82]), dice.pick([0, 1, 3, 10, 125, 126, 301]));
-  if (dice.chance(0.8)) return [plain];
-  if (dice.chance(0.7)) return [aFrame(dice, 0x01, 5), aFrame(dice, 0x89, 2), aFrame(dice, 0x80, 5)];
-  return dice.pick([
-    [aFrame(dice, 0x88, 0)],
-    [aFrame(dice, 0x01, 5), plain],
-    [aFrame(dice, 0x81, 0, 0)],
-    [aFrame(dice, 0xc1, 3)],
-    [aFrame(dice, 0x81, maxFrameBytes + 1)],
+function someFrames(random: SeededRandom): Buffer[] {
+  const plain = aFrame(random, random.pick([0x81, 0x82]), random.pick([0, 1, 3, 10, 125, 126, 301]));
+  if (random.chance(0.8)) return [plain];
+  if (random.chance(0.7)) return [aFrame(random, 0x01, 5), aFrame(random, 0x89, 2), aFrame(random, 0x80, 5)];
+  return random.pick([
+    [aFrame(random, 0x88, 0)],
+    [aFrame(random, 0x01, 5), plain],
+    [aFrame(random, 0x81, 0, 0)],
+    [aFrame(random, 0xc1, 3)],
+    [aFrame(random, 0x81, maxFrameBytes + 1)],
   ]);
 }
 
@@ -59,11 +59,11 @@ Frames(
   async () => {
     let count = 0;
     for (let seed = 0; seed < 300; seed++) {
-      const dice = new SeededDice(`frames ${seed}`);
-      const frames = Array.from({ length: 12 }, () => someFrames(dice)).flat();
+      const random = new SeededRandom(`frames ${seed}`);
+      const frames = Array.from({ length: 12 }, () => someFrames(random)).flat();
       const all = Buffer.concat(frames);
-      const cuts = [0, ...Array.from({ length: dice.int(12) }, () => dice.int(all.length))].sort((a, b) => a - b);
-      const pieces = dice.chance(0.3) ? frames : cuts.map((at, i) => all.subarray(at, cuts[i + 1]));
+      const cuts = [0, ...Array.from({ length: random.int(12) }, () => random.int(all.length))].sort((a, b) => a - b);
+      const pieces = random.chance(0.3) ? frames : cuts.map((at, i) => all.subarray(at, cuts[i + 1]));
       const heard = await heardOf(pieces, true);
       assert.equal(heard, await heardOf(pieces, false), `seed ${seed}`);
       count += heard.length;

@@ -4,7 +4,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readQuickly } from '../../../http/door/quickReads.ts';
-import { SeededDice } from '../../support/dice.ts';
+import { SeededRandom } from '../../support/dice.ts';
 import { until } from '../../support/httpWorld.ts';
 
 const Reads = suite('quick reads');
@@ -21,14 +21,14 @@ async function aPair(): Promise<{ readonly client: Socket; readonly socket: Sock
 
 Reads("deliver each socket's own bytes in order, and its end, however it is paused", async () => {
   const passes = async (seed: number): Promise<void> => {
-    const dice = new SeededDice(`reads ${seed}`);
+    const random = new SeededRandom(`reads ${seed}`);
     const { client, socket } = await aPair();
-    const sent = Array.from({ length: 100 }, (_, i) => Buffer.alloc(dice.pick([1, 9, 5000, 70_000]), `${seed} ${i} `));
+    const sent = Array.from({ length: 100 }, (_, i) => Buffer.alloc(random.pick([1, 9, 5000, 70_000]), `${seed} ${i} `));
     const heard: Buffer[] = [];
     socket.on('data', (piece: Buffer) => {
       assert.not.ok(socket.isPaused());
       heard.push(piece);
-      if (dice.chance(0.8)) return;
+      if (random.chance(0.8)) return;
       socket.pause();
       setTimeout(() => socket.resume(), 1);
     });

@@ -5,12 +5,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLines } from '../../../actors/ports.ts';
 import { ClientWaits } from '../../../http/incidents/clientWaits.ts';
-import { Diary, type KeptPast } from '../../../http/incidents/diary.ts';
+import { IncidentHistory, type KeptPast } from '../../../http/incidents/diary.ts';
 import { maxEvents } from '../../../http/incidents/happenings.ts';
 import { headerOf } from '../../../http/incidents/pages.ts';
 import { aged, type KeptSlice, shownOf } from '../../../http/incidents/slices.ts';
 import { waitsOf } from '../../../http/incidents/tally.ts';
-import { DiaryInFolder } from '../../../scripts/node/diaryFile.ts';
+import { HistoryInFolder } from '../../../scripts/node/diaryFile.ts';
 import { aLog } from '../../support/actorWorld.ts';
 
 const Kept = suite('incident history');
@@ -18,7 +18,7 @@ const Kept = suite('incident history');
 const nothing: LogLines = { write: () => {} };
 const hourMs = 3_600_000;
 
-const open: DiaryInFolder[] = [];
+const open: HistoryInFolder[] = [];
 /** Runs a test in a temporary data directory, in which it can start a node several times. */
 async function inFolder(test: (folder: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'diary-'));
@@ -31,13 +31,13 @@ async function inFolder(test: (folder: string) => Promise<void>): Promise<void> 
 }
 function aLife(folder: string, clock: { at: number }, release = '0.6.0') {
   const log = aLog();
-  const file = new DiaryInFolder(folder, 8001, log);
+  const file = new HistoryInFolder(folder, 8001, log);
   open.push(file);
-  const diary = new Diary({ nodeId: 8001, release, file, now: () => clock.at });
+  const diary = new IncidentHistory({ nodeId: 8001, release, file, now: () => clock.at });
   const lines = diary.listening(nothing);
   return { log, file, diary, says: (event: string, fields = {}) => lines.write('info', event, '', fields) };
 }
-const all = (diary: Diary, at: number): KeptPast => diary.past(0, at);
+const all = (diary: IncidentHistory, at: number): KeptPast => diary.past(0, at);
 
 Kept('survives restarts, and records when the node was down and whether it crashed or stopped', () =>
   inFolder(async (folder) => {

@@ -3,7 +3,7 @@ import { deflateRawSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PastOfPeer } from '../../../actors/facade.ts';
-import { Diary } from '../../../http/incidents/diary.ts';
+import { IncidentHistory } from '../../../http/incidents/diary.ts';
 import type { IncidentsView, NodePast } from '../../../http/incidents/view.ts';
 import { call } from '../../support/httpCall.ts';
 import { inWorld } from '../../support/httpWorld.ts';
@@ -17,7 +17,7 @@ const asked = async (port: number, query = ''): Promise<IncidentsView> => {
   assert.is(status, 200);
   return json as unknown as IncidentsView;
 };
-const aDiary = (): Diary => new Diary({ nodeId: 8001, release: '0.6.0', file: null });
+const aDiary = (): IncidentHistory => new IncidentHistory({ nodeId: 8001, release: '0.6.0', file: null });
 const told = (peer: number, text: string): PastOfPeer => ({
   peer,
   kind: 'answered',

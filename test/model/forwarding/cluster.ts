@@ -4,7 +4,7 @@
  */
 import { comparePositions, nextEpoch, reachedByMajority, roundOf } from '../../../actors/protocol/epoch.ts';
 import type { Take } from '../checker.ts';
-import { judgeKey, othersWrite } from './keys.ts';
+import { deduplicate, othersWrite } from './keys.ts';
 import { gateway, name, type Setting } from './setting.ts';
 import {
   bootOf,
@@ -21,7 +21,7 @@ import {
 
 export function clusterSteps(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { role, queue } = world.node(i);
-  if (!setting.calm) trouble(setting, world, i, next);
+  if (!setting.calm) faultSteps(setting, world, i, next);
   if (!setting.calm) othersWrite(setting, world, i, next);
   if (role === draining) {
     const after = world.copy();
@@ -32,7 +32,7 @@ export function clusterSteps(setting: Setting, world: World, i: number, next: Ta
   if (queue.length > 0) takeFromQueue(setting, world, i, next);
 }
 
-function trouble(setting: Setting, world: World, i: number, next: Take<World>): void {
+function faultSteps(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { size } = setting;
   const { role } = world.node(i);
   if (world.epochs.length < size.epochs)
@@ -177,7 +177,7 @@ function takeFromQueue(setting: Setting, world: World, i: number, next: Take<Wor
   const { role, promised, queue } = world.node(i);
   const first = queue[0] as Submission;
   if (role === leading && (first.epoch === promised || !setting.rules.stampsEpoch))
-    judgeKey(setting, world, i, first, next) || append(setting, world, i, first, next);
+    deduplicate(setting, world, i, first, next) || append(setting, world, i, first, next);
   else if (role !== draining) refuse(setting, world, i, first, next);
   if (setting.calm || world.counts.refusals >= setting.size.refusals) return;
   refuse(setting, world, i, first, (after, words) => {

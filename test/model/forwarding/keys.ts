@@ -13,7 +13,7 @@ const otherKey = 6;
 const hasTheKey = (value: number): boolean => value > 0 && writeOf(value) <= 1;
 
 /** Deduplicates a write before the leader appends it. Returns false if the write has no key or a new one, and may be appended. */
-export function judgeKey(setting: Setting, world: World, i: number, first: Submission, next: Take<World>): boolean {
+export function deduplicate(setting: Setting, world: World, i: number, first: Submission, next: Take<World>): boolean {
   const { logs, rules, size } = setting;
   if (!size.repeats || first.write > 1) return false;
   const { log, commit } = world.node(i);

@@ -105,7 +105,7 @@ function readAtGateway(setting: Setting, world: World, i: number, next: Take<Wor
   line.toGateway = line.toGateway.slice(1);
   if (frame.kind === 'greeted') {
     line.greeted = true;
-    if (frame.epoch > 0) judgeByGreeting(setting, after, i, frame);
+    if (frame.epoch > 0) resolveByHandshake(setting, after, i, frame);
   } else if (frame.kind === 'no') forget(after, ({ n }) => n === frame.n);
   else resolveAs(after, frame, frame.kind === 'ok' ? done : unknown);
   next(after, () => `the gateway hears ${frame.kind}${frame.n > 0 ? ` about send ${frame.n}` : ''} from ${name(i)}`);
@@ -117,7 +117,7 @@ function resolveAs(world: World, { n, id }: ToGateway, as: number): void {
 }
 
 /** R10a (c): GREETED says which sends on older connections were appended. The others never will be, and may be resent. */
-function judgeByGreeting(setting: Setting, world: World, i: number, greeted: ToGateway): void {
+function resolveByHandshake(setting: Setting, world: World, i: number, greeted: ToGateway): void {
   const { connection: newest, epoch: its, appended, last } = greeted;
   for (const [w, { sends }] of world.writes.entries()) {
     const judged = sends.flatMap((send) => {

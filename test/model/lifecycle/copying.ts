@@ -9,7 +9,7 @@ import { message, name, type Setting } from './setting.ts';
 import { following, leading, none, type World } from './state.ts';
 import { mayAppendMessage, takeNext } from './trimming.ts';
 
-export function copyingSteps(setting: Setting, world: World, i: Disk, next: Take<World>): void {
+export function replicationSteps(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   for (let t = 0; t < world.terms.length; t++) hearAppend(setting, world, i, t, next);
   const { role, promised } = world.disk(i);
   if (role === leading) {

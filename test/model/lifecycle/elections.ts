@@ -9,13 +9,13 @@ import { barrier, beforeIn, name, nowIn, type Setting } from './setting.ts';
 import { candidate, following, leading, none, type World } from './state.ts';
 
 export function electionSteps(setting: Setting, world: World, i: Disk, next: Take<World>): void {
-  stand(setting, world, i, next);
+  campaign(setting, world, i, next);
   hearPrepare(setting, world, i, next);
   if (world.disk(i).role === candidate) win(setting, world, i, next);
 }
 
 /** Pre-vote (R13): the newest configuration in the disk's log makes it a voter, and enough of those voters would vote for it. */
-export function mayStand(setting: Setting, log: LogId, i: Disk, wouldVote: (disk: Disk) => boolean): boolean {
+export function mayCampaign(setting: Setting, log: LogId, i: Disk, wouldVote: (disk: Disk) => boolean): boolean {
   const configuration = setting.configurationIn(log, i);
   if (!setting.mayLead(configuration, i)) return false;
   const sets = [nowIn(configuration), beforeIn(configuration)].map((set) => setting.electorate(set));
@@ -24,10 +24,10 @@ export function mayStand(setting: Setting, log: LogId, i: Disk, wouldVote: (disk
 }
 
 /** R2: opens any epoch above the disk's promise. The model sends no pre-vote messages, because R13 is not needed for safety. */
-function stand(setting: Setting, world: World, i: Disk, next: Take<World>): void {
+function campaign(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { promised, log } = world.disk(i);
   if (world.counts.elections >= setting.size.elections) return;
-  if (!setting.hasRoom(log) || !mayStand(setting, log, i, () => true)) return;
+  if (!setting.hasRoom(log) || !mayCampaign(setting, log, i, () => true)) return;
   for (const [t, { owner, epoch }] of setting.terms.entries()) {
     if (owner !== i || epoch <= setting.epochOf(promised)) continue;
     const after = world.copy();

@@ -10,7 +10,7 @@
  * P2. A leader can bring every disk up to date with its own log.
  */
 import { type Entry, type LogId, showEpoch } from '../logs.ts';
-import { mayStand, winningLog } from './elections.ts';
+import { mayCampaign, winningLog } from './elections.ts';
 import type { Disk } from './rules.ts';
 import { message, name, type Setting } from './setting.ts';
 import { leading, lost, none, type World } from './state.ts';
@@ -85,7 +85,7 @@ function areStuck(setting: Setting, logs: readonly LogId[]): boolean {
   if (known !== undefined) return known;
   const isThere = (disk: Disk): boolean => logs[disk] !== none;
   const canLead = (i: Disk): boolean =>
-    isThere(i) && mayStand(setting, logs[i] as LogId, i, isThere) && winningLog(setting, i, logs) !== undefined;
+    isThere(i) && mayCampaign(setting, logs[i] as LogId, i, isThere) && winningLog(setting, i, logs) !== undefined;
   const couldDecide = (best: LogId): boolean => {
     const isCounted = (disk: Disk): boolean => isThere(disk) && !setting.isBetter(logs[disk] as LogId, best);
     return setting.agreedIn(best).decides(({ disk }) => isCounted(Number(disk)));

@@ -5,7 +5,7 @@
  * instead when a rule is disabled.
  */
 import { Ballot } from '../../../actors/protocol/ballot.ts';
-import { Configuration, formedWith, nobodyVotes } from '../../../actors/protocol/configuration.ts';
+import { Configuration, formedWith, emptyConfiguration } from '../../../actors/protocol/configuration.ts';
 import { comparePositions, type Epoch, epochOf, majorityOf, type NodeId } from '../../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../../actors/protocol/timing.ts';
 import { type LogId, Logs } from '../logs.ts';
@@ -85,7 +85,7 @@ export class Setting {
   #rosterOf(reader: Disk): Configuration {
     const isTold = this.rules.peersAreNoVoters || this.#formed.includes(reader);
     if (!isTold) return this.electorate(this.changes[0] ?? []);
-    return this.rules.rosterCounts ? this.#roster : nobodyVotes;
+    return this.rules.rosterCounts ? this.#roster : emptyConfiguration;
   }
 
   /** The configuration that this log defines, for a node that knows the roster and with all rules enabled. */

@@ -8,7 +8,7 @@ import type { Disk } from './rules.ts';
 import { name, type Setting } from './setting.ts';
 import { DiskState, following, lost, none, type World } from './state.ts';
 
-export function troubleSteps(setting: Setting, world: World, i: Disk, next: Take<World>): void {
+export function faultSteps(setting: Setting, world: World, i: Disk, next: Take<World>): void {
   const { size } = setting;
   const { log, promised, isOld } = world.disk(i);
   const { losses, returns } = world.counts;

@@ -7,7 +7,7 @@ import { showEpoch } from '../logs.ts';
 import { name, type Setting } from './setting.ts';
 import { damaged, following, leading, none, replaced, type World } from './state.ts';
 
-export function copyingSteps(setting: Setting, world: World, i: number, next: Take<World>): void {
+export function replicationSteps(setting: Setting, world: World, i: number, next: Take<World>): void {
   hearAppends(setting, world, i, next);
   if (setting.size.slowLog) finishWrite(setting, world, i, next);
   const { role } = world.node(i);

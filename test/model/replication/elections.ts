@@ -11,7 +11,7 @@ import { adopting, candidate, leading, none, type World } from './state.ts';
 const noOffice = { leads: false, drainingFor: null } as const;
 
 export function electionSteps(setting: Setting, world: World, i: number, next: Take<World>): void {
-  stand(setting, world, i, next);
+  campaign(setting, world, i, next);
   hearPrepare(setting, world, i, next);
   if (setting.size.slowPromise) savePromise(setting, world, i, next);
   const { role } = world.node(i);
@@ -20,7 +20,7 @@ export function electionSteps(setting: Setting, world: World, i: number, next: T
 }
 
 /** R2: the node opens an epoch above its own promise, or above any other epoch that it may have seen. */
-function stand(setting: Setting, world: World, i: number, next: Take<World>): void {
+function campaign(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { promised, log } = world.node(i);
   const { elections, entries, rounds, slowPromise } = setting.size;
   if (!setting.mayVote(world.node(i)) || setting.logs.length(log) >= entries) return;

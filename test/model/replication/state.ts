@@ -119,7 +119,7 @@ const restingRead: Read = { stage: noRead, epoch: 0, index: 0, mustSee: 0, confi
 export const settledRead: Read = { ...restingRead, stage: readDone };
 
 /** How many faults of each kind have happened. */
-export interface Troubles {
+export interface FaultCounts {
   readonly crashes: number;
   readonly damages: number;
   readonly wipes: number;
@@ -134,7 +134,7 @@ export class World {
   committed: LogId = emptyLogId;
   read: Read = restingRead;
   writes = 0;
-  troubles: Troubles = { crashes: 0, damages: 0, wipes: 0, rots: 0 };
+  troubles: FaultCounts = { crashes: 0, damages: 0, wipes: 0, rots: 0 };
   /** Describes a violation that a step detected, or is empty. */
   broken = '';
 

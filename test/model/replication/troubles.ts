@@ -8,7 +8,7 @@ import { anyNumber } from './rules.ts';
 import { name, type Setting } from './setting.ts';
 import { damaged, NodeState, none, refused, replaced, type World, whole } from './state.ts';
 
-export function troubleSteps(setting: Setting, world: World, i: number, next: Take<World>): void {
+export function faultSteps(setting: Setting, world: World, i: number, next: Take<World>): void {
   const { troubles } = world;
   const { crashes, damages, wipes, rots } = setting.size;
   const { disk, promised, older, saved, health } = world.node(i);

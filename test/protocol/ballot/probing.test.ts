@@ -81,10 +81,10 @@ Starts('the campaign timeout doubles after each failure until there is a leader 
   const { candidateMs } = ballot.timing;
   assert.is(ballot.campaignMs, candidateMs);
   for (const times of [2, 4, 8]) {
-    ballot.campaignedInVain();
+    ballot.noteFailedCampaign();
     assert.is(ballot.campaignMs, times * candidateMs);
   }
-  for (let i = 0; i < 20; i++) ballot.campaignedInVain();
+  for (let i = 0; i < 20; i++) ballot.noteFailedCampaign();
   assert.is(ballot.campaignMs, 64 * candidateMs, 'it has a bound');
   ballot.hearLeader(one, TS);
   assert.is(ballot.campaignMs, candidateMs);

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection, ConnectionHandlers, Links } from '../../../actors/ports.ts';
 import type { ActiveFault } from '../../../http/live/protocol.ts';
-import { type FaultHands, Faults } from '../../../scripts/cluster/faults.ts';
+import { type FaultInjector, Faults } from '../../../scripts/cluster/faults.ts';
 import { CuttableLinks } from '../../../scripts/node/cuttableLinks.ts';
 
 /** Builds `Faults` with actions that only record their calls. */
@@ -15,7 +15,7 @@ function aTown(refuse: Partial<Record<string, string>> = {}) {
     if (refuse[line] === undefined) done.push(line);
     return refuse[line];
   };
-  const hands: FaultHands = {
+  const hands: FaultInjector = {
     revives: true,
     kill: (node) => note('kill', node),
     revive: (node) => note('revive', node),

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Understood, understand, type Wanted } from '../../../scripts/demo/commandLine.ts';
+import { type ParsedCommandLine, parseCommandLine, type Wanted } from '../../../scripts/demo/commandLine.ts';
 import { cut, doneMs, filmArguments, lengthMs, listOf, loopArguments } from '../../../scripts/demo/film.ts';
 import { holdMs, joined, loopOf, readingMs } from '../../../scripts/demo/pace.ts';
 import { stagePage } from '../../../scripts/demo/stagePage.ts';
@@ -21,7 +21,7 @@ const Captions = suite('demo captions');
 const Script = suite('video script');
 const Stage = suite('demo stage');
 
-const asked = (line: string): Understood => understand(line.split(' ').filter((word) => word !== ''));
+const asked = (line: string): ParsedCommandLine => parseCommandLine(line.split(' ').filter((word) => word !== ''));
 const wantedBy = (line: string): Wanted | null => {
   const understood = asked(line);
   return understood.kind === 'play' ? understood.wanted : null;

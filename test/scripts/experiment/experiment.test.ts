@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { auditOf, promisesOf } from '../../../scripts/experiment/audit.ts';
 import { happenedIn } from '../../../scripts/experiment/causality.ts';
 import { leaderNamed } from '../../../scripts/experiment/cluster.ts';
-import { type Understood, understand } from '../../../scripts/experiment/commandLine.ts';
+import { type ParsedCommandLine, parseCommandLine } from '../../../scripts/experiment/commandLine.ts';
 import { diedOf } from '../../../scripts/experiment/durability.ts';
 import { PairPings } from '../../../scripts/experiment/latency.ts';
 import { type Message, metricsIn, writtenIn } from '../../../scripts/experiment/node.ts';
@@ -49,7 +49,7 @@ Statistics('find the gap around a moment rather than a longer one nearby, includ
 
 // -------------------------------------------------------------------------------------------------------- arguments
 
-const words = (line: string): Understood => understand(line.split(' '));
+const words = (line: string): ParsedCommandLine => parseCommandLine(line.split(' '));
 const faultsOf = (line: string): string => {
   const understood = words(line);
   return understood.kind === 'faulty' ? understood.faults.join('\n') : '';

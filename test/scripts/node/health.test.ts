@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { liveUrl, troubleAt } from '../../../scripts/node/health.ts';
+import { liveUrl, checkLiveness } from '../../../scripts/node/health.ts';
 
 const Health = suite('the health check of the image');
 
@@ -25,13 +25,13 @@ Health('accepts only 200, and reports anything else', async () => {
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const url = liveUrl({ PORT: `${(server.address() as AddressInfo).port}` });
-  assert.is(await troubleAt(url), undefined);
+  assert.is(await checkLiveness(url), undefined);
   status = 503;
-  assert.is(await troubleAt(url), `${url} answers 503`);
+  assert.is(await checkLiveness(url), `${url} answers 503`);
   assert.equal(paths, ['/health/live', '/health/live']);
   server.closeAllConnections();
   await new Promise((resolve) => server.close(resolve));
-  assert.match((await troubleAt(url)) ?? '', /ECONNREFUSED/);
+  assert.match((await checkLiveness(url)) ?? '', /ECONNREFUSED/);
 });
 
 Health.run();

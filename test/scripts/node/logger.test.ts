@@ -24,7 +24,7 @@ import { reasonAgainstTracing } from '../../torture/root/tracing.ts';
 const Lines = suite('logger');
 const Rotation = suite('log rotation');
 const Traced = allowed(reasonAgainstTracing()) ? Rotation : Rotation.skip;
-const Trouble = suite('a log file error');
+const RequestError = suite('a log file error');
 const Unread = suite('unread stdout');
 
 type Line = Readonly<Record<string, unknown>>;
@@ -268,7 +268,7 @@ Rotation('accepts a line larger than the file size limit', async () => {
   assert.is(written('node_7.log.1')[0]?.event, 'large');
 });
 
-Trouble('is reported once on stdout, and the node keeps running', async () => {
+RequestError('is reported once on stdout, and the node keeps running', async () => {
   const { logger, folder, shown } = aLogger();
   writeFileSync(folder, 'a file stands where the folder should be');
   for (let n = 0; n < 5; n++) {
@@ -280,7 +280,7 @@ Trouble('is reported once on stdout, and the node keeps running', async () => {
   assert.is(events.filter((event) => event === 'e').length, 5);
 });
 
-Trouble('ends when the file is writable again, with a count of the lost lines', async () => {
+RequestError('ends when the file is writable again, with a count of the lost lines', async () => {
   const { logger, folder, file, shown } = aLogger();
   writeFileSync(folder, '');
   for (let n = 0; n < 3; n++) logger.write('info', 'lost', '');
@@ -293,7 +293,7 @@ Trouble('ends when the file is writable again, with a count of the lost lines', 
   assert.is(recovered?.lost, 3);
 });
 
-Trouble('from a full disk is survived', async () => {
+RequestError('from a full disk is survived', async () => {
   if (!existsSync('/dev/full')) return;
   const { logger, folder, file, shown } = aLogger();
   mkdirSync(folder);
@@ -342,5 +342,5 @@ for (const [what, command] of [
 
 Lines.run();
 Rotation.run();
-Trouble.run();
+RequestError.run();
 Unread.run();

@@ -20,7 +20,7 @@ import {
 import { ExcerptFault, excerptOf, excerptsOf } from '../../../scripts/report/excerpt.ts';
 import { factsOf } from '../../../scripts/report/facts.ts';
 import { judged } from '../../../scripts/report/latexLog.ts';
-import { commandsFor, lookedUp, sourcesOf, summaryIn, textsIn, Wanting } from '../../../scripts/report/main.ts';
+import { commandsFor, lookedUp, sourcesOf, summaryIn, textsIn, ReportInputError } from '../../../scripts/report/main.ts';
 
 const Asking = suite('report text');
 const Data = suite('report figures');
@@ -299,7 +299,7 @@ Missing('results names every missing figure and the commands that produce them',
 Missing('the quoted code names the location, the file and what it searched for', () => {
   const asked = askedIn(new Map([['a.tex', '\\codigo{actors/clock.ts}{noSuchThing}']]));
   const work = (): unknown => lookedUp(asked, sources, file);
-  assert.throws(work, (error: unknown) => error instanceof Wanting);
+  assert.throws(work, (error: unknown) => error instanceof ReportInputError);
   assert.match(messageOf(work), 'a.tex:1, actors/clock.ts: nothing begins with "noSuchThing"');
 });
 

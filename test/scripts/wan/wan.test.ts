@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { environmentOf, restartCommand, startCommand } from '../../../scripts/cluster/plan.ts';
 import { readConfig } from '../../../scripts/node/config.ts';
-import { chanceOf } from '../../../scripts/wan/chance.ts';
+import { seededRandom } from '../../../scripts/wan/chance.ts';
 import { type WanOptions, wanArgumentsOf, wanHelp, wanPlanOf } from '../../../scripts/wan/plan.ts';
 
 const Arguments = suite('wan arguments');
@@ -91,7 +91,7 @@ Planning('prints equivalent commands to restart one node or all', () => {
 
 Chance('is reproducible from its seed, and spread over [0, 1)', () => {
   const [a, b, c] = ['x', 'x', 'y'].map((seed) => {
-    const chance = chanceOf(seed);
+    const chance = seededRandom(seed);
     return Array.from({ length: 1000 }, chance);
   }) as [number[], number[], number[]];
   assert.equal(a, b);

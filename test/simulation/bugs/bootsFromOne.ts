@@ -11,6 +11,6 @@ const namedBy = 4;
 
 export function recoverNode(...[input, done]: Parameters<typeof real.recoverNode>): void {
   let drawn = 0;
-  const next = (): number => (++drawn > namedBy ? 0 : input.dice.next());
-  real.recoverNode({ ...input, dice: { next } }, done);
+  const next = (): number => (++drawn > namedBy ? 0 : input.random.next());
+  real.recoverNode({ ...input, random: { next } }, done);
 }

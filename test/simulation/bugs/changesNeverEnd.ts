@@ -5,7 +5,7 @@
 
 import * as real from '../../../actors/pipeline/changes.ts';
 import type { Core } from '../../../actors/pipeline/core.ts';
-import type { OwnEntry } from '../../../actors/pipeline/trimmer.ts';
+import type { InternalEntry } from '../../../actors/pipeline/trimmer.ts';
 
 export * from '../../../actors/pipeline/changes.ts';
 
@@ -16,7 +16,7 @@ export class Changes extends real.Changes {
     super(...args);
     this.#ours = args[0];
   }
-  override next(): OwnEntry | null {
+  override next(): InternalEntry | null {
     return this.#ours.configuration.isSettled ? super.next() : null;
   }
 }

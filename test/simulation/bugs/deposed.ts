@@ -1,5 +1,5 @@
 /** Scripted scenarios, like those in directed.ts, about deposed leaders and logs that must not win an election. */
-import type { ReadPoint, Trouble } from '../../../actors/facade.ts';
+import type { ReadPoint, RequestError } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../../actors/protocol/timing.ts';
 import { Scenario } from '../../support/scenario.ts';
@@ -10,12 +10,12 @@ const calm = { ...defaultTiming, stableMs: 60_000 };
 
 /** Starts a linearizable read. The returned function records a violation if the read ended before the id `known`. */
 function readsNewest({ cluster }: Scenario, at: NodeId, known: number): () => void {
-  let answer: ReadPoint | Trouble | null = null;
+  let answer: ReadPoint | RequestError | null = null;
   cluster.readPoint(at, { linearizable: true, timeoutMs: 300 }, (given) => {
     answer = given;
   });
   return () => {
-    const given = answer as ReadPoint | Trouble | null;
+    const given = answer as ReadPoint | RequestError | null;
     if (given?.kind === 'ready' && given.lastId < known)
       cluster.violations.push(`H12: a linearizable read ends at ${given.lastId}; ${known} was known before it began`);
   };

@@ -7,7 +7,7 @@ import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../../actors/protocol/timing.ts';
 import { Scenario } from '../../support/scenario.ts';
 
-type Story = (seed: number) => readonly string[];
+type Script = (seed: number) => readonly string[];
 
 /** Timing that prevents leadership transfers during a scenario. */
 const calm = { ...defaultTiming, stableMs: 60_000 };
@@ -24,7 +24,7 @@ const commitOf = ({ cluster }: Scenario, id: NodeId): number => cluster.node(id)
  * Figure 8 of the Raft paper, with three nodes. Leader 3 dies with x only on its own disk. Node 2 is elected, and dies with its
  * barrier only on its own disk. Node 3 returns and replicates x to 1, which makes a majority. Both die, and 2 returns without x.
  */
-export const figure8: Story = (seed) => {
+export const figure8: Script = (seed) => {
   const scenario = Scenario.up({ timing: calm, seed, segmentBytes: 4 * 1024 * 1024 });
   const { cluster } = scenario;
   const { network } = cluster;
@@ -60,7 +60,7 @@ export const figure8: Story = (seed) => {
  * A client misses the response to its write, while other clients write with keys as fast as they are allowed to. It retries at a
  * new leader within the guaranteed deduplication window. Long after that window it retries again, this time with `keySince`.
  */
-export const keyAgain: Story = (seed) => {
+export const keyAgain: Script = (seed) => {
   const keyMemory = { volumes: 5, marks: 16, lastMs: 2000 };
   const scenario = Scenario.up({ timing: calm, seed, keyMemory });
   const { cluster } = scenario;
@@ -87,7 +87,7 @@ export const keyAgain: Story = (seed) => {
 };
 
 /** A write is retried after its message was trimmed, at nodes that have restarted from the retained log. */
-export const keyOfGone: Story = (seed) => {
+export const keyOfGone: Script = (seed) => {
   const scenario = Scenario.up({ timing: calm, seed, segmentBytes: 16 * 1024, tailBytes: 4096 });
   const keyed = { key: { key: 'k', bodyHash: Buffer.alloc(16) } };
   for (const format of [2, 3]) scenario.ordered(1, { format });
@@ -106,7 +106,7 @@ export const keyOfGone: Story = (seed) => {
  * Leader 5 of five reaches only node 1, whose ACKs are delayed. Node 4 is elected, 5 follows it, and 4 dies. Node 5 leads again
  * and appends an entry that only 2 receives. Now the old ACKs arrive, with indexes beyond the current end of the log.
  */
-export const lateAcks: Story = (seed) => {
+export const lateAcks: Script = (seed) => {
   const scenario = Scenario.up({ timing: calm, seed, voters: [1, 2, 3, 4, 5] });
   const { cluster } = scenario;
   const { network } = cluster;

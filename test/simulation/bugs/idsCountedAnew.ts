@@ -15,8 +15,8 @@ export class LogicalLog extends real.LogicalLog {
   override get nextId(): number {
     return super.nextId - this.#unseen;
   }
-  override beginAnew(previous: Position, batch: Batch): void {
-    super.beginAnew(previous, batch);
+  override replaceLog(previous: Position, batch: Batch): void {
+    super.replaceLog(previous, batch);
     this.#unseen = batch.firstId - 1;
   }
   /** Accepts batches from other leaders unchanged. */

@@ -8,7 +8,7 @@ import type { Batch } from '../../../actors/protocol/batch.ts';
 
 export * from '../../../actors/pipeline/keyDesk.ts';
 
-export class KeyDesk extends real.KeyDesk {
+export class Deduplicator extends real.Deduplicator {
   constructor(core: Core, _uncommitted: readonly Batch[]) {
     super(core, []);
   }

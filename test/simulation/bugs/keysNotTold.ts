@@ -6,6 +6,6 @@ import * as real from '../../../actors/protocol/telling.ts';
 
 export * from '../../../actors/protocol/telling.ts';
 
-export class Telling extends real.Telling {
+export class KeyCheckpoint extends real.KeyCheckpoint {
   override add(): void {}
 }

@@ -6,7 +6,7 @@ import * as real from '../../../actors/protocol/keyRoom.ts';
 
 export * from '../../../actors/protocol/keyRoom.ts';
 
-export class KeyRoom extends real.KeyRoom {
+export class KeyRoom extends real.KeyRateLimiter {
   override isLeft(): boolean {
     return true;
   }

@@ -5,7 +5,7 @@ import type { Epoch } from '../../../actors/protocol/epoch.ts';
 
 export * from '../../../actors/log/desk.ts';
 
-export class Desk extends real.Desk {
+export class WriteQueue extends real.WriteQueue {
   override addBatch(ticket: number, _epoch: Epoch, item: LogItem): void {
     super.addBatch(ticket, Number.MAX_SAFE_INTEGER, item);
   }

@@ -10,7 +10,7 @@ export * from '../../../actors/pipeline/leader.ts';
 
 export class Leader extends real.Leader {
   override readIndex(peer: NodeId, question: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
-    this.followers.toldAhead = 0;
+    this.followers.highestEarlyCommit = 0;
     super.readIndex(peer, question);
   }
 }

@@ -9,7 +9,7 @@ import type { Index } from '../../../actors/protocol/epoch.ts';
 export * from '../../../actors/log/segments.ts';
 
 /** Wraps a disk. When switched on, it reports the next write as complete without waiting for it. */
-class Haste {
+class EarlyCompletion {
   isOn = false;
 
   disk(disk: Disk): Disk {
@@ -35,10 +35,10 @@ class Haste {
 }
 
 export class SegmentedLog extends real.SegmentedLog {
-  readonly #haste: Haste;
+  readonly #haste: EarlyCompletion;
 
   constructor(disk: Disk, options?: Partial<real.SegmentedLogOptions>) {
-    const haste = new Haste();
+    const haste = new EarlyCompletion();
     super(haste.disk(disk), options);
     this.#haste = haste;
   }

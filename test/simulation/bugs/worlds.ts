@@ -7,7 +7,7 @@ import { foundDisk } from './foundDisk.ts';
 import type { SeededBug } from './table.ts';
 import { beginsAnew, endsAtStart, fullDisks, keptForAWhile, leadsAnew } from './trimmed.ts';
 
-const stories = {
+const scripts = {
   beginsAnew,
   deposedReads,
   endsAtStart,
@@ -24,16 +24,16 @@ const stories = {
   rottenVoter,
   toldAhead,
 };
-export type StoryName = keyof typeof stories;
+export type ScriptName = keyof typeof scripts;
 /** A random simulation with the faults that each seed chooses ('all') or with the listed ones, or the name of a scenario. */
-export type World = 'all' | readonly FaultName[] | StoryName;
+export type World = 'all' | readonly FaultName[] | ScriptName;
 
 /** Short runs with three nodes, so that more seeds can be tried. */
 const small = { nodes: 3, safetyMs: 6000 };
 
 /** Runs the bug's world with this seed, and returns the violations. */
 export function play({ world }: SeededBug, seed: number): readonly string[] {
-  if (typeof world === 'string' && world !== 'all') return stories[world](seed);
+  if (typeof world === 'string' && world !== 'all') return scripts[world](seed);
   const options = world === 'all' ? small : { ...small, faults: world, faultEveryMs: 300 };
   return runSimulation({ seed, ...options }).broken.map(({ invariant, words }) => `${invariant}: ${words}`);
 }

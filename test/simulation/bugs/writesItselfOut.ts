@@ -4,7 +4,7 @@
  */
 import * as real from '../../../actors/pipeline/changes.ts';
 import type { Core } from '../../../actors/pipeline/core.ts';
-import type { OwnEntry } from '../../../actors/pipeline/trimmer.ts';
+import type { InternalEntry } from '../../../actors/pipeline/trimmer.ts';
 import { settled } from '../../../actors/protocol/changes.ts';
 
 export * from '../../../actors/pipeline/changes.ts';
@@ -16,7 +16,7 @@ export class Changes extends real.Changes {
     super(...args);
     this.#ours = args[0];
   }
-  override next(): OwnEntry | null {
+  override next(): InternalEntry | null {
     const { newest, newestIndex } = this.#ours.log.configurations;
     if (newest.isSettled || newestIndex > this.#ours.log.commit) return super.next();
     return { type: 'config', content: () => settled(newest) };

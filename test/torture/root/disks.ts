@@ -12,9 +12,9 @@
  */
 import { mkdir, rm, statfs, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { SeededDice } from '../../support/dice.ts';
+import type { SeededRandom } from '../../support/dice.ts';
 import { type ClusterOptions, type RealCluster, until, withCluster } from '../../support/realCluster.ts';
-import { Room, reasonAgainst, startBy } from './room.ts';
+import { PrivateNamespace, whyNamespaceFails, startBy } from './room.ts';
 import { stopped, type Torn, tear, type Written, writtenIn } from './tornWrites.ts';
 
 /** EXT4_IOC_SHUTDOWN, _IOR('X', 125, __u32), and its flag for not flushing the journal (fs/ext4/ext4.h). */
@@ -37,7 +37,7 @@ grep -q synced disk/synced || { echo 'a power cut loses what was synced' >&2; ex
 
 /** Why this machine cannot give nodes their own disks, or undefined if it can. */
 export const reasonAgainstDisks = (): string | undefined =>
-  reasonAgainst('mount', trial, 'mount', 'losetup', 'mke2fs', 'perl');
+  whyNamespaceFails('mount', trial, 'mount', 'losetup', 'mke2fs', 'perl');
 
 const ballast = '.ballast';
 /** The space left on a full disk: less than the smallest segment (16 MiB), but more than ext4 needs for itself. */
@@ -45,20 +45,20 @@ const leftBytes = 4 * 1024 * 1024;
 
 export class Disks {
   readonly #cluster: RealCluster;
-  readonly #room: Room;
+  readonly #room: PrivateNamespace;
   /** For each node whose power was cut, its file contents just before the cut. Some of that may still reach the disk. */
   readonly #written = new Map<number, Written>();
   /** The nodes whose disks should currently be full. */
   readonly #full = new Set<number>();
 
-  private constructor(cluster: RealCluster, room: Room) {
+  private constructor(cluster: RealCluster, room: PrivateNamespace) {
     this.#cluster = cluster;
     this.#room = room;
   }
 
   /** Creates the disks. Call it before the nodes start. `mib` is only an upper bound, because the images are sparse. */
   static async under(cluster: RealCluster, mib = 2048): Promise<Disks> {
-    const disks = new Disks(cluster, await Room.open('mount'));
+    const disks = new Disks(cluster, await PrivateNamespace.open('mount'));
     for (const { id, dataDir } of cluster.nodes) {
       await mkdir(dataDir, { recursive: true });
       await writeFile(disks.#image(id), '');
@@ -90,7 +90,7 @@ export class Disks {
   }
 
   /** Remounts the disks with whatever survived. The nodes stay down. */
-  async restorePower(dice: SeededDice, ...ids: readonly number[]): Promise<Torn> {
+  async restorePower(random: SeededRandom, ...ids: readonly number[]): Promise<Torn> {
     const torn = { unsynced: 0, kept: 0 };
     for (const id of ids) {
       // The mount stays busy for a moment after a process with an open file has exited.
@@ -103,7 +103,7 @@ export class Disks {
       await this.#mount(id);
       // The removal of the ballast file was not synced, so the power cut may have brought it back.
       if (!this.#full.has(id)) await this.makeRoom(id);
-      const { unsynced, kept } = tear(this.folder(id), this.#written.get(id) ?? new Map(), dice);
+      const { unsynced, kept } = tear(this.folder(id), this.#written.get(id) ?? new Map(), random);
       this.#written.delete(id);
       torn.unsynced += unsynced;
       torn.kept += kept;

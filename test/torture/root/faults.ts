@@ -3,7 +3,7 @@
  *
  * See fault.ts for the rules. If any fault in a run needs them, all nodes get their own disks (disks.ts).
  */
-import type { SeededDice } from '../../support/dice.ts';
+import type { SeededRandom } from '../../support/dice.ts';
 import { until } from '../../support/realCluster.ts';
 import { broken, type Fault, seconds, type World } from '../fault.ts';
 import { Disks, reasonAgainstDisks } from './disks.ts';
@@ -20,7 +20,7 @@ export function once<T>(ask: () => T): () => T {
 const noDisks = once(reasonAgainstDisks);
 const noTracing = once(reasonAgainstTracing);
 
-const takeAll = (world: World, dice: SeededDice): number[] => world.cluster.ids.map(() => world.take(dice));
+const takeAll = (world: World, random: SeededRandom): number[] => world.cluster.ids.map(() => world.take(random));
 
 // ----------------------------------------------------------------------------------------------------------- disks
 
@@ -42,9 +42,9 @@ const theDisks = ({ cluster }: World): Disks => {
 interface PowerCut {
   readonly name: string;
   readonly alone?: boolean;
-  readonly pick: (world: World, dice: SeededDice) => readonly number[];
+  readonly pick: (world: World, random: SeededRandom) => readonly number[];
   /** How many more times to cut the power while the nodes restart. */
-  readonly again: (dice: SeededDice) => number;
+  readonly again: (random: SeededRandom) => number;
 }
 
 const powerCut = ({ name, alone = false, pick, again }: PowerCut): Fault => ({
@@ -54,13 +54,13 @@ const powerCut = ({ name, alone = false, pick, again }: PowerCut): Fault => ({
     return noDisks();
   },
   prepare: prepareDisks,
-  run: async (world, dice) => {
-    const ids = pick(world, dice);
+  run: async (world, random) => {
+    const ids = pick(world, random);
     const disks = theDisks(world);
-    const pauses = Array.from({ length: again(dice) }, () => dice.between(50, 1_500));
-    const darkMs = dice.between(0, 1_000);
+    const pauses = Array.from({ length: again(random) }, () => random.between(50, 1_500));
+    const darkMs = random.between(0, 1_000);
     const start = async (): Promise<void> => {
-      await disks.restorePower(dice, ...ids);
+      await disks.restorePower(random, ...ids);
       world.cluster.start(...ids);
     };
     await broken(world, ids, 'down', {
@@ -86,10 +86,10 @@ const fullDisk: Fault = {
     return noDisks();
   },
   prepare: prepareDisks,
-  run: async (world, dice) => {
-    const id = world.take(dice, dice.chance(0.5) ? world.leader() : undefined);
+  run: async (world, random) => {
+    const id = world.take(random, random.chance(0.5) ? world.leader() : undefined);
     const disks = theDisks(world);
-    const ms = dice.between(2_000, 6_000);
+    const ms = random.between(2_000, 6_000);
     const saidBefore = timesFull(world, id);
     await broken(world, [id], 'disk', {
       during: async () => {
@@ -122,11 +122,11 @@ const failingSync: Fault = {
   get needs() {
     return noTracing();
   },
-  run: async (world, dice) => {
-    const id = world.take(dice, dice.chance(0.5) ? world.leader() : undefined);
+  run: async (world, random) => {
+    const id = world.take(random, random.chance(0.5) ? world.leader() : undefined);
     const node = world.cluster.node(id);
-    const nth = 1 + dice.int(20);
-    const darkMs = dice.between(0, 1_000);
+    const nth = 1 + random.int(20);
+    const darkMs = random.between(0, 1_000);
     let tracer: Tracer | undefined;
     await broken(world, [id], 'disk', {
       during: async () => {
@@ -150,10 +150,10 @@ const noRoom: Fault = {
   get needs() {
     return noTracing();
   },
-  run: async (world, dice) => {
-    const id = world.take(dice, dice.chance(0.5) ? world.leader() : undefined);
+  run: async (world, random) => {
+    const id = world.take(random, random.chance(0.5) ? world.leader() : undefined);
     const node = world.cluster.node(id);
-    const ms = dice.between(500, 3_000);
+    const ms = random.between(500, 3_000);
     const saidBefore = timesFull(world, id);
     let tracer: Tracer | undefined;
     let ended = false;
@@ -173,15 +173,15 @@ const noRoom: Fault = {
   },
 };
 
-const slowSync = (name: string, pick: (world: World, dice: SeededDice) => number): Fault => ({
+const slowSync = (name: string, pick: (world: World, random: SeededRandom) => number): Fault => ({
   name,
   get needs() {
     return noTracing();
   },
-  run: async (world, dice) => {
-    const id = pick(world, dice);
-    const delayMs = Math.round(dice.chance(0.5) ? dice.between(20, 200) : dice.between(200, 2_000));
-    const ms = dice.between(1_000, 5_000);
+  run: async (world, random) => {
+    const id = pick(world, random);
+    const delayMs = Math.round(random.chance(0.5) ? random.between(20, 200) : random.between(200, 2_000));
+    const ms = random.between(1_000, 5_000);
     let tracer: Tracer | undefined;
     await broken(world, [id], 'slow', {
       during: async () => {
@@ -195,17 +195,17 @@ const slowSync = (name: string, pick: (world: World, dice: SeededDice) => number
 });
 
 export const rootFaults: readonly Fault[] = [
-  powerCut({ name: 'power cut', pick: (world, dice) => [world.take(dice)], again: () => 0 }),
+  powerCut({ name: 'power cut', pick: (world, random) => [world.take(random)], again: () => 0 }),
   powerCut({
     name: 'power cut of the leader',
-    pick: (world, dice) => [world.take(dice, world.leader())],
+    pick: (world, random) => [world.take(random, world.leader())],
     again: () => 0,
   }),
   powerCut({ name: 'power cut of all', alone: true, pick: takeAll, again: () => 0 }),
-  powerCut({ name: 'power cuts in a row', alone: true, pick: takeAll, again: (dice) => 1 + dice.int(2) }),
+  powerCut({ name: 'power cuts in a row', alone: true, pick: takeAll, again: (random) => 1 + random.int(2) }),
   fullDisk,
   failingSync,
   noRoom,
-  slowSync('slow fsync', (world, dice) => world.take(dice)),
-  slowSync('slow fsync of the leader', (world, dice) => world.take(dice, world.leader())),
+  slowSync('slow fsync', (world, random) => world.take(random)),
+  slowSync('slow fsync of the leader', (world, random) => world.take(random, world.leader())),
 ];

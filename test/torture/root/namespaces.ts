@@ -16,7 +16,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { type ClusterOptions, type RealCluster, withCluster } from '../../support/realCluster.ts';
-import { Room, reasonAgainst, runNow, startBy } from './room.ts';
+import { PrivateNamespace, whyNamespaceFails, runNow, startBy } from './room.ts';
 
 const pairOfLinks = 'ip link add eth0 type veth peer name far; ip link add switch type bridge; ip link set lo up;';
 const rulesFile = (rules: readonly string[]): string =>
@@ -24,7 +24,7 @@ const rulesFile = (rules: readonly string[]): string =>
 
 /** Why this machine cannot provide namespaces and packet filters, or undefined if it can. */
 export const reasonAgainstNamespaces = (): string | undefined =>
-  reasonAgainst(
+  whyNamespaceFails(
     'net',
     `${pairOfLinks} nft '${rulesFile([`ip saddr 10.99.0.1 ${ruleOf(50)}`, ruleOf('reject')])}'`,
     'ip',
@@ -32,7 +32,7 @@ export const reasonAgainstNamespaces = (): string | undefined =>
   );
 
 export const reasonAgainstNarrowLinks = (): string | undefined =>
-  reasonAgainst('net', `${pairOfLinks} tc qdisc add dev eth0 root ${narrow(1)}`, 'ip', 'tc');
+  whyNamespaceFails('net', `${pairOfLinks} tc qdisc add dev eth0 root ${narrow(1)}`, 'ip', 'tc');
 
 const narrow = (mbit: number): string => `tbf rate ${mbit}mbit burst 16kb latency 100ms`;
 
@@ -57,10 +57,10 @@ const ruleOf = (verdict: Verdict): string => {
 
 export class Namespaces {
   readonly #cluster: RealCluster;
-  readonly #rooms = new Map<number, Room>();
+  readonly #rooms = new Map<number, PrivateNamespace>();
   readonly #gates: ChildProcess[] = [];
   readonly #rules = new Set<Rule>();
-  #switch: Room | undefined;
+  #switch: PrivateNamespace | undefined;
 
   private constructor(cluster: RealCluster) {
     this.#cluster = cluster;
@@ -171,19 +171,19 @@ export class Namespaces {
     }
   }
 
-  #roomOf(id: number): Room {
+  #roomOf(id: number): PrivateNamespace {
     const room = this.#rooms.get(id);
     if (!room) throw new Error(`there is no namespace of ${id}`);
     return room;
   }
 
   async #make(): Promise<void> {
-    const bridge = await Room.open('net');
+    const bridge = await PrivateNamespace.open('net');
     this.#switch = bridge;
     await bridge.run('sh', '-ec', 'ip link add switch type bridge; ip link set switch up');
     const peers = this.#cluster.nodes.map(({ id, peerPort }) => `${id}@${addressOf(id)}:${peerPort}`).join(',');
     for (const node of this.#cluster.nodes) {
-      const room = await Room.open('net');
+      const room = await PrivateNamespace.open('net');
       this.#rooms.set(node.id, room);
       const lines = [
         `ip link add eth0 type veth peer name port${node.id} netns ${bridge.pid}`,
@@ -200,7 +200,7 @@ export class Namespaces {
     }
   }
 
-  async #openGate(room: Room, port: number): Promise<void> {
+  async #openGate(room: PrivateNamespace, port: number): Promise<void> {
     const [program = '', ...args] = [...room.enter, process.execPath, gateScript];
     const gate = spawn(program, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], detached: true });
     gate.on('error', () => {});

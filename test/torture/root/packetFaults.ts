@@ -4,7 +4,7 @@
  * Preparing the first of them moves the cluster into namespaces (namespaces.ts). The nodes then no longer use cables, so packet
  * faults and cable faults need separate runs. A cable fault would have no effect, so it throws instead.
  */
-import type { SeededDice } from '../../support/dice.ts';
+import type { SeededRandom } from '../../support/dice.ts';
 import { broken, type Fault, seconds, type World } from '../fault.ts';
 import { once } from './faults.ts';
 import { type Lift, Namespaces, reasonAgainstNamespaces, reasonAgainstNarrowLinks } from './namespaces.ts';
@@ -35,22 +35,22 @@ const theNetwork = ({ cluster }: World): Namespaces => {
 };
 
 /** How long a fault lasts: often barely noticeable, sometimes long enough for TCP's retransmissions to back off. */
-const time = (dice: SeededDice): number => (dice.chance(0.4) ? dice.between(100, 500) : dice.between(500, 5_000));
-const one = (world: World, dice: SeededDice): number[] => [world.take(dice)];
-const theLeader = (world: World, dice: SeededDice): number[] => [world.take(dice, world.leader())];
+const time = (random: SeededRandom): number => (random.chance(0.4) ? random.between(100, 500) : random.between(500, 5_000));
+const one = (world: World, random: SeededRandom): number[] => [world.take(random)];
+const theLeader = (world: World, random: SeededRandom): number[] => [world.take(random, world.leader())];
 const nobody = (): number[] => [];
 
 interface PacketFault {
   readonly name: string;
   /** Picks the affected nodes. An empty list means the whole network. */
-  readonly pick?: (world: World, dice: SeededDice) => number[];
+  readonly pick?: (world: World, random: SeededRandom) => number[];
   readonly needs?: () => string | undefined;
   /** Starts the fault. Returns a function that clears it, and a description. */
   readonly begin: (at: {
     readonly network: Namespaces;
     readonly id: number;
     readonly others: readonly number[];
-    readonly dice: SeededDice;
+    readonly random: SeededRandom;
   }) => readonly [lift: Lift, words?: string];
 }
 
@@ -61,17 +61,17 @@ const packetFault = ({ name, pick = one, needs = noNamespaces, begin }: PacketFa
     return needs();
   },
   prepare: prepareNetwork,
-  run: async (world, dice) => {
-    const ids = pick(world, dice);
+  run: async (world, random) => {
+    const ids = pick(world, random);
     const [id = 0] = ids;
     const network = theNetwork(world);
     const others = world.cluster.ids.filter((other) => other !== id);
-    const ms = time(dice);
+    const ms = time(random);
     let lift: Lift = () => {};
     let words: string | undefined;
     await broken(world, ids, 'cut', {
       during: async () => {
-        [lift, words = ''] = begin({ network, id, others, dice });
+        [lift, words = ''] = begin({ network, id, others, random });
         await world.pause(ms);
       },
       mend: () => lift(),
@@ -99,24 +99,24 @@ export const packetFaults: readonly Fault[] = [
   }),
   packetFault({
     name: 'lost one way',
-    begin: ({ network, id, others, dice }) => {
-      const to = dice.pick(others);
+    begin: ({ network, id, others, random }) => {
+      const to = random.pick(others);
       return [network.drop(id, to), `to ${to}`];
     },
   }),
   packetFault({ name: 'answered with resets', begin: ({ network, id }) => [network.cut(id)] }),
   packetFault({
     name: 'lost at random',
-    begin: ({ network, id, dice }) => {
-      const percent = 1 + dice.int(40);
+    begin: ({ network, id, random }) => {
+      const percent = 1 + random.int(40);
       return [network.lose(percent, id), `${percent} %`];
     },
   }),
   packetFault({
     name: 'lost everywhere',
     pick: nobody,
-    begin: ({ network, dice }) => {
-      const percent = 1 + dice.int(15);
+    begin: ({ network, random }) => {
+      const percent = 1 + random.int(15);
       return [network.lose(percent), `${percent} %`];
     },
   }),
@@ -124,8 +124,8 @@ export const packetFaults: readonly Fault[] = [
     name: 'on narrow links',
     pick: nobody,
     needs: noNarrowLinks,
-    begin: ({ network, dice }) => {
-      const mbit = 1 + dice.int(10);
+    begin: ({ network, random }) => {
+      const mbit = 1 + random.int(10);
       network.narrow(mbit);
       return [() => network.heal(), `${mbit} Mbit/s`];
     },

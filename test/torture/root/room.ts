@@ -13,7 +13,7 @@ import { once } from 'node:events';
 import { lacking, type packages } from '../../support/needs.ts';
 import { NodeProcess, type RealNode } from '../../support/realCluster.ts';
 
-export type RoomKind = 'net' | 'mount';
+export type NamespaceKind = 'net' | 'mount';
 
 const outputBytesMax = 1024 * 1024;
 
@@ -35,8 +35,8 @@ export function runNow(command: readonly string[], input = ''): void {
 }
 
 /** Tries the shell command `line` in a new namespace. Returns why that fails on this machine, or undefined if it works. */
-export function reasonAgainst(
-  kind: RoomKind,
+export function whyNamespaceFails(
+  kind: NamespaceKind,
   line: string,
   ...commands: (keyof typeof packages)[]
 ): string | undefined {
@@ -50,16 +50,16 @@ export function reasonAgainst(
   return status === 0 ? undefined : stderr.trim().replace(/\s+/g, ' ') || `${line} failed`;
 }
 
-export class Room {
+export class PrivateNamespace {
   readonly #holder: ChildProcess;
-  readonly kind: RoomKind;
+  readonly kind: NamespaceKind;
 
-  private constructor(kind: RoomKind, holder: ChildProcess) {
+  private constructor(kind: NamespaceKind, holder: ChildProcess) {
     this.kind = kind;
     this.#holder = holder;
   }
 
-  static async open(kind: RoomKind): Promise<Room> {
+  static async open(kind: NamespaceKind): Promise<PrivateNamespace> {
     // Unmounts made outside must propagate into the namespace. The holder gets its own session, so that Ctrl-C reaches only this
     // process, which stops the holder when it is done.
     const own = kind === 'mount' ? ['--mount', '--propagation', 'slave'] : ['--net'];
@@ -70,7 +70,7 @@ export class Room {
     holder.on('error', () => {});
     const [said] = await Promise.race([once(holder.stdout, 'data'), once(holder, 'close').then(() => [''])]);
     if (!String(said).includes('here')) throw new Error(`no ${kind} namespace: unshare failed`);
-    return new Room(kind, holder);
+    return new PrivateNamespace(kind, holder);
   }
 
   get pid(): number {

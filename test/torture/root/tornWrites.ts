@@ -13,7 +13,7 @@
  */
 import { closeSync, fsyncSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SeededDice } from '../../support/dice.ts';
+import type { SeededRandom } from '../../support/dice.ts';
 import { until } from '../../support/realCluster.ts';
 
 const sectorBytes = 512;
@@ -65,10 +65,10 @@ function* differing(written: Buffer, synced: Buffer): Generator<number> {
 }
 
 /** After the power cut, writes a random subset of the unsynced sectors to the disk. */
-export function tear(folder: string, written: Written, dice: SeededDice): Torn {
+export function tear(folder: string, written: Written, random: SeededRandom): Torn {
   let [unsynced, kept] = [0, 0];
   for (const [name, bytes] of [...written].sort()) {
-    const luck = dice.pick([0.1, 0.5, 0.9]);
+    const luck = random.pick([0.1, 0.5, 0.9]);
     let synced: Buffer;
     try {
       synced = readFileSync(join(folder, name));
@@ -79,7 +79,7 @@ export function tear(folder: string, written: Written, dice: SeededDice): Torn {
     const fd = openSync(join(folder, name), 'r+');
     for (const at of differing(bytes, synced)) {
       unsynced++;
-      if (!dice.chance(luck)) continue;
+      if (!random.chance(luck)) continue;
       kept++;
       writeSync(fd, bytes, at, Math.min(sectorBytes, bytes.length - at), at);
     }
