@@ -16,6 +16,8 @@ import { isLocal } from './door/guards.ts';
 import { objectIn } from './door/objectBody.ts';
 import type { Edge } from './edge.ts';
 
+type Needs = Pick<Edge, 'node' | 'log' | 'access' | 'kill' | 'chaos' | 'limits' | 'bodyRoom'>;
+
 const bodyBytesMax = 1024;
 
 /** Includes former members that this node was started with, because they may have to be revived. */
@@ -25,7 +27,7 @@ const nodesOf = ({ nodeId, peers, voters }: NodeStatus): readonly NodeId[] => [
   ...voters,
 ];
 
-async function giveOrder(edge: Edge, ctx: Context, what: ChaosOrder['what']): Promise<void> {
+async function giveOrder(edge: Needs, ctx: Context, what: ChaosOrder['what']): Promise<void> {
   if (!isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
   const { limits, bodyRoom: room } = edge;
   const given = await objectIn(ctx, { maxBytes: bodyBytesMax, stallMs: limits.stallMs, room });
@@ -42,14 +44,14 @@ async function giveOrder(edge: Edge, ctx: Context, what: ChaosOrder['what']): Pr
   else refuse(ctx, new Refusal('CHAOS_REFUSED', why));
 }
 
-type Ordered = (edge: Edge, ctx: Context) => Promise<void>;
+type Ordered = (edge: Needs, ctx: Context) => Promise<void>;
 export const pause: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'pause');
 export const cut: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'cut');
 export const revive: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'revive');
 export const heal: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'heal');
 
 /** With a body, this can kill any node. Without one, it kills this node at once. */
-export async function killNode(edge: Edge, ctx: Context): Promise<void> {
+export async function killNode(edge: Needs, ctx: Context): Promise<void> {
   if (hasBody(ctx.req)) return giveOrder(edge, ctx, 'kill');
   if (!isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
   writeAuditLog(edge, ctx, 'begun');

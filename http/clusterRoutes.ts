@@ -16,15 +16,17 @@ import type { Edge } from './edge.ts';
 import { leaderTooOld } from './figures/clusterAdvice.ts';
 import { viewOf } from './figures/clusterView.ts';
 
+type Needs = Pick<Edge, 'node' | 'log' | 'access' | 'limits' | 'bodyRoom'>;
+
 const bodyBytesMax = 4096;
 
 /** The ETag is the revision, so a client can make a change conditional with `If-Match`. */
-export function getCluster({ node }: Edge, ctx: Context): void {
+export function getCluster({ node }: Needs, ctx: Context): void {
   const view = viewOf(node.cluster());
   sendJson(ctx, 200, view, ['ETag', `"${view.revision}"`]);
 }
 
-export async function patchCluster(edge: Edge, ctx: Context): Promise<void> {
+export async function patchCluster(edge: Needs, ctx: Context): Promise<void> {
   const { node, log, limits, bodyRoom: room, access } = edge;
   // If tokens are configured, door/guards.ts has already checked this one. Without tokens, only local callers are allowed.
   if (!access.isNeeded && !isLocal(ctx)) return refuse(ctx, onlyHere());

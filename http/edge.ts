@@ -1,4 +1,4 @@
-/** What the HTTP routes share: the node, the options and the metrics. */
+/** What the HTTP routes share: the node, the options and the metrics. Each route picks only the members that it needs. */
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
 import type { Chaos } from './chaos.ts';

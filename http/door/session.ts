@@ -4,8 +4,10 @@ import { jsonType, refuse, send, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 
+type Needs = Pick<Edge, 'access'>;
+
 /** `GET /session`: tells a page whether it must sign in before it can show anything. */
-export function getSession({ access }: Edge, ctx: Context): void {
+export function getSession({ access }: Needs, ctx: Context): void {
   const caller = access.callerOf(ctx.req);
   sendJson(ctx, 200, {
     token_for: access.isNeeded ? access.tokenFor : 'nothing',
@@ -15,14 +17,14 @@ export function getSession({ access }: Edge, ctx: Context): void {
 }
 
 /** `POST /session`: exchanges a bearer token for a cookie. A cookie cannot be used to get a new one. */
-export function postSession({ access }: Edge, ctx: Context): void {
+export function postSession({ access }: Needs, ctx: Context): void {
   const caller = access.bearerOf(ctx.req);
   if (access.isNeeded && caller === undefined) return refuse(ctx, new Refusal('TOKEN_REQUIRED'));
   sendSession(ctx, true, caller && access.cookie(ctx.req, caller));
 }
 
 /** `POST /session/end`. */
-export const endSession = ({ access }: Edge, ctx: Context): void => sendSession(ctx, false, access.cookie(ctx.req));
+export const endSession = ({ access }: Needs, ctx: Context): void => sendSession(ctx, false, access.cookie(ctx.req));
 
 function sendSession(ctx: Context, signedIn: boolean, cookie: string | undefined): void {
   const body = `${JSON.stringify({ signed_in: signedIn })}\n`;

@@ -12,16 +12,18 @@ import { processFamilies } from './processMetrics.ts';
 import { counter, exposition, type Family, gauge, type Sample } from './prometheus.ts';
 import { isLeader } from './status.ts';
 
+type Needs = Pick<Edge, 'node' | 'metrics' | 'eventLoop' | 'tails' | 'streams' | 'feed' | 'openConnections' | 'certificateValidity'>;
+
 const types = ['application/json', 'text/plain', 'application/openmetrics-text'] as const;
 
-export function getMetrics(edge: Edge, ctx: Context): void {
+export function getMetrics(edge: Needs, ctx: Context): void {
   const type = negotiate(ctx.req.headers.accept, types);
   if (type === undefined) refuse(ctx, new Refusal('NOT_ACCEPTABLE', types.join(', ')));
   else if (type === 'application/json') sendJson(ctx, 200, planOf(edge.node.metrics()));
   else sendText(edge, ctx, type);
 }
 
-function sendText(edge: Edge, ctx: Context, type: (typeof types)[number]): void {
+function sendText(edge: Needs, ctx: Context, type: (typeof types)[number]): void {
   const { node, eventLoop } = edge;
   const status = node.status();
   const families = [
@@ -206,7 +208,7 @@ const readingFamilies = (reading: MetricsReading): Family[] => [
   }),
 ];
 
-const edgeFamilies = ({ metrics, tails, streams, feed, openConnections }: Edge): Family[] => [
+const edgeFamilies = ({ metrics, tails, streams, feed, openConnections }: Needs): Family[] => [
   gauge('http_open_connections', 'Open client connections.', openConnections()),
   gauge('http_open_tails', 'Open live tails (server-sent events).', tails.size),
   gauge('http_open_streams', 'Open append streams (WebSockets).', streams.size),
@@ -241,7 +243,7 @@ const certificateFamilies = (validity: Validity | null): Family[] => [
   ),
 ];
 
-export function resetMetrics({ node, metrics }: Edge, ctx: Context): void {
+export function resetMetrics({ node, metrics }: Needs, ctx: Context): void {
   if (isLocal(ctx)) {
     node.resetMetrics();
     metrics.reset();

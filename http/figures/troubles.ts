@@ -11,6 +11,8 @@ import { absentVoters, adviceForAbsent, named } from './clusterAdvice.ts';
 import { formatOfLimits, hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
 import { type ClusterView, viewOf } from './clusterView.ts';
 
+export type HealthNeeds = Pick<Edge, 'node' | 'limits' | 'openConnections' | 'wrongSecretWith' | 'certificateValidity'>;
+
 export const troubleCodes = [
   'TWO_PROCESSES',
   'LEFT_BEHIND',
@@ -37,7 +39,7 @@ export interface HealthTrouble {
   readonly nodes?: readonly number[];
   readonly hint: string;
 }
-type Kind = (status: NodeStatus, edge: Edge) => HealthTrouble | readonly HealthTrouble[] | null;
+type Kind = (status: NodeStatus, edge: HealthNeeds) => HealthTrouble | readonly HealthTrouble[] | null;
 
 /** Reports each duplicate node separately, because the hint names both of its addresses. */
 const twoProcesses: Kind = ({ doubles }) =>
@@ -75,7 +77,7 @@ const leftBehind: Kind = (status) => {
 };
 
 /** The cluster view with refused voters counted as up. They are running, and another problem explains what they need. */
-function viewWithRefused(status: NodeStatus, edge: Edge): ClusterView {
+function viewWithRefused(status: NodeStatus, edge: HealthNeeds): ClusterView {
   const view = viewOf(edge.node.cluster());
   const running = [...withOtherSecret(status, edge), ...refusedFor(status, 'release')];
   return { ...view, nodes: view.nodes.map((node) => (running.includes(node.id) ? { ...node, is_up: true } : node)) };
@@ -162,7 +164,7 @@ function commandsFor(self: number, view: ClusterView): string {
 }
 
 /** Returns the peers that had a different secret and have not connected since. */
-function withOtherSecret({ peers }: NodeStatus, { wrongSecretWith }: Edge): readonly number[] {
+function withOtherSecret({ peers }: NodeStatus, { wrongSecretWith }: HealthNeeds): readonly number[] {
   const unlinked = new Set(peers.filter(({ link }) => link !== 'up').map(({ id }) => id));
   return wrongSecretWith().filter((id) => unlinked.has(id));
 }
@@ -192,7 +194,7 @@ const notCalled: Kind = ({ nodeId, clusterId, peers, leaderId, refused }) => {
 };
 
 const nearlyFull = 0.9;
-function lessLog({ node }: Edge): string {
+function lessLog({ node }: HealthNeeds): string {
   const upgrade = node.cluster().format.agreed < formatOfLimits ? ' Both need distributed-log upgrade first.' : '';
   return `To remove old messages: distributed-log trim ID. To set retention limits: distributed-log keep --days N --gb N.${upgrade}`;
 }
@@ -256,5 +258,5 @@ const kinds: readonly Kind[] = [
   fewConnections,
 ];
 
-export const troublesOf = (status: NodeStatus, edge: Edge): readonly HealthTrouble[] =>
+export const troublesOf = (status: NodeStatus, edge: HealthNeeds): readonly HealthTrouble[] =>
   kinds.flatMap((kind) => kind(status, edge) ?? []);

@@ -9,11 +9,13 @@ import { pastIn, historyRequest } from './recalled.ts';
 import { spanIn } from './span.ts';
 import type { IncidentsView, NodePast } from './view.ts';
 
+type Needs = Pick<Edge, 'node' | 'diary'>;
+
 /** Noticing a silent leader (PROTOCOL §5, TS) and reporting it takes this long, plus `roundTrips` round trips. */
 const noticedMs = 350;
 const roundTrips = 3;
 
-export async function getIncidents(edge: Edge, ctx: Context): Promise<void> {
+export async function getIncidents(edge: Needs, ctx: Context): Promise<void> {
   const query = parametersOf(ctx.req.url ?? '', ['from', 'to', 'since']);
   if (query instanceof Refusal) return refuse(ctx, query);
   const span = spanIn(query, Date.now());
@@ -21,7 +23,7 @@ export async function getIncidents(edge: Edge, ctx: Context): Promise<void> {
   sendJson(ctx, 200, await incidentsIn(edge, span.from, span.to));
 }
 
-async function incidentsIn({ node, diary }: Edge, from: number, to: number): Promise<IncidentsView> {
+async function incidentsIn({ node, diary }: Needs, from: number, to: number): Promise<IncidentsView> {
   const told = await node.recall(historyRequest(from, to, Date.now()));
   const { nodeId, peers } = node.status();
   const own: NodePast = { id: nodeId, heard: 'itself', clock: { ahead_ms: 0, within_ms: 0 }, ...diary.past(from, to) };

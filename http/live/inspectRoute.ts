@@ -11,8 +11,10 @@ import { acceptWebSocket, opensReads, type ServerSocket } from '../door/upgrades
 import type { Edge } from '../edge.ts';
 import { brokenBy, outletOf } from './route.ts';
 
+type Needs = Pick<Edge, 'inspector' | 'liveSockets' | 'limits'>;
+
 /** Resolves when the listener has disconnected. */
-export async function openInspect(edge: Edge, ctx: Context): Promise<void> {
+export async function openInspect(edge: Needs, ctx: Context): Promise<void> {
   const { inspector, limits } = edge;
   if (!inspector || !isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
   if (!opensReads(ctx.req)) return refuse(ctx, new Refusal('UPGRADE_REQUIRED'));

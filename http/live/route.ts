@@ -7,6 +7,8 @@ import { acceptWebSocket, opensReads, type ServerSocket } from '../door/upgrades
 import type { Edge } from '../edge.ts';
 import { parseWant } from './want.ts';
 
+type Needs = Pick<Edge, 'feed' | 'liveSockets' | 'limits'>;
+
 /** Close codes from RFC 6455 §7.4.1. */
 const closeCodes = {
   normal: 1000,
@@ -20,7 +22,7 @@ const closeCodes = {
 const maxWantsPerSecond = 20;
 
 /** Resolves when the viewer has disconnected. */
-export async function openLive(edge: Edge, ctx: Context): Promise<void> {
+export async function openLive(edge: Needs, ctx: Context): Promise<void> {
   const { feed, limits } = edge;
   if (!opensReads(ctx.req)) return refuse(ctx, new Refusal('UPGRADE_REQUIRED'));
   if (feed.size >= limits.maxViewers)

@@ -9,8 +9,10 @@ import { integerOf, parametersOf, type Query, timeoutOf } from '../door/query.ts
 import { readQuickly } from '../door/quickReads.ts';
 import { acceptWebSocket, opensWrites } from '../door/upgrades.ts';
 import type { Edge } from '../edge.ts';
-import { AppendStream, type StreamSettings } from './appendStream.ts';
+import { AppendStream, type AppendStreamNeeds, type StreamSettings } from './appendStream.ts';
 import { lamportTimeOf } from './lamportTime.ts';
+
+type Needs = Pick<Edge, 'webSockets' | 'streams'> & AppendStreamNeeds;
 
 /** Short enough that the idempotency key `<session>:<frame number>` fits into `maxKeyBytes`. */
 const sessionPattern = /^[\x21-\x7e]{1,100}$/;
@@ -57,7 +59,7 @@ function settingsOf(node: NodeFacade, req: IncomingMessage): StreamSettings | Re
 }
 
 /** An overloaded node still accepts a stream, because a stream can wait. */
-function settingsNow({ node, streams, limits }: Edge, req: IncomingMessage): StreamSettings | Refusal {
+function settingsNow({ node, streams, limits }: Needs, req: IncomingMessage): StreamSettings | Refusal {
   if (!opensWrites(req)) return new Refusal('UPGRADE_REQUIRED');
   const trouble = node.writeRefusal();
   if (trouble && trouble.code !== 'OVERLOADED') return refusalOf(trouble);
@@ -66,7 +68,7 @@ function settingsNow({ node, streams, limits }: Edge, req: IncomingMessage): Str
 }
 
 /** Resolves when the stream has ended. */
-export async function openAppend(edge: Edge, ctx: Context): Promise<void> {
+export async function openAppend(edge: Needs, ctx: Context): Promise<void> {
   const settings = settingsNow(edge, ctx.req);
   if (settings instanceof Refusal) return refuse(ctx, settings);
   const webSocket = acceptWebSocket(edge.webSockets, ctx);

@@ -22,6 +22,8 @@ import type { Edge } from '../edge.ts';
 import { checkForReplacedLog } from './lamportTime.ts';
 import { maxMessageBytes, parseBatch } from './requests.ts';
 
+export type AppendStreamNeeds = Pick<Edge, 'node' | 'log' | 'limits' | 'metrics' | 'eventLoop' | 'diary' | 'turns'>;
+
 export interface StreamSettings {
   /** `text`: a frame is a message. `ndjson`: a frame is a batch, and one write. */
   readonly format: 'text' | 'ndjson';
@@ -71,7 +73,7 @@ export class AppendStream {
   readonly closed: Promise<void>;
   /** Why the stream ended, if it failed. */
   refusal: Refusal | undefined;
-  readonly #edge: Edge;
+  readonly #edge: AppendStreamNeeds;
   readonly #webSocket: ServerSocket;
   readonly #settings: StreamSettings;
   #next: number;
@@ -86,7 +88,7 @@ export class AppendStream {
   #lookAgain: NodeJS.Timeout | undefined;
   #stopping: NodeJS.Timeout | undefined;
 
-  constructor(edge: Edge, webSocket: ServerSocket, settings: StreamSettings) {
+  constructor(edge: AppendStreamNeeds, webSocket: ServerSocket, settings: StreamSettings) {
     this.#edge = edge;
     this.#webSocket = webSocket;
     this.#settings = settings;

@@ -6,13 +6,12 @@ import { refuse, sendMessages, sendNothing } from '../answer/answer.ts';
 import { Refusal, refusalOf } from '../answer/errors.ts';
 import { isEventSource, negotiate } from '../door/accept.ts';
 import { consistencyOf, parametersOf, parseInteger, type Query, timeoutOf } from '../door/query.ts';
-import type { Edge } from '../edge.ts';
 import { encodeMessage, jsonArray, ndjson } from './encode.ts';
 import { gapAfter, newestUpTo } from './ids.ts';
 import { checkForReplacedLog, lamportTimeOf, nextToken } from './lamportTime.ts';
 import { rangeOf, tailPlaceOf } from './place.ts';
 import { sendList } from './stream.ts';
-import { sendTail } from './tail.ts';
+import { type TailNeeds, sendTail } from './tail.ts';
 
 const listTypes = ['application/json', 'application/x-ndjson', 'text/event-stream'] as const;
 
@@ -27,7 +26,7 @@ interface Opened {
 }
 
 async function open(
-  edge: Edge,
+  edge: TailNeeds,
   ctx: Context,
   parameters: readonly string[] = readParameters,
 ): Promise<Opened | Refusal> {
@@ -48,7 +47,7 @@ async function open(
   return { query, point, tokenOf: (newestShown) => nextToken(lamportTime, newestShown) };
 }
 
-export async function getMessages(edge: Edge, ctx: Context): Promise<void> {
+export async function getMessages(edge: TailNeeds, ctx: Context): Promise<void> {
   const type = negotiate(ctx.req.headers.accept, listTypes);
   if (type === undefined) return refuse(ctx, new Refusal('NOT_ACCEPTABLE', listTypes.join(', ')));
   const opened = await open(edge, ctx, listParameters);
@@ -107,7 +106,7 @@ async function find(node: NodeFacade, id: number): Promise<Found | undefined> {
   return undefined;
 }
 
-async function lookUp(edge: Edge, point: ReadPoint, text: string): Promise<Found | Refusal> {
+async function lookUp(edge: TailNeeds, point: ReadPoint, text: string): Promise<Found | Refusal> {
   const id = parseInteger(text);
   if (id === undefined) return new Refusal('PARAMETER_INVALID', 'a message id must be a whole number');
   // Check for a gap first, because a trimmed message may still be on disk.
@@ -117,7 +116,7 @@ async function lookUp(edge: Edge, point: ReadPoint, text: string): Promise<Found
   return found ?? new Refusal('MESSAGE_NOT_FOUND', `no message ${id}; the newest on this node is ${point.lastId}`);
 }
 
-export async function getMessage(edge: Edge, ctx: Context): Promise<void> {
+export async function getMessage(edge: TailNeeds, ctx: Context): Promise<void> {
   const opened = await open(edge, ctx);
   if (opened instanceof Refusal) return refuse(ctx, opened, true);
   const found = await lookUp(edge, opened.point, ctx.params.id);
@@ -136,7 +135,7 @@ export function relationOf(a: Found, b: Found): Relation {
   return 'concurrent';
 }
 
-export async function getRelation(edge: Edge, ctx: Context): Promise<void> {
+export async function getRelation(edge: TailNeeds, ctx: Context): Promise<void> {
   const opened = await open(edge, ctx);
   if (opened instanceof Refusal) return refuse(ctx, opened, true);
   const a = await lookUp(edge, opened.point, ctx.params.a);

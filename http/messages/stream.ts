@@ -16,17 +16,19 @@ import { type Block, readBlock, turnsFor } from './blocks.ts';
 import type { Form, Piece, Range } from './encode.ts';
 import { gapAfter } from './ids.ts';
 
+export type ListNeeds = Pick<Edge, 'node' | 'log' | 'limits' | 'turns' | 'longTurns' | 'longReads'>;
+
 const blockBytes = 256 * 1024;
 const nothing = Buffer.alloc(0);
 
 /** A streaming response in progress. */
 export class ResponseStream {
   closed = false;
-  readonly #edge: Edge;
+  readonly #edge: ListNeeds;
   readonly #ctx: Context;
   #wake: (() => void) | undefined;
 
-  constructor(edge: Edge, ctx: Context) {
+  constructor(edge: ListNeeds, ctx: Context) {
     this.#edge = edge;
     this.#ctx = ctx;
     const { res, req } = ctx;
@@ -91,7 +93,7 @@ export class ResponseStream {
  * or is 0 if the list is empty: some proxies and HTTP clients report a broken connection as a normal end.
  */
 export async function sendList(
-  edge: Edge,
+  edge: ListNeeds,
   ctx: Context,
   {
     range,
@@ -143,7 +145,7 @@ export async function sendList(
   outlet.end(form.close);
 }
 
-export function reportBroken({ log }: Edge, { afterId, upToId }: Range, outlet: ResponseStream): void {
+export function reportBroken({ log }: ListNeeds, { afterId, upToId }: Range, outlet: ResponseStream): void {
   log.write('error', 'read_broken', `messages after ${afterId} cannot be read, although ${upToId} is committed`);
   outlet.fail();
 }

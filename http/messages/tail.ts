@@ -17,10 +17,12 @@ import { eventStream } from './encode.ts';
 import { gapAfter, idAhead } from './ids.ts';
 import { otherLog } from './lamportTime.ts';
 import { positionMarkerOf, type TailPlace } from './place.ts';
-import { ResponseStream, reportBroken } from './stream.ts';
+import { type ListNeeds, ResponseStream, reportBroken } from './stream.ts';
+
+export type TailNeeds = Pick<Edge, 'tails' | 'tailBlocks'> & ListNeeds;
 
 export async function sendTail(
-  edge: Edge,
+  edge: TailNeeds,
   ctx: Context,
   { place, point, token }: { place: TailPlace; point: ReadPoint; token: Lamport },
 ): Promise<void> {

@@ -22,6 +22,8 @@ import {
   parseMessage,
 } from './requests.ts';
 
+type Needs = Pick<Edge, 'node' | 'limits' | 'bodyRoom' | 'turns'>;
+
 /** The query and headers of a write. Errors in them are reported before the body is read. */
 interface Head {
   readonly query: Query;
@@ -32,7 +34,7 @@ interface Head {
 }
 
 /** If the node accepts no writes at all, the request is refused before its body is read, which could be megabytes. */
-function headOf({ node }: Edge, req: IncomingMessage, parameters: readonly string[]): Head | Refusal {
+function headOf({ node }: Needs, req: IncomingMessage, parameters: readonly string[]): Head | Refusal {
   const busy = node.writeRefusal();
   if (busy) return refusalOf(busy);
   const query = parametersOf(req.url ?? '', parameters);
@@ -67,7 +69,7 @@ function keySinceOf({ headers }: IncomingMessage, key: string | undefined): Lamp
 }
 
 /** Accepts `{"message": "…"}`, a text body, a form, or `?message=…`. */
-export async function postMessage(edge: Edge, ctx: Exchange): Promise<void> {
+export async function postMessage(edge: Needs, ctx: Exchange): Promise<void> {
   const head = headOf(edge, ctx.req, ['message', 'timeout']);
   if (head instanceof Refusal) return refuse(ctx, head);
   const found = head.query.has('message') ? messageOfQuery(ctx, head.query) : messageOfBody(edge, ctx);
@@ -78,7 +80,7 @@ export async function postMessage(edge: Edge, ctx: Exchange): Promise<void> {
 }
 
 /** Accepts a JSON array or NDJSON, and appends it as one atomic write with consecutive ids. */
-export async function postMessages(edge: Edge, ctx: Exchange): Promise<void> {
+export async function postMessages(edge: Needs, ctx: Exchange): Promise<void> {
   const head = headOf(edge, ctx.req, ['timeout']);
   if (head instanceof Refusal) return refuse(ctx, head);
   const type = bodyTypeOf(ctx.req.headers['content-type']);
@@ -102,7 +104,7 @@ function messageOfQuery(ctx: Exchange, query: Query): readonly Buffer[] | Refusa
 type Found = readonly Buffer[] | Refusal | undefined;
 
 /** Returns a promise only if the body has not arrived yet. */
-function messageOfBody(edge: Edge, { req, res, whole }: Exchange): Found | Promise<Found> {
+function messageOfBody(edge: Needs, { req, res, whole }: Exchange): Found | Promise<Found> {
   const type = bodyTypeOf(req.headers['content-type']);
   if (type instanceof Refusal) return type;
   if (whole) return messageIn(type, whole);
@@ -115,7 +117,7 @@ function messageIn(type: BodyType, body: Buffer | Refusal | undefined): Found {
   return content instanceof Refusal ? content : [content];
 }
 
-const boundsOf = ({ limits, bodyRoom }: Edge, maxBytes: number): BodyBounds => ({
+const boundsOf = ({ limits, bodyRoom }: Needs, maxBytes: number): BodyBounds => ({
   maxBytes,
   stallMs: limits.stallMs,
   room: bodyRoom,
@@ -123,7 +125,7 @@ const boundsOf = ({ limits, bodyRoom }: Edge, maxBytes: number): BodyBounds => (
 const maxBytesOf = (type: BodyType): number => (type === 'text' ? maxMessageBytes : maxSingleBodyBytes);
 
 async function append(
-  edge: Edge,
+  edge: Needs,
   ctx: Exchange,
   { timeoutMs, lamportTime, key, keySince }: Head,
   contents: readonly Buffer[],
