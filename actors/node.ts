@@ -33,18 +33,18 @@
  */
 import { type ActorRefFrom, assign, createActor, enqueueActions, setup } from 'xstate';
 import { clock } from './clock.ts';
-import { council } from './council.ts';
-import { addressAt, directory } from './directory.ts';
-import { doubles } from './doubles.ts';
-import { election } from './election.ts';
-import type { ConnectionKey, NodeEvent, Recovered } from './events.ts';
+import { council } from './membership/adminRequests.ts';
+import { addressAt, directory } from './peers/directory.ts';
+import { doubles } from './peers/duplicateNodes.ts';
+import { election } from './election/election.ts';
+import type { ConnectionKey, NodeEvent, Recovered } from './runtime/events.ts';
 import type { NodeFacade } from './facade.ts';
-import { formation } from './formation.ts';
-import { gateway } from './gateway.ts';
-import { ingress } from './ingress.ts';
-import { handlersFor, link } from './link.ts';
-import { StateReader } from './look.ts';
-import { metrics } from './metrics.ts';
+import { formation } from './membership/formation.ts';
+import { gateway } from './ingress/gateway.ts';
+import { ingress } from './ingress/ingress.ts';
+import { handlersFor, link } from './peers/link.ts';
+import { StateReader } from './observer/stateReader.ts';
+import { metrics } from './observer/metrics.ts';
 import { makeFacade } from './nodeFacade.ts';
 import {
   directoryInput,
@@ -62,18 +62,18 @@ import {
   sessionsInput,
 } from './nodeInputs.ts';
 import { makeRecord } from './observer/record.ts';
-import { observer } from './observer.ts';
-import { pipeline } from './pipeline.ts';
+import { observer } from './observer/observer.ts';
+import { pipeline } from './replication/pipeline.ts';
 import type { Connection } from './ports.ts';
 import type { NodeId } from './protocol/epoch.ts';
-import { hasJoined } from './protocol/identityRecord.ts';
-import type { KeyMemory } from './protocol/keyTable.ts';
-import { defaultTiming } from './protocol/timing.ts';
-import { replicator } from './replicator.ts';
-import { sessions } from './sessions.ts';
-import { store } from './store.ts';
-import { deliverInOrder, tell, tellLink } from './system.ts';
-import { wire } from './wire.ts';
+import { hasJoined } from './protocol/formats/identityRecord.ts';
+import type { KeyMemory } from './protocol/dedup/keyTable.ts';
+import { defaultTiming } from './protocol/election/timing.ts';
+import { replicator } from './replication/replicator.ts';
+import { sessions } from './reads/reads.ts';
+import { store } from './store/store.ts';
+import { deliverInOrder, tell, tellLink } from './runtime/system.ts';
+import { wire } from './peers/wire.ts';
 
 export interface Node {
   readonly facade: NodeFacade;

@@ -1,6 +1,6 @@
 /** The status of a node and its cluster, as reported by the facade. */
 import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
-import type { DiskSpace } from './protocol/frames.ts';
+import type { DiskSpace } from './protocol/formats/frames.ts';
 
 export type Role =
   | 'starting'

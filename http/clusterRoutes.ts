@@ -1,12 +1,12 @@
 /**
  * `GET /cluster` shows the membership and settings, and `PATCH /cluster` changes them (R28).
  *
- * The leader decides which changes are allowed, and when (actors/protocol/changes.ts).
+ * The leader decides which changes are allowed, and when (actors/protocol/membership/changes.ts).
  */
 import type { Context } from 'koa';
 import type { OrderOutcome, RequestError } from '../actors/facade.ts';
-import { changeIn } from '../actors/protocol/changes.ts';
-import { maxVoters } from '../actors/protocol/configuration.ts';
+import { changeIn } from '../actors/protocol/membership/changes.ts';
+import { maxVoters } from '../actors/protocol/membership/configuration.ts';
 import { abandon, refuse, sendJson } from './answer/answer.ts';
 import { Refusal, refusalOf } from './answer/errors.ts';
 import { isLocal } from './door/guards.ts';

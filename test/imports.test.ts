@@ -49,7 +49,7 @@ const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
 /** The first rule that matches a file applies. */
 const rules: readonly Rule[] = [
-  { of: 'actors/protocol/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For hashing, never for randomness.
+  { of: 'actors/protocol/dedup/keys.ts', may: ['actors/protocol/', 'node:crypto'] }, // For hashing, never for randomness.
   { of: 'actors/protocol/', may: ['actors/protocol/', 'node:buffer', 'node:zlib'] },
   { of: 'actors/ports.ts', may: ['actors/protocol/'] },
   { of: 'actors/status.ts', may: ['actors/protocol/'] },
@@ -194,11 +194,11 @@ Arrows('leave actors free of global time, randomness and promises', () => {
 
 Arrows('that break the layering are reported with both file names', () => {
   const planted: readonly (readonly [file: string, source: string, found: readonly string[]])[] = [
-    ['actors/protocol/batch.ts', "import type { Clock } from '../ports.ts';", ['actors/ports.ts']],
-    ['actors/protocol/batch.ts', "import { x } from './bytes.ts';\nimport { crc32 } from 'node:zlib';", []],
-    ['actors/election.ts', "import {\n  a,\n  b,\n} from '../transport/wire.ts';", ['transport/wire.ts']],
-    ['actors/election.ts', "import { readFileSync } from 'node:fs';import 'ws'", ['node:fs', 'ws']],
-    ['actors/ports.ts', "export * from './election.ts';", ['actors/election.ts']],
+    ['actors/protocol/formats/batch.ts', "import type { Clock } from '../ports.ts';", ['actors/ports.ts']],
+    ['actors/protocol/formats/batch.ts', "import { x } from './bytes.ts';\nimport { crc32 } from 'node:zlib';", []],
+    ['actors/election/election.ts', "import {\n  a,\n  b,\n} from '../transport/wire.ts';", ['transport/wire.ts']],
+    ['actors/election/election.ts', "import { readFileSync } from 'node:fs';import 'ws'", ['node:fs', 'ws']],
+    ['actors/ports.ts', "export * from './election.ts';", ['actors/election/election.ts']],
     ['http/server.ts', "import type { N } from '../actors/node.ts';", ['actors/node.ts']],
     ['http/server.ts', "import type { NodeFacade } from '../actors/facade.ts';", []],
     ['http/routes/deep.ts', "const s = await import('../../storage/fileDisk.ts');", ['storage/fileDisk.ts']],
@@ -214,7 +214,7 @@ Arrows('that break the layering are reported with both file names', () => {
     ['ui/page.js', "import { x } from '../http/messages/json.ts';", ['http/messages/json.ts']],
     ['ui/network/page.tsx', "import type { x } from '../../actors/observation.ts';\nimport { h } from 'preact';", []],
     ['ui/feed.ts', "import { x } from 'ws';", ['ws']],
-    ['actors/election.ts', "// import { x } from '../http/json.ts';\n/* import 'ws' */", []],
+    ['actors/election/election.ts', "// import { x } from '../http/json.ts';\n/* import 'ws' */", []],
   ];
   for (const [file, source, found] of planted) {
     const expected = found.map((name) => `${file} must not import ${name}`);

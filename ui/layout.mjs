@@ -193,7 +193,7 @@ function textOf(value, indent = '', used = indent.length) {
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const built = resolve(process.argv[2] ?? join(here, '..', 'dist'));
   const load = (file) => import(pathToFileURL(join(built, file)).href);
-  const [{ chartsOf }, { nodeMachine }] = await Promise.all([load('actors/chart.js'), load('actors/node.js')]);
+  const [{ chartsOf }, { nodeMachine }] = await Promise.all([load('actors/observer/chart.js'), load('actors/node.js')]);
   const layouts = await layoutsOf(chartsOf(nodeMachine));
   const file = join(here, 'actors', 'layouts.json');
   writeFileSync(file, `${textOf(layouts)}\n`);

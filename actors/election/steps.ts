@@ -1,18 +1,18 @@
 /**
  * The election's longer actions, which define what is sent to whom and in which order. The statechart (election.ts) decides
- * when they run, and the rules that it follows are in protocol/ballot.ts.
+ * when they run, and the rules that it follows are in protocol/election/ballot.ts.
  */
 
 import type { ActorRef, AnyMachineSnapshot } from 'xstate';
-import type { ElectionEvent, FrameReceived } from '../events.ts';
+import type { ElectionEvent, FrameReceived } from '../runtime/events.ts';
 import type { Loss } from '../observation.ts';
 import type { Clock, RandomSource, Failpoints, LogLines } from '../ports.ts';
-import { send } from '../post.ts';
-import type { Ballot, BallotInput, Standing } from '../protocol/ballot.ts';
+import { send } from '../runtime/post.ts';
+import type { Ballot, BallotInput, Standing } from '../protocol/election/ballot.ts';
 import { type Epoch, type NodeId, ownerOf } from '../protocol/epoch.ts';
-import type { HandoverToken } from '../protocol/frames.ts';
-import { tell } from '../system.ts';
-import type { Wake } from '../wake.ts';
+import type { HandoverToken } from '../protocol/formats/frames.ts';
+import { tell } from '../runtime/system.ts';
+import type { Wake } from '../runtime/wake.ts';
 import { type End, electionFields, sayEnd, sayLoss, type Vacancy } from './vacancy.ts';
 
 export interface ElectionInput extends Omit<BallotInput, 'now'> {

@@ -3,7 +3,7 @@
  * Elections are rare, so it is recorded even when the node is not being watched.
  */
 import type { Loss } from '../observation.ts';
-import type { Ballot } from '../protocol/ballot.ts';
+import type { Ballot } from '../protocol/election/ballot.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 
 export interface Vacancy {

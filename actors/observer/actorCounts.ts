@@ -4,10 +4,10 @@
  * - It counts only while a watcher wants it, and starts from zero each time.
  * - It keeps only the names of events, never their payloads.
  */
-import { changeBetween, eventLabel } from '../chart.ts';
+import { changeBetween, eventLabel } from './chart.ts';
 import type { ActorView } from '../observation.ts';
 import type { WallClock } from '../ports.ts';
-import type { Delivery, Tap } from '../system.ts';
+import type { Delivery, Tap } from '../runtime/system.ts';
 import { Repeated } from './repeated.ts';
 
 const maxLast = 8;
@@ -69,7 +69,7 @@ export class ActorCounts implements Tap {
     }
   }
 
-  /** The peak length of the node's event queue (../system.ts) during the last second or so. */
+  /** The peak length of the node's event queue (../runtime/system.ts) during the last second or so. */
   get waiting(): number {
     return Math.max(...this.#waiting);
   }

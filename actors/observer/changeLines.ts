@@ -1,6 +1,6 @@
 /** Logs each committed change to the cluster's voters, log format or log start. */
 import type { LogLines } from '../ports.ts';
-import type { Configuration } from '../protocol/configuration.ts';
+import type { Configuration } from '../protocol/membership/configuration.ts';
 
 export class ChangeLines {
   readonly #log: LogLines;

@@ -1,6 +1,6 @@
 /** Logs disk writes that take much longer than usual. At most one per minute is a warning, and the rest are debug lines. */
 import type { Clock, LogLines } from '../ports.ts';
-import { Slowness } from './slowness.ts';
+import { Slowness } from '../runtime/slowness.ts';
 
 const slowFromMs = 50;
 const timesUsual = 8;

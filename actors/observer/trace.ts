@@ -10,10 +10,10 @@
  */
 import { maxTraceEvents, type StoryView, type TraceEvent } from '../observation.ts';
 import type { WallClock } from '../ports.ts';
-import type { Batch } from '../protocol/batch.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
 import type { Lamport, NodeId } from '../protocol/epoch.ts';
-import type { Frame, FrameKind } from '../protocol/frames.ts';
-import type { Standing } from './storyBook.ts';
+import type { Frame, FrameKind } from '../protocol/formats/frames.ts';
+import type { Standing } from './eventHistory.ts';
 import { HashSample } from './thinned.ts';
 
 type Group = TraceEvent['group'];

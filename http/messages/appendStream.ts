@@ -12,8 +12,8 @@
  */
 import type { Appended, RunOutcomes, RequestError } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { bodyHashOf, keyIn } from '../../actors/protocol/keys.ts';
-import { maxMessagesInWrite } from '../../actors/protocol/write.ts';
+import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
+import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { type ErrorCode, Refusal, refusalOf } from '../answer/errors.ts';
 import { takePlainFrames } from '../door/plainFrames.ts';
 import { utf8Of } from '../door/text.ts';

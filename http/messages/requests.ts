@@ -6,8 +6,8 @@
  * - An error names the element or line, and also the position if the JSON text is no longer than 1 MiB.
  * - No body can block the process for long: one that is cheap to send but slow to parse is refused without parsing.
  */
-import { maxKeyBytes } from '../../actors/protocol/keys.ts';
-import { maxMessagesInWrite } from '../../actors/protocol/write.ts';
+import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
+import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { type ErrorFields, Refusal } from '../answer/errors.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../door/query.ts';
 import { loneSurrogate, utf8Of } from '../door/text.ts';

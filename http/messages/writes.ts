@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Appended } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { bodyHashOf } from '../../actors/protocol/keys.ts';
+import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { abandon, refuse, sendMessages } from '../answer/answer.ts';
 import { Refusal, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';

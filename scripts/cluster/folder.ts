@@ -22,7 +22,7 @@ export type Preparation =
   | { readonly kind: 'ready'; readonly said: readonly string[] }
   | { readonly kind: 'refused'; readonly reason: string };
 
-/** The names of a node's files (actors/log/segmentFiles.ts, identityFile.ts, storage/). */
+/** The names of a node's files (actors/store/segments/segmentFiles.ts, identityFile.ts, storage/). */
 const ownName = /^(?:identity|reserve|diary(?:\.new|\.aside)?|(?:quarantined-\d+-)?segment-\d+|\.new-.*|\.?lock.*)$/;
 
 /** The entries of a directory that no node created, or undefined if the directory does not exist. */

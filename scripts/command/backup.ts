@@ -4,7 +4,7 @@
  * It succeeds only if the file holds every message of the log, from one log and with none left out in between, and if a
  * restore of the file would not reuse an id. After a failure the file is still a valid backup of an earlier moment.
  */
-import { leapFrom } from '../../actors/protocol/rescue.ts';
+import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
 import { connect, type Log, LogError, type ReadOptions } from '../../client/node.ts';
 import { bookmarkPathOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';

@@ -4,8 +4,8 @@
  * A lost disk and its empty replacement have the same node id. The replacement is chosen only if the user passes `--new-disk`.
  */
 
-import type { VoterChoice } from '../../actors/protocol/changes.ts';
-import { maxVoters } from '../../actors/protocol/configuration.ts';
+import type { VoterChoice } from '../../actors/protocol/membership/changes.ts';
+import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { isNodeId } from '../../actors/protocol/epoch.ts';
 import { listed } from '../../http/figures/clusterAdvice.ts';
 import { formatOfChanges } from '../../http/figures/clusterSteps.ts';

@@ -4,7 +4,7 @@
  * `backup` and `restore` share this parser, so `backup` never extends a file that `restore` would refuse.
  */
 
-import { minIdGap } from '../../actors/protocol/configuration.ts';
+import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
 import type { Message } from '../../client/node.ts';
 import { encodeMessage } from '../../http/messages/encode.ts';
 import { InputFault, type Line } from './lines.ts';

@@ -2,7 +2,7 @@
  * `distributed-log rescue FOLDER`: disaster recovery. When a majority of the voters is permanently lost, it makes the best
  * surviving node the only voter (R42).
  */
-import { minIdGap } from '../../actors/protocol/configuration.ts';
+import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { Reader } from '../node/config/reader.ts';
 import { tlsUses } from '../node/config/variables.ts';

@@ -6,7 +6,7 @@
  */
 
 import { createHash, type Hash } from 'node:crypto';
-import type { Change } from '../../actors/protocol/changes.ts';
+import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { LogError, type Message } from '../../client/node.ts';
 import { clientCommand, withResumeHint, type CommandContext, resumeHint, wordsOf } from './clientCommand.ts';
 import { changeCluster, clusterNow } from './clusterCalls.ts';

@@ -9,7 +9,7 @@
  *
  * A configuration is only returned if every value is in range and the values are consistent with each other.
  */
-import { defaultTiming, type TimingConfig } from '../../actors/protocol/timing.ts';
+import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
 import type { TokenFor } from '../../http/door/rights.ts';
 import { defaultLimits } from '../../http/edge.ts';
 import {

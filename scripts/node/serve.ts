@@ -10,7 +10,7 @@
 import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { NodeFacade } from '../../actors/facade.ts';
-import { inspectActors } from '../../actors/inspection.ts';
+import { inspectActors } from '../../actors/observer/inspection.ts';
 import { createNode } from '../../actors/node.ts';
 import { IncidentHistory } from '../../http/incidents/diary.ts';
 import { historyResponder } from '../../http/incidents/recalled.ts';

@@ -4,11 +4,11 @@
  * A voter that does not answer counts as lost. One that answers but cannot be queried does not, and it blocks the rescue.
  */
 import type { Connection } from '../../actors/ports.ts';
-import { newestFormat, type Voter } from '../../actors/protocol/configuration.ts';
+import { newestFormat, type Voter } from '../../actors/protocol/membership/configuration.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
-import { decodeFrame, encodeFrame } from '../../actors/protocol/frameCodec.ts';
-import { type Hello, maxFrameBytes, protocolVersion } from '../../actors/protocol/frames.ts';
-import type { Identity } from '../../actors/protocol/identityRecord.ts';
+import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
+import { type Hello, maxFrameBytes, protocolVersion } from '../../actors/protocol/formats/frames.ts';
+import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
 import type { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { release } from '../release.ts';
 
@@ -27,7 +27,7 @@ export function wordsOfAnswer(id: number, address: string, answer: Answer): stri
 
 const answerMs = 5_000;
 
-/** The handshake that the stopped node would send on a connection of this version (actors/wire.ts). */
+/** The handshake that the stopped node would send on a connection of this version (actors/peers/wire.ts). */
 const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Identity, version: number): Hello => ({
   kind: 'hello',
   version: protocolVersion,

@@ -46,7 +46,7 @@ const retryableFiles =
 
 export const mayTryAgain = (path: string): boolean => retryableFiles.test(path);
 
-const anywhere = /^test\/(?:actors|log|model|protocol|simulation|transport)\//;
+const anywhere = /^test\/(?:actors|model|protocol|simulation|transport)\//;
 
 export const runsOn = (platform: NodeJS.Platform, path: string): boolean => platform !== 'win32' || anywhere.test(path);
 

@@ -8,13 +8,13 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyStateMachine, setup } from 'xstate';
-import { election } from '../../actors/election.ts';
-import { formation } from '../../actors/formation.ts';
-import { gateway } from '../../actors/gateway.ts';
-import { link } from '../../actors/link.ts';
+import { election } from '../../actors/election/election.ts';
+import { formation } from '../../actors/membership/formation.ts';
+import { gateway } from '../../actors/ingress/gateway.ts';
+import { link } from '../../actors/peers/link.ts';
 import { nodeMachine } from '../../actors/node.ts';
-import { replicator } from '../../actors/replicator.ts';
-import { store } from '../../actors/store.ts';
+import { replicator } from '../../actors/replication/replicator.ts';
+import { store } from '../../actors/store/store.ts';
 
 const machines: Readonly<Record<string, AnyStateMachine>> = {
   election,

@@ -7,7 +7,7 @@ import { open, readdir } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { segmentName, segmentsAmong } from '../../actors/log/segmentFiles.ts';
+import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentFiles.ts';
 import { until } from '../support/realCluster.ts';
 import type { Row } from './book.ts';
 import { LoadProcess } from './load.ts';

@@ -9,7 +9,7 @@ const nodes: CpuProfile['nodes'] = [
   { id: 1, callFrame: frame('(root)'), children: [2, 3, 4, 6, 7] },
   { id: 2, callFrame: frame('(idle)') },
   { id: 3, callFrame: frame('(garbage collector)') },
-  { id: 4, callFrame: frame('receive', 'file:///here/dist/actors/ingress.js'), children: [5, 8] },
+  { id: 4, callFrame: frame('receive', 'file:///here/dist/actors/ingress/ingress.js'), children: [5, 8] },
   { id: 5, callFrame: frame('set') },
   { id: 6, callFrame: frame('emit', 'node:events') },
   { id: 7, callFrame: frame('step', 'file:///here/node_modules/xstate/dist/a.js') },

@@ -1,8 +1,8 @@
 /** Preloaded into a node (`node --import`) to record when messages pass certain points, for way.ts. */
 import { writeFileSync } from 'node:fs';
-import { Core } from '../../actors/pipeline/core.ts';
-import { Follower } from '../../actors/pipeline/follower.ts';
-import { Leader } from '../../actors/pipeline/leader.ts';
+import { Core } from '../../actors/replication/core.ts';
+import { Follower } from '../../actors/replication/follower.ts';
+import { Leader } from '../../actors/replication/leader/leader.ts';
 import { ResponseStream } from '../../http/messages/stream.ts';
 import type { Mark } from './way.ts';
 

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import { createNode } from '../../actors/node.ts';
-import type { Change } from '../../actors/protocol/changes.ts';
+import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { createHttpServer } from '../../http/server.ts';
 import { readConfig } from '../../scripts/node/config.ts';
 import { noFailpoints, realClock, realRandom, realWallClock } from '../../scripts/node/realPorts.ts';

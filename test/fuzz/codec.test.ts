@@ -3,12 +3,12 @@ import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decodeBatch, encodeBatch } from '../../actors/protocol/batch.ts';
-import { ByteReader, ByteWriter } from '../../actors/protocol/bytes.ts';
-import { decodeFrame, encodeFrame } from '../../actors/protocol/frameCodec.ts';
-import type { Frame } from '../../actors/protocol/frames.ts';
-import { decodeSlot, encodeSlot, type Identity, slotBytes } from '../../actors/protocol/identityRecord.ts';
-import { encodeWrite, readWrite } from '../../actors/protocol/write.ts';
+import { decodeBatch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { ByteReader, ByteWriter } from '../../actors/protocol/formats/bytes.ts';
+import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
+import type { Frame } from '../../actors/protocol/formats/frames.ts';
+import { decodeSlot, encodeSlot, type Identity, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
+import { encodeWrite, readWrite } from '../../actors/protocol/formats/write.ts';
 import { dataBatch, encodedWrite, frameDraw, frameOf, kinds, nodeId, whole, writeDraw } from './frameDraws.ts';
 import { anyDamage, damaged, damageInPlace, holds, record } from './property.ts';
 

@@ -1,7 +1,7 @@
 /** Generators for frames, batches and writes. They cover every kind, and the full range of every field. */
 import fc from 'fast-check';
-import { type Batch, encodeBatch } from '../../actors/protocol/batch.ts';
-import { maxVoters } from '../../actors/protocol/configuration.ts';
+import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
 import {
   type Frame,
@@ -10,10 +10,10 @@ import {
   probeNoReasons,
   refusals,
   unelectableReasons,
-} from '../../actors/protocol/frames.ts';
-import { bodyHashBytes } from '../../actors/protocol/keys.ts';
-import { maxOneOf } from '../../actors/protocol/watching.ts';
-import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../../actors/protocol/write.ts';
+} from '../../actors/protocol/formats/frames.ts';
+import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
+import { maxOneOf } from '../../actors/protocol/formats/watching.ts';
+import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../../actors/protocol/formats/write.ts';
 import { record } from './property.ts';
 
 /** Non-negative integers, biased towards small values and boundaries. */

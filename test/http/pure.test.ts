@@ -1,7 +1,7 @@
 /** The pure parts of the HTTP layer: integers, queries, Accept, JSON error positions and message bodies. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { bodyHashOf } from '../../actors/protocol/keys.ts';
+import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { Refusal } from '../../http/answer/errors.ts';
 import { negotiate } from '../../http/door/accept.ts';
 import { parseForm, parseInteger, parseQuery } from '../../http/door/query.ts';

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReadRounds } from '../../actors/pipeline/readRounds.ts';
-import { Ballot } from '../../actors/protocol/ballot.ts';
+import { ReadRounds } from '../../actors/replication/leader/readRounds.ts';
+import { Ballot } from '../../actors/protocol/election/ballot.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { someOf } from '../support/seeds.ts';
 import { check, describe } from './checker.ts';

@@ -16,7 +16,7 @@ import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../actors/protocol/configuration.ts';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { connect } from '../../client/node.ts';
 import { withCluster } from '../support/realCluster.ts';
 

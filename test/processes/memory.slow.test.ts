@@ -1,7 +1,7 @@
 /** Clusters that keep their log in memory only. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestFormat } from '../../actors/protocol/configuration.ts';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
 

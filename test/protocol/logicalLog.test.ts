@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Batch, encodeBatch } from '../../actors/protocol/batch.ts';
-import { Configuration, formedWith } from '../../actors/protocol/configuration.ts';
+import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { Configuration, formedWith } from '../../actors/protocol/membership/configuration.ts';
 import { type Epoch, type Position, start } from '../../actors/protocol/epoch.ts';
 import { InvariantViolation, LogicalLog, logStart } from '../../actors/protocol/logicalLog.ts';
 import { aBatch, aLogOf, at, aWrite, type Before, e, emptyLog, nothingBefore } from '../support/actorWorld.ts';

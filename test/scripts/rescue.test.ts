@@ -1,7 +1,7 @@
 /** When a log may be rescued (R42). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { formedWith } from '../../actors/protocol/configuration.ts';
+import { formedWith } from '../../actors/protocol/membership/configuration.ts';
 import { judge } from '../../scripts/rescue/judgement.ts';
 import type { Answer } from '../../scripts/rescue/voters.ts';
 import { at, e } from '../support/actorWorld.ts';

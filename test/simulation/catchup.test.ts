@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { FrameReceived } from '../../actors/events.ts';
+import type { FrameReceived } from '../../actors/runtime/events.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { seeds, someOf } from '../support/seeds.ts';

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { decodeSlot, slotBytes } from '../../actors/protocol/identityRecord.ts';
+import { decodeSlot, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
 import { Scenario } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 

@@ -1,7 +1,7 @@
 /** The simulator's own bookkeeping of disks and machines: it must raise no false alarm, and must not miss a real one. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { segmentName } from '../../actors/log/segmentFiles.ts';
+import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import type { Index, NodeId } from '../../actors/protocol/epoch.ts';
 import { isSummary } from '../support/crashDisk.ts';
 import { SeededRandom } from '../support/dice.ts';

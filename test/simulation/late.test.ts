@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, ReadPoint, RequestError } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { Scenario, type RecordedWrite } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 

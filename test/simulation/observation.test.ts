@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import type { EventObject } from 'xstate';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { NodeView, SeenView, StoryView, TraceEvent, Wanted } from '../../actors/observation.ts';
-import type { Observer } from '../../actors/observer.ts';
+import type { Observer } from '../../actors/observer/observer.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { CausalGraph } from '../../ui/trace/causal.ts';
 import type { Traced } from '../../ui/trace/record.ts';

@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { FailpointName } from '../../actors/ports.ts';
 import { type Epoch, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { Scenario } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';

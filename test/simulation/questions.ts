@@ -17,7 +17,7 @@ import type {
   RequestError,
 } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
-import type { Batch } from '../../actors/protocol/batch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ShownMessage } from '../history/history.ts';
 import type { SeededRandom } from '../support/dice.ts';

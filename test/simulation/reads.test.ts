@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ReadPoint, RequestError } from '../../actors/facade.ts';
-import type { Batch } from '../../actors/protocol/batch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { SeededRandom } from '../support/dice.ts';
 import { Scenario, type RecordedWrite } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';

@@ -7,7 +7,7 @@
  */
 import type { Appended, RunOutcomes, RequestError } from '../../actors/facade.ts';
 import type { Lamport, NodeId } from '../../actors/protocol/epoch.ts';
-import { bodyHashOf, keyIn } from '../../actors/protocol/keys.ts';
+import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
 import type { Append } from '../history/history.ts';
 import type { SeededRandom } from '../support/dice.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { segmentName } from '../../actors/log/segmentFiles.ts';
+import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { findFrames, frameHeaderBytes } from '../../actors/protocol/record.ts';
-import { defaultTiming } from '../../actors/protocol/timing.ts';
+import { findFrames, frameHeaderBytes } from '../../actors/protocol/formats/record.ts';
+import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { isSummary } from '../support/crashDisk.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, serves, three, troubleOf } from '../support/scenes.ts';

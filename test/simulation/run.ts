@@ -9,7 +9,7 @@
  *
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
-import type { CommitAdvanced } from '../../actors/events.ts';
+import type { CommitAdvanced } from '../../actors/runtime/events.ts';
 import { majorityOf, type NodeId } from '../../actors/protocol/epoch.ts';
 import { judge } from '../history/checkers.ts';
 import type { ShownMessage } from '../history/history.ts';

@@ -1,4 +1,4 @@
-/** Tests faults in a dense stream of writes, during replication pacing and linger (pipeline/haste.ts, ingress/rollCall.ts). */
+/** Tests faults in a dense stream of writes, during replication pacing and linger (replication/leader/pacing.ts, ingress/linger.ts). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';

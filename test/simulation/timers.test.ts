@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming } from '../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, three } from '../support/scenes.ts';

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, OrderOutcome } from '../../actors/facade.ts';
-import type { Change } from '../../actors/protocol/changes.ts';
+import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import type { ClusterWatch } from '../support/simulatedCluster.ts';

@@ -1,8 +1,8 @@
 /** Tests membership changes by joint consensus while clients write (R26 to R31, R40). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Change } from '../../actors/protocol/changes.ts';
-import type { Voter } from '../../actors/protocol/configuration.ts';
+import type { Change } from '../../actors/protocol/membership/changes.ts';
+import type { Voter } from '../../actors/protocol/membership/configuration.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { sendAdminRequest, order } from './orders.ts';

@@ -5,10 +5,10 @@ import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type RecoverOutcome, SegmentedLog } from '../../actors/log/segments.ts';
-import { recoverNode, type StartOutcome } from '../../actors/log/startup.ts';
+import { type RecoverOutcome, SegmentedLog } from '../../actors/store/segments/segments.ts';
+import { recoverNode, type StartOutcome } from '../../actors/store/startup.ts';
 import type { DiskCallback, DiskFile } from '../../actors/ports.ts';
-import type { Batch } from '../../actors/protocol/batch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { noFailpoints, realRandom } from '../../scripts/node/realPorts.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../storage/fileDisk.ts';
@@ -24,7 +24,7 @@ const built = (path: string): string => JSON.stringify(new URL(`../../${path}`, 
 const options = { segmentBytes: 256 * 1024, cacheBytes: 4096 };
 /** Opens the log, appends groups as fast as possible, and prints the last durable index after each one. */
 const program = `
-  const { SegmentedLog } = await import(${built('actors/log/segments.js')});
+  const { SegmentedLog } = await import(${built('actors/store/segments/segments.js')});
   const { fileDisk } = await import(${built('storage/fileDisk.js')});
   const { Author } = await import(${built('test/support/logWorld.js')});
   const log = new SegmentedLog(fileDisk(process.argv[1]), ${JSON.stringify(options)});

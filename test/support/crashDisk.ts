@@ -19,7 +19,7 @@ import type { Clock, Disk, DiskCallback, DiskError, DiskFile } from '../../actor
 
 const sectorBytes = 512;
 
-/** Whether this is the summary file that accompanies a full segment (actors/log/summaries.ts). */
+/** Whether this is the summary file that accompanies a full segment (actors/store/segments/summaries.ts). */
 export const isSummary = (name: string): boolean => /^segment-\d{20}$/.test(name);
 
 export interface CrashDiskOptions {

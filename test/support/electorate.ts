@@ -1,5 +1,5 @@
 /** A default voter set for tests that are not about membership. Every voter has the disk id that test peers send in HELLO. */
-import { type Configuration, formedWith, type Roster } from '../../actors/protocol/configuration.ts';
+import { type Configuration, formedWith, type Roster } from '../../actors/protocol/membership/configuration.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 
 export const aDisk = 'i';

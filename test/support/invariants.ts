@@ -8,7 +8,7 @@
  *
  * This file depends on neither the cluster nor the disk, so tests can violate each invariant with a made-up sequence of events.
  */
-import { Configuration, formedWith, type Incarnation, type Voter } from '../../actors/protocol/configuration.ts';
+import { Configuration, formedWith, type Incarnation, type Voter } from '../../actors/protocol/membership/configuration.ts';
 import { type Epoch, type Index, type Lamport, majorityOf, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
 
 export const invariants = {

@@ -5,13 +5,13 @@ import {
   type Recovered,
   SegmentedLog,
   type WriteOutcome,
-} from '../../actors/log/segments.ts';
+} from '../../actors/store/segments/segments.ts';
 import type { Disk } from '../../actors/ports.ts';
-import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/batch.ts';
+import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { epochOf, type Index, type Position, start } from '../../actors/protocol/epoch.ts';
-import type { CheckpointEntry } from '../../actors/protocol/keyedWrites.ts';
-import { bodyHashBytes } from '../../actors/protocol/keys.ts';
-import { encodeWrite } from '../../actors/protocol/write.ts';
+import type { CheckpointEntry } from '../../actors/protocol/dedup/keyedWrites.ts';
+import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
+import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { CrashDisk, type CrashDiskOptions } from './crashDisk.ts';
 import { SeededRandom } from './dice.ts';
 import { VirtualClock } from './virtualClock.ts';

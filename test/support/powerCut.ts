@@ -7,7 +7,7 @@
  * (R-D3). A cluster that stays down out of excess caution would be as bad as one that loses data.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { SeededRandom } from './dice.ts';
 import { Scenario } from './scenario.ts';
 

@@ -5,7 +5,7 @@
  */
 import type { Appended, AppendRequest, OrderOutcome, ReadPoint, ReadRequest, RequestError } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
-import type { Change } from '../../actors/protocol/changes.ts';
+import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import { type ClusterOptions, SimulatedCluster } from './simulatedCluster.ts';
 

@@ -2,7 +2,7 @@
 import * as assert from 'uvu/assert';
 import type { Appended, ReadPoint, RequestError } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { Scenario } from './scenario.ts';
 import type { ClusterOptions } from './simulatedCluster.ts';
 

@@ -1,6 +1,6 @@
 /** Extracts the commitments that a node makes from the frames that it sends, rather than from its internal state. */
 import type { Epoch, Index } from '../../actors/protocol/epoch.ts';
-import { decodeFrame, encodeFrame } from '../../actors/protocol/frameCodec.ts';
+import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
 import type { BindingFrameKind } from './invariants.ts';
 
 const position = { epoch: 1, index: 1 };

@@ -2,10 +2,10 @@
  * Runs the election statechart in isolation, with a virtual clock, stub neighbours, and peers that may or may not answer pings.
  */
 import * as assert from 'uvu/assert';
-import { type ElectionInput, election } from '../../actors/election.ts';
+import { type ElectionInput, election } from '../../actors/election/election.ts';
 import { start } from '../../actors/protocol/epoch.ts';
-import type { Frame, FrameKind, FrameOf, Ping } from '../../actors/protocol/frames.ts';
-import { defaultTiming } from '../../actors/protocol/timing.ts';
+import type { Frame, FrameKind, FrameOf, Ping } from '../../actors/protocol/formats/frames.ts';
+import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { aLog, aMachine, type MachineWorld, noFailpoints } from './actorWorld.ts';
 import { aDisk, votersAre } from './electorate.ts';
 import { aPing } from './pipelineWorld.ts';

@@ -1,5 +1,5 @@
 /** Fixtures for the Actors page: real statecharts with made-up states and events. */
-import { chartsOf } from '../../actors/chart.ts';
+import { chartsOf } from '../../actors/observer/chart.ts';
 import { nodeMachine } from '../../actors/node.ts';
 import type { ActorView, ChartView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';

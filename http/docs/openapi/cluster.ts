@@ -1,5 +1,5 @@
 /** The operations that read and change the cluster's membership and settings. */
-import { maxVoters } from '../../../actors/protocol/configuration.ts';
+import { maxVoters } from '../../../actors/protocol/membership/configuration.ts';
 import { ifMatch } from './parameters.ts';
 import { schema } from './schemas.ts';
 import { json, type Operation } from './vocabulary.ts';

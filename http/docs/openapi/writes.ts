@@ -1,5 +1,5 @@
 /** The operations that append to the log. */
-import { maxMessagesInWrite } from '../../../actors/protocol/write.ts';
+import { maxMessagesInWrite } from '../../../actors/protocol/formats/write.ts';
 import { maxBatchBodyBytes } from '../../messages/requests.ts';
 import { ofBodies, ofParameters, ofWrites } from './errorAnswers.ts';
 import {

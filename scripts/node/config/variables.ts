@@ -2,7 +2,7 @@
  * The environment variables of a node, with their accepted values, defaults and meanings. scripts/node/configTable.ts generates
  * the table in docs/configuration.md from them.
  */
-import { defaultTiming } from '../../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import type { TokenFor } from '../../../http/door/rights.ts';
 import { defaultLimits } from '../../../http/edge.ts';
 

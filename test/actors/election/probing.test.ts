@@ -1,8 +1,8 @@
 /** When a node starts a pre-vote, or probe (R13-R15, R19-R21). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { election } from '../../../actors/election.ts';
-import { defaultTiming } from '../../../actors/protocol/timing.ts';
+import { election } from '../../../actors/election/election.ts';
+import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import { aMachine, e } from '../../support/actorWorld.ts';
 import { aPing } from '../../support/pipelineWorld.ts';
 import { VirtualClock } from '../../support/virtualClock.ts';

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { start } from '../../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import { aLog, at, e } from '../../support/actorWorld.ts';
 import { aDisk } from '../../support/electorate.ts';
 import { aPing } from '../../support/pipelineWorld.ts';

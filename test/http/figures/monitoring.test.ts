@@ -74,7 +74,7 @@ Metrics(
   }),
 );
 Metrics('begin at 0 for everything that a node counts', () => {
-  const source = readFileSync(`${root}actors/metrics.ts`, 'utf8');
+  const source = readFileSync(`${root}actors/observer/metrics.ts`, 'utf8');
   const counted = [...source.matchAll(/#count\('(\w+)'/g)].map(([, name]) => name);
   assert.equal(Object.keys(counterHelps).sort(), [...new Set(counted)].sort());
 });

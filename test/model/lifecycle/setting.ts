@@ -4,10 +4,10 @@
  * Quorums are decided by the production `Configuration` class. This file only maps disks to voters, and defines what is counted
  * instead when a rule is disabled.
  */
-import { Ballot } from '../../../actors/protocol/ballot.ts';
-import { Configuration, formedWith, emptyConfiguration } from '../../../actors/protocol/configuration.ts';
+import { Ballot } from '../../../actors/protocol/election/ballot.ts';
+import { Configuration, formedWith, emptyConfiguration } from '../../../actors/protocol/membership/configuration.ts';
 import { comparePositions, type Epoch, epochOf, majorityOf, type NodeId } from '../../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import { type LogId, Logs } from '../logs.ts';
 import {
   allLifecycleRules,

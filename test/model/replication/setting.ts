@@ -3,9 +3,9 @@
  * node or a world that the step has already copied.
  */
 
-import { Ballot } from '../../../actors/protocol/ballot.ts';
+import { Ballot } from '../../../actors/protocol/election/ballot.ts';
 import { type Epoch, epochOf, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import { aDisk, votersAre } from '../../support/electorate.ts';
 import { emptyLogId, type LogId, Logs } from '../logs.ts';
 import { allReplicationRules, type ReplicationRules, type ReplicationWorld, smallReplicationWorld } from './rules.ts';

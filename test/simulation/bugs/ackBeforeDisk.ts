@@ -3,13 +3,13 @@
  * leader has already counted.
  */
 
-import type { FrameReceived } from '../../../actors/events.ts';
-import type { Core } from '../../../actors/pipeline/core.ts';
-import * as real from '../../../actors/pipeline/follower.ts';
+import type { FrameReceived } from '../../../actors/runtime/events.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/follower.ts';
 import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';
 import { early } from './early.ts';
 
-export * from '../../../actors/pipeline/follower.ts';
+export * from '../../../actors/replication/follower.ts';
 
 export class Follower extends real.Follower {
   readonly #ours: Core;

@@ -2,10 +2,10 @@
  * Retention measures the age of messages by the wall clock times in the writes (R37). If one node's clock is a day ahead,
  * messages written a minute ago are removed.
  */
-import * as real from '../../../actors/pipeline/core.ts';
+import * as real from '../../../actors/replication/core.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';
 
-export * from '../../../actors/pipeline/core.ts';
+export * from '../../../actors/replication/core.ts';
 
 export class Core extends real.Core {
   #shown = 0;

@@ -3,11 +3,11 @@
  * set stops all writes.
  */
 
-import * as real from '../../../actors/pipeline/changes.ts';
-import type { Core } from '../../../actors/pipeline/core.ts';
-import type { InternalEntry } from '../../../actors/pipeline/trimmer.ts';
+import * as real from '../../../actors/replication/leader/changes.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import type { InternalEntry } from '../../../actors/replication/leader/trimmer.ts';
 
-export * from '../../../actors/pipeline/changes.ts';
+export * from '../../../actors/replication/leader/changes.ts';
 
 export class Changes extends real.Changes {
   readonly #ours: Core;

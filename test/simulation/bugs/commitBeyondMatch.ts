@@ -3,12 +3,12 @@
  * epoch (R8). It then commits a stale tail that the leader has not overwritten yet.
  */
 
-import type { Core } from '../../../actors/pipeline/core.ts';
-import * as real from '../../../actors/pipeline/follower.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/follower.ts';
 import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Ping } from '../../../actors/protocol/frames.ts';
+import type { Ping } from '../../../actors/protocol/formats/frames.ts';
 
-export * from '../../../actors/pipeline/follower.ts';
+export * from '../../../actors/replication/follower.ts';
 
 export class Follower extends real.Follower {
   readonly #ours: Core;

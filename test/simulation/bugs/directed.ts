@@ -4,7 +4,7 @@
  */
 import type { AppendRequest } from '../../../actors/facade.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import { Scenario } from '../../support/scenario.ts';
 
 type Script = (seed: number) => readonly string[];

@@ -2,11 +2,11 @@
  * Segments are deleted as soon as the trim entry is appended, before it is committed (R35). A later leader may not have that
  * entry, so the deleted data may still be needed.
  */
-import * as real from '../../../actors/pipeline/core.ts';
+import * as real from '../../../actors/replication/core.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';
-import { tell } from '../../../actors/system.ts';
+import { tell } from '../../../actors/runtime/system.ts';
 
-export * from '../../../actors/pipeline/core.ts';
+export * from '../../../actors/replication/core.ts';
 
 export class Core extends real.Core {
   override report(sendingFrom: Index): void {

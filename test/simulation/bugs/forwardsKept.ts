@@ -2,9 +2,9 @@
  * A leader keeps the queued writes of a closed connection (R24). The next handshake tells the origin that they were not
  * appended, so it resends them, and both copies are appended.
  */
-import * as real from '../../../actors/pipeline/submissions.ts';
+import * as real from '../../../actors/replication/leader/submissions.ts';
 
-export * from '../../../actors/pipeline/submissions.ts';
+export * from '../../../actors/replication/leader/submissions.ts';
 
 export class Submissions extends real.Submissions {
   override dropFrom(): void {}

@@ -6,7 +6,7 @@
  *   the second disk   is backed by 2 and also needs 1. Its own promise is slow to persist, so it asks after 1 has promised.
  */
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import { Scenario } from '../../support/scenario.ts';
 
 const calm = { ...defaultTiming, stableMs: 60_000 };

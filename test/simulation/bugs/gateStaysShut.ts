@@ -1,9 +1,9 @@
 /** After losing its leader once, a node refuses writes for ever, as if it were shedding load (R10). */
-import type { Gate } from '../../../actors/events.ts';
-import * as real from '../../../actors/gateway.ts';
-import { tell } from '../../../actors/system.ts';
+import type { Gate } from '../../../actors/runtime/events.ts';
+import * as real from '../../../actors/ingress/gateway.ts';
+import { tell } from '../../../actors/runtime/system.ts';
 
-export * from '../../../actors/gateway.ts';
+export * from '../../../actors/ingress/gateway.ts';
 
 /** How often each node has been without a leader. The first time is before the first election. */
 const waits = new WeakMap<object, number>();

@@ -2,10 +2,10 @@
  * The deduplication table is not rebuilt from the recovered log (R10b, PROTOCOL §8). A client that retries after the leader has
  * restarted gets its message appended twice.
  */
-import * as real from '../../../actors/log/startup.ts';
-import { KeyTable } from '../../../actors/protocol/keyTable.ts';
+import * as real from '../../../actors/store/startup.ts';
+import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
 
-export * from '../../../actors/log/startup.ts';
+export * from '../../../actors/store/startup.ts';
 
 export function recoverNode(input: real.RecoveryInput, done: (outcome: real.StartOutcome) => void): void {
   real.recoverNode(input, (outcome) => {

@@ -3,8 +3,8 @@
  * After all nodes were down, a later message gets a lower time.
  */
 import * as real from '../../../actors/clock.ts';
-import type { ClockEvent } from '../../../actors/events.ts';
-import { type Scope, service } from '../../../actors/system.ts';
+import type { ClockEvent } from '../../../actors/runtime/events.ts';
+import { type Scope, service } from '../../../actors/runtime/system.ts';
 
 export * from '../../../actors/clock.ts';
 

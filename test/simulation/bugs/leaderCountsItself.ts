@@ -3,12 +3,12 @@
  * lose, and in a cluster of three only one disk may hold it (etcd issue 14370).
  */
 
-import type { Core } from '../../../actors/pipeline/core.ts';
-import * as real from '../../../actors/pipeline/leader.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/leader/leader.ts';
 import type { Lamport } from '../../../actors/protocol/epoch.ts';
 import { early } from './early.ts';
 
-export * from '../../../actors/pipeline/leader.ts';
+export * from '../../../actors/replication/leader/leader.ts';
 
 export class Leader extends real.Leader {
   readonly #ours: Core;

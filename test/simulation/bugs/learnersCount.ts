@@ -2,12 +2,12 @@
  * A leader counts replicas by node id and ignores which disk they are on (R31). The replacement for a lost disk is a learner
  * without a vote. It keeps the entries, but the next leader can be elected without asking it.
  */
-import type { Core } from '../../../actors/pipeline/core.ts';
-import * as real from '../../../actors/pipeline/followers.ts';
-import type { Voter } from '../../../actors/protocol/configuration.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/leader/followers.ts';
+import type { Voter } from '../../../actors/protocol/membership/configuration.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';
 
-export * from '../../../actors/pipeline/followers.ts';
+export * from '../../../actors/replication/leader/followers.ts';
 
 export class Followers extends real.Followers {
   readonly #self: number;

@@ -1,14 +1,14 @@
 /**
  * A follower that has promised a higher epoch keeps accepting the old leader's entries until the new leader contacts it (R3, R7),
- * so both leaders count it. lowerEpochTaken.desk.ts removes the same check from the write queue.
+ * so both leaders count it. lowerEpochTaken.writeQueue.ts removes the same check from the write queue.
  */
 
-import type { PipelineEvent } from '../../../actors/events.ts';
-import { Follower } from '../../../actors/pipeline/follower.ts';
-import * as real from '../../../actors/pipeline.ts';
-import { service } from '../../../actors/system.ts';
+import type { PipelineEvent } from '../../../actors/runtime/events.ts';
+import { Follower } from '../../../actors/replication/follower.ts';
+import * as real from '../../../actors/replication/pipeline.ts';
+import { service } from '../../../actors/runtime/system.ts';
 
-export * from '../../../actors/pipeline.ts';
+export * from '../../../actors/replication/pipeline.ts';
 
 export class Pipeline extends real.Pipeline {
   #before: Follower | null = null;

@@ -3,11 +3,11 @@
  * overwrite such an entry. See figure 8 of the Raft paper (Ongaro and Ousterhout 2014).
  */
 
-import type { FrameReceived } from '../../../actors/events.ts';
-import type { Core } from '../../../actors/pipeline/core.ts';
-import * as real from '../../../actors/pipeline/leader.ts';
+import type { FrameReceived } from '../../../actors/runtime/events.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/leader/leader.ts';
 
-export * from '../../../actors/pipeline/leader.ts';
+export * from '../../../actors/replication/leader/leader.ts';
 
 export class Leader extends real.Leader {
   readonly #ours: Core;

@@ -2,10 +2,10 @@
  * A leader counts ACKs from any epoch (R9). In an older epoch the same index referred to a different entry, which the sender has
  * not overwritten yet.
  */
-import type { FrameReceived } from '../../../actors/events.ts';
-import * as real from '../../../actors/pipeline/leader.ts';
+import type { FrameReceived } from '../../../actors/runtime/events.ts';
+import * as real from '../../../actors/replication/leader/leader.ts';
 
-export * from '../../../actors/pipeline/leader.ts';
+export * from '../../../actors/replication/leader/leader.ts';
 
 export class Leader extends real.Leader {
   override acknowledged({ frame, ...received }: FrameReceived<'ack'>): void {

@@ -1,7 +1,7 @@
 /** The parts of a split run go to the back of the queue (R10e), so the next run of the same stream overtakes them. */
-import * as real from '../../../actors/pipeline/submissions.ts';
+import * as real from '../../../actors/replication/leader/submissions.ts';
 
-export * from '../../../actors/pipeline/submissions.ts';
+export * from '../../../actors/replication/leader/submissions.ts';
 
 export class Submissions extends real.Submissions {
   override putBack(submissions: readonly real.Submission[]): void {

@@ -2,11 +2,11 @@
  * A new leader serves linearizable reads before its barrier (no-op entry) is committed (R6, PROTOCOL §6). It may not know the
  * previous leader's commit index yet, and so returns less than a client has already seen.
  */
-import * as real from '../../../actors/pipeline/leader.ts';
+import * as real from '../../../actors/replication/leader/leader.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { ReadIndex } from '../../../actors/protocol/frames.ts';
+import type { ReadIndex } from '../../../actors/protocol/formats/frames.ts';
 
-export * from '../../../actors/pipeline/leader.ts';
+export * from '../../../actors/replication/leader/leader.ts';
 
 export class Leader extends real.Leader {
   override readIndex(peer: NodeId, question: Pick<ReadIndex, 'nonce' | 'epoch'>): void {

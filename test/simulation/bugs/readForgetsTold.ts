@@ -2,11 +2,11 @@
  * The read index is the leader's own commit index, and ignores what followers were allowed to commit ahead of it (R6a). A client
  * of such a follower has already seen more.
  */
-import * as real from '../../../actors/pipeline/leader.ts';
+import * as real from '../../../actors/replication/leader/leader.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import type { ReadIndex } from '../../../actors/protocol/frames.ts';
+import type { ReadIndex } from '../../../actors/protocol/formats/frames.ts';
 
-export * from '../../../actors/pipeline/leader.ts';
+export * from '../../../actors/replication/leader/leader.ts';
 
 export class Leader extends real.Leader {
   override readIndex(peer: NodeId, question: Pick<ReadIndex, 'nonce' | 'epoch'>): void {

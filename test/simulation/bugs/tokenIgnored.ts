@@ -3,11 +3,11 @@
  * its own write.
  */
 
-import type { SessionsEvent } from '../../../actors/events.ts';
-import * as real from '../../../actors/sessions.ts';
-import { service } from '../../../actors/system.ts';
+import type { SessionsEvent } from '../../../actors/runtime/events.ts';
+import * as real from '../../../actors/reads/reads.ts';
+import { service } from '../../../actors/runtime/system.ts';
 
-export * from '../../../actors/sessions.ts';
+export * from '../../../actors/reads/reads.ts';
 
 export class Sessions extends real.Sessions {
   override receive(event: SessionsEvent): void {

@@ -2,12 +2,12 @@
  * A leader lets a follower commit ahead of it before its own barrier is committed (R8a). The follower then commits entries from
  * older epochs, which a log that ends in a newer epoch can still overwrite, as in oldEpochCommits.ts.
  */
-import type { Core } from '../../../actors/pipeline/core.ts';
-import * as real from '../../../actors/pipeline/followers.ts';
-import type { ReadRounds } from '../../../actors/pipeline/readRounds.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/leader/followers.ts';
+import type { ReadRounds } from '../../../actors/replication/leader/readRounds.ts';
 import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';
 
-export * from '../../../actors/pipeline/followers.ts';
+export * from '../../../actors/replication/leader/followers.ts';
 
 export class Followers extends real.Followers {
   readonly #ours: Core;

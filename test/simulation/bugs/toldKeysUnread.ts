@@ -2,7 +2,7 @@
  * A new leader accepts writes immediately, although its log has uncommitted key checkpoints (R33). If its log starts after the
  * messages with those keys, a retried write is appended again.
  */
-import type { Batch } from '../../../actors/protocol/batch.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';
 import * as real from '../../../actors/protocol/logicalLog.ts';
 

@@ -1,6 +1,6 @@
 /** Scripted scenarios, like those in directed.ts, about trimmed logs. */
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { defaultTiming } from '../../../actors/protocol/timing.ts';
+import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import { Scenario } from '../../support/scenario.ts';
 import type { ClusterOptions } from '../../support/simulatedCluster.ts';
 import { end } from './directed.ts';

@@ -3,11 +3,11 @@
  * node, and the message is duplicated.
  */
 
-import type { IngressEvent } from '../../../actors/events.ts';
-import * as real from '../../../actors/ingress.ts';
-import { service } from '../../../actors/system.ts';
+import type { IngressEvent } from '../../../actors/runtime/events.ts';
+import * as real from '../../../actors/ingress/ingress.ts';
+import { service } from '../../../actors/runtime/system.ts';
 
-export * from '../../../actors/ingress.ts';
+export * from '../../../actors/ingress/ingress.ts';
 
 export class Ingress extends real.Ingress {
   override receive(event: IngressEvent): void {

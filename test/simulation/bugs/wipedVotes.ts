@@ -3,11 +3,11 @@
  * with a node that never had the committed entries.
  */
 
-import type { Incarnation } from '../../../actors/protocol/configuration.ts';
+import type { Incarnation } from '../../../actors/protocol/membership/configuration.ts';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import * as real from '../../../actors/protocol/peerTable.ts';
+import * as real from '../../../actors/protocol/election/peerTable.ts';
 
-export * from '../../../actors/protocol/peerTable.ts';
+export * from '../../../actors/protocol/election/peerTable.ts';
 
 export class PeerTable extends real.PeerTable {
   override diskOf(id: NodeId): Incarnation | undefined {

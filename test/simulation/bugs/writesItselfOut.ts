@@ -2,12 +2,12 @@
  * A leader that is being removed completes the change itself, instead of transferring leadership first (R30). It keeps leading a
  * cluster in which it is no longer a voter.
  */
-import * as real from '../../../actors/pipeline/changes.ts';
-import type { Core } from '../../../actors/pipeline/core.ts';
-import type { InternalEntry } from '../../../actors/pipeline/trimmer.ts';
-import { settled } from '../../../actors/protocol/changes.ts';
+import * as real from '../../../actors/replication/leader/changes.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import type { InternalEntry } from '../../../actors/replication/leader/trimmer.ts';
+import { settled } from '../../../actors/protocol/membership/changes.ts';
 
-export * from '../../../actors/pipeline/changes.ts';
+export * from '../../../actors/replication/leader/changes.ts';
 
 export class Changes extends real.Changes {
   readonly #ours: Core;

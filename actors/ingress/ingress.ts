@@ -1,0 +1,437 @@
+/**
+ * Ingress: the entry point for client writes. It holds them during an election, sends them to the leader, and returns the
+ * result. Admission control is in ingress/admission.ts, and ingress/sends.ts tracks the writes in flight.
+ *
+ * To avoid duplicates, a write is resent only when its previous send has definitely failed (R10a). That is known when (a) the
+ * leader refused it with certainty, (b) a later leader's barrier was committed without it, or (c) the leader's GREETED on a
+ * newer connection shows that it never arrived.
+ *
+ * - Each request is settled exactly once, no later than its deadline.
+ * - Writes in one lane keep their order (ingress/lane.ts): a write that must be resent goes ahead of later ones.
+ * - While a few small writes are in flight to a nearby leader, the next ones wait for them and are then sent together. Writes
+ *   also linger briefly for clients that have just been answered (ingress/linger.ts).
+ * - A run is split into single writes if the log format does not support runs, or if the leader has split it (R10e).
+ */
+
+import type { ConnectionKey, IngressEvent } from '../runtime/events.ts';
+import type { Appended, AppendRequest, RunRequest, RequestError } from '../facade.ts';
+import { Admission } from './admission.ts';
+import { Lane, type Route } from './lane.ts';
+import { SortedNumberMap } from './numbered.ts';
+import { numbersFor, type Pending, type PendingRun, partsOf } from './pending.ts';
+import { Linger } from './linger.ts';
+import { Sends } from './sends.ts';
+import { refused, stopped, stopping, tooLate } from './writeErrors.ts';
+import type { Clock, WallClock } from '../ports.ts';
+import { send } from '../runtime/post.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
+import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
+import { type ForwardedWrite, type ForwardNo, type ForwardOk, type ForwardResult, triedAt } from '../protocol/formats/frames.ts';
+import { formatOfRuns } from '../protocol/dedup/keys.ts';
+import { defaultStream, type EncodedWrite, encodeWrite } from '../protocol/formats/write.ts';
+import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
+import { absurdToken } from '../runtime/lamportToken.ts';
+import { Wake } from '../runtime/wake.ts';
+
+export interface IngressInput {
+  readonly self: NodeId;
+  readonly boot: number;
+  readonly clock: Clock;
+  readonly wallClock: WallClock;
+  readonly commit: Index;
+  readonly commitLamport: Lamport;
+  readonly lastId: number;
+  /** The committed log format. */
+  readonly format: number;
+}
+
+/** A FORWARD frame is sent as soon as its writes reach this size. */
+const forwardBytes = 256 * 1024;
+const retryMs = 15;
+/** The longest that new writes wait for earlier ones to return from a nearby leader. */
+const gatherMs = 3;
+
+export class Ingress {
+  readonly #input: IngressInput;
+  readonly #scope: Scope;
+  readonly #deadlines: Wake;
+  readonly #wake: Wake;
+  readonly #admission: Admission;
+  /** Writes that are waiting to be sent, in order of arrival. */
+  readonly #held = new SortedNumberMap<Pending>();
+  #arrivals = 0;
+  #sentAt = 0;
+  readonly #linger = new Linger();
+  readonly #lanes = new WeakMap<object, Lane>();
+  /** Writes that have been sent and whose outcome is still open. */
+  readonly #sends: Sends;
+  readonly #connections = new Map<NodeId, ConnectionKey>();
+  #leader: NodeId | null = null;
+  #epoch: Epoch = 0;
+  #commit: Index;
+  #commitLamport: Lamport;
+  #lastId: number;
+  #format: number;
+  #stopping = false;
+
+  constructor(input: IngressInput, scope: Scope) {
+    this.#input = input;
+    this.#scope = scope;
+    this.#commit = input.commit;
+    this.#commitLamport = input.commitLamport;
+    this.#lastId = input.lastId;
+    this.#format = input.format;
+    this.#admission = new Admission((flow) => tell(scope, 'gateway', { type: `flow.${flow}` }));
+    this.#sends = new Sends(input.self);
+    this.#deadlines = new Wake(input.clock, () => tell(scope, 'ingress', { type: 'deadline.due' }));
+    this.#wake = new Wake(input.clock, () => tell(scope, 'ingress', { type: 'send.due' }));
+  }
+
+  get waiting(): number {
+    return this.#held.size + this.#sends.size;
+  }
+
+  receive(event: IngressEvent): void {
+    switch (event.type) {
+      case 'write.requested':
+        return this.#take(event.request, event.settle);
+      case 'run.requested':
+        return this.#takeRun(event.request, event.settle);
+      case 'send.due':
+        return this.#sendHeld();
+      case 'write.done':
+        return this.#done(event.answer);
+      case 'forwardOk.received':
+        return this.#done(event.frame);
+      case 'write.refused':
+        return this.#refused(event.answer);
+      case 'forwardNo.received':
+        return this.#refused(event.frame);
+      case 'commit.advanced':
+        this.#commit = event.commit;
+        this.#commitLamport = event.lamport;
+        this.#lastId = event.lastId;
+        return this.#committed(event.batches);
+      case 'log.begun':
+        return this.#missed();
+      case 'leader.changed':
+        if (event.leader !== this.#leader) this.#sends.leaderChanged();
+        this.#leader = event.leader;
+        this.#epoch = event.epoch;
+        return this.#sendSoon();
+      case 'leader.measured':
+        return this.#sends.noteRoundTrip(event.rttMs);
+      case 'peer.greeted':
+        this.#connections.set(event.peer, event.key);
+        this.#holdAll(this.#sends.unknownTo(event.peer, event.key, event.greeted, this.#commit));
+        return this.#sendSoon();
+      case 'peer.disconnected':
+        this.#connections.delete(event.peer);
+        return;
+      case 'gate.changed':
+        this.#admission.gate = event.gate;
+        return;
+      case 'deadline.due':
+        return this.#expire();
+      case 'node.stopping':
+        this.#stopping = true;
+        for (const pending of this.#held.all) this.#settle(pending, stopping);
+        return this.#tellSettled();
+    }
+  }
+
+  #tellSettled(): void {
+    if (this.waiting === 0) tell(this.#scope, 'node', { type: 'writes.settled' });
+  }
+
+  stop(): void {
+    for (const pending of [...this.#held.all, ...this.#sends.all]) this.#settle(pending, stopped(pending));
+    this.#deadlines.cancel();
+    this.#wake.cancel();
+  }
+
+  // ------------------------------------------------------------------------------------------------ accepting
+
+  #takeRun(request: RunRequest, settleParts: PendingRun['settleParts']): void {
+    const keys = { session: request.session, first: request.first, count: request.contents.length };
+    this.#take(request, (outcome) => settleParts([outcome]), { keys, settleParts });
+  }
+
+  #take(request: AppendRequest, settle: Pending['settle'], run: PendingRun | null = null): void {
+    const { clock, wallClock } = this.#input;
+    const waitsFor = request.lamportTime ?? 0;
+    const bytes = request.contents.reduce((sum, content) => sum + content.length, 0);
+    const lane = this.#laneOf(request.lane);
+    const refusal = lane?.trouble ?? this.refusal(bytes, Math.max(waitsFor, request.keySince ?? 0));
+    if (refusal) {
+      lane?.failed(refusal);
+      return settle(refusal);
+    }
+    const pending: Pending = {
+      request,
+      run,
+      lane,
+      arrival: this.#arrivals + 1,
+      settle,
+      bytes,
+      waitsFor,
+      deadlineAt: clock.now() + request.timeoutMs,
+      seen: this.#lastId,
+      physicalSeconds: wallClock.now() / 1000,
+      firstTry: request.keySince === undefined ? this.#commit : triedAt(request.keySince),
+      send: null,
+      sentAt: Number.NEGATIVE_INFINITY,
+      isDoubtful: false,
+      notBefore: 0,
+    };
+    this.#arrivals += numbersFor(pending);
+    this.#held.set(pending.arrival, pending);
+    this.#admission.came(bytes);
+    if (run && this.#format < formatOfRuns) this.#splitRun(pending, run);
+    this.#deadlines.by(pending.deadlineAt);
+    this.#sendSoon();
+  }
+
+  /** Replaces a run with its single writes (R10e). */
+  #splitRun(whole: Pending, run: PendingRun): void {
+    const parts = partsOf(whole, run);
+    if (whole.send) this.#sends.addParts(parts, whole.send);
+    else for (const part of parts) this.#held.set(part.arrival, part);
+    this.#forget(whole);
+    for (const { bytes } of parts) this.#admission.came(bytes);
+    this.#admission.went(whole.bytes);
+  }
+
+  #laneOf(name: object | undefined): Lane | null {
+    if (!name) return null;
+    const known = this.#lanes.get(name);
+    if (known) return known;
+    const lane = new Lane();
+    this.#lanes.set(name, lane);
+    return lane;
+  }
+
+  /** Returns why a write with this size and Lamport token would be refused now. Without arguments, why any write would be. */
+  refusal(bytes = 0, waitsFor: Lamport = 0): RequestError | null {
+    if (this.#stopping) return stopping;
+    return absurdToken(waitsFor, this.#commitLamport) ?? this.#admission.refusal(bytes, this.waiting);
+  }
+
+  // -------------------------------------------------------------------------------------------------- sending
+
+  /** Sends on a timer, so that requests that arrived together are all queued first and go out in one frame. */
+  #sendSoon(): void {
+    if (this.#held.size === 0) return;
+    const calledAt = this.#linger.sendAt(this.#held.size, this.#input.clock.now());
+    this.#wake.by(this.#sends.areSoonBack ? Math.max(calledAt, this.#sentAt + gatherMs) : calledAt);
+  }
+
+  #sendHeld(): void {
+    const { self, clock } = this.#input;
+    const leader = this.#leader;
+    if (leader === null || this.#held.size === 0) return;
+    const connection = leader === self ? 0 : this.#connections.get(leader);
+    if (connection === undefined) return;
+    const way: Route = { epoch: this.#epoch, to: leader, connection };
+    const now = clock.now();
+    // A linger may have started since the timer was set.
+    const calledAt = this.#linger.sendAt(this.#held.size, now);
+    if (calledAt > now) return this.#wake.by(calledAt);
+    this.#linger.sent(this.#held.size, now);
+    const late = new Set<Lane>();
+    let writes: ForwardedWrite[] = [];
+    let bytes = 0;
+    const flush = (): void => {
+      if (writes.length > 0) this.#submit(leader, writes);
+      writes = [];
+      bytes = 0;
+    };
+    for (const pending of this.#held.inOrder()) {
+      const { lane } = pending;
+      const trouble = lane?.trouble;
+      if (trouble) {
+        this.#settle(pending, trouble);
+        continue;
+      }
+      if (this.#mustWait(pending, now) || (lane && (late.has(lane) || !lane.isFree(way)))) {
+        if (lane) late.add(lane);
+        continue;
+      }
+      if (leader !== self && !this.#sends.hasRoomFor(pending.bytes)) break;
+      pending.sentAt = now;
+      const write = this.#encode(pending, way);
+      writes.push({ write, firstTry: pending.firstTry });
+      bytes += write.bytes.length;
+      if (bytes >= forwardBytes) flush();
+    }
+    flush();
+  }
+
+  #mustWait(pending: Pending, now: number): boolean {
+    if (pending.waitsFor > this.#commitLamport) return true;
+    if (pending.waitsFor > 0) {
+      pending.waitsFor = 0;
+      pending.seen = this.#lastId; // The write counts as received now that this node has caught up with its client.
+    }
+    if (pending.notBefore <= now) return false;
+    this.#wake.by(pending.notBefore);
+    return true;
+  }
+
+  #submit(leader: NodeId, writes: readonly ForwardedWrite[]): void {
+    const epoch = this.#epoch;
+    this.#sentAt = this.#input.clock.now();
+    if (leader === this.#input.self) tell(this.#scope, 'pipeline', { type: 'write.submitted', epoch, writes });
+    else send(this.#scope, leader, { kind: 'forward', epoch, writes });
+  }
+
+  #encode(pending: Pending, way: Route): EncodedWrite {
+    const { self, boot } = this.#input;
+    const { contents, key } = pending.request;
+    const tag = { origin: self, boot, n: this.#sends.nextN(numbersFor(pending)) };
+    const run = pending.run?.keys;
+    const bytes = encodeWrite({
+      tag,
+      stream: defaultStream,
+      seen: pending.seen,
+      physicalSeconds: pending.physicalSeconds,
+      contents,
+      key,
+      run,
+    });
+    this.#held.delete(pending.arrival);
+    this.#sends.add(pending, way, tag.n, bytes.length);
+    const count = contents.length;
+    if (run) return { bytes, tag, count, run };
+    return key ? { bytes, tag, count, key } : { bytes, tag, count };
+  }
+
+  // ------------------------------------------------------------------------------------------------ resolving
+
+  /** Finds the write that was sent as `n`. If `n` is part of a run, the leader has split that run, so we split it too. */
+  #sentAs(n: number): Pending | undefined {
+    const pending = this.#sends.of(n);
+    const whole = pending ? undefined : this.#sends.runAround(n);
+    if (!whole?.run) return pending;
+    this.#splitRun(whole, whole.run);
+    return this.#sends.of(n);
+  }
+
+  #done({ results }: ForwardOk): void {
+    const now = this.#input.clock.now();
+    const answered = { count: 0, bytes: 0, tookMs: 0 };
+    let taken = 0;
+    for (const { n, firstId, firstLamport, earlier } of results) {
+      const pending = this.#sentAs(n);
+      if (!pending) continue;
+      this.#settle(pending, {
+        kind: 'done',
+        firstId,
+        firstLamport,
+        count: pending.request.contents.length,
+        nodeId: earlier?.origin ?? this.#input.self,
+        seen: earlier?.seen ?? pending.seen,
+        physicalSeconds: earlier?.physicalSeconds ?? pending.physicalSeconds,
+        repeated: earlier !== null,
+      });
+      answered.count++;
+      answered.bytes += pending.bytes;
+      answered.tookMs = now - pending.sentAt;
+      if (earlier === null) taken += pending.request.contents.length;
+    }
+    if (answered.count > 0) this.#linger.answered(answered, this.#sends.size, this.#held.size, now);
+    if (taken > 0) tell(this.#scope, 'metrics', { type: 'messages.taken', count: taken });
+    this.#sendSoon();
+  }
+
+  #refused({ ns, certain, reason }: ForwardNo): void {
+    for (const n of ns) {
+      const pending = this.#sentAs(n);
+      if (!pending) continue;
+      if (reason === 'notLeader') {
+        if (certain) this.#hold(pending, this.#input.clock.now() + retryMs);
+      } else this.#settle(pending, refused(reason, certain));
+    }
+    this.#sendSoon();
+  }
+
+  /** Queues a write to be resent with a new n. Its last send must have definitely failed, or its key must make a resend safe. */
+  #hold(pending: Pending, notBefore = 0): void {
+    this.#forget(pending);
+    pending.notBefore = notBefore;
+    this.#held.set(pending.arrival, pending);
+  }
+
+  #holdAll(failedSends: readonly Pending[]): void {
+    for (const pending of failedSends) this.#hold(pending);
+  }
+  #forget(pending: Pending): void {
+    if (pending.send) this.#sends.remove(pending);
+    else this.#held.delete(pending.arrival);
+  }
+
+  #committed(batches: readonly Batch[]): void {
+    const { self } = this.#input;
+    for (const { format } of batches) this.#format = Math.max(this.#format, format);
+    if (this.#sends.size > 0) {
+      for (const batch of batches) {
+        if (batch.type === 'barrier') this.#holdAll(this.#sends.before(batch.epoch));
+        else if (!(this.#leader === self && batch.epoch === this.#epoch)) this.#findOwn(batch);
+      }
+      this.#holdAll(this.#sends.absentAt(this.#commit));
+    }
+    this.#sendSoon();
+  }
+
+  /**
+   * The log was replaced, and entries that this node never saw may hold the writes in flight (R36). Writes with an idempotency
+   * key can safely be resent anyway.
+   */
+  #missed(): void {
+    for (const pending of this.#sends.all) {
+      if (pending.request.key || pending.run) {
+        pending.isDoubtful = true;
+        this.#hold(pending);
+      } else this.#sends.noteMissed(pending);
+    }
+    this.#sendSoon();
+  }
+
+  /** Completes this boot's own writes that appear in a committed batch, without waiting for the leader's reply. */
+  #findOwn(batch: Batch): void {
+    const { self, boot } = this.#input;
+    const results: ForwardResult[] = [];
+    let { firstId, baseLamport: firstLamport } = batch;
+    for (const { tag, count } of batch.outlines()) {
+      if (tag.origin === self && tag.boot === boot) results.push({ n: tag.n, firstId, firstLamport, earlier: null });
+      firstId += count;
+      firstLamport += count;
+    }
+    if (results.length > 0) this.#done({ kind: 'forwardOk', results });
+  }
+
+  // ------------------------------------------------------------------------------------------------- settling
+
+  #settle(pending: Pending, outcome: Appended | RequestError): void {
+    this.#forget(pending);
+    this.#admission.went(pending.bytes);
+    const told =
+      pending.isDoubtful && outcome.kind === 'trouble' ? { ...outcome, outcome: 'unknown' as const } : outcome;
+    if (told.kind === 'trouble') pending.lane?.failed(told);
+    pending.settle(told);
+    if (this.#stopping) this.#tellSettled();
+  }
+
+  #expire(): void {
+    const now = this.#input.clock.now();
+    for (const pending of [...this.#held.all, ...this.#sends.all]) {
+      if (pending.deadlineAt <= now) this.#settle(pending, tooLate(pending, this.#leader, this.#commitLamport));
+      else this.#deadlines.by(Math.max(pending.deadlineAt, now + 10));
+    }
+    this.#sendSoon();
+  }
+}
+
+export const ingress: ServiceLogic<IngressEvent, IngressInput> = service(
+  (input: IngressInput, scope) => new Ingress(input, scope),
+);

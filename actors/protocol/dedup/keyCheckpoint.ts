@@ -1,0 +1,124 @@
+/**
+ * Builds a key checkpoint: a sequence of `keys` entries that preserves the idempotency keys of the batches being trimmed (R33).
+ * The entries are in the order in which the batches were read.
+ *
+ * - A key is carried from one checkpoint to the next for as long as the table knows it, so each part of the log is read once.
+ * - An entry covers every keyed batch between its first and its last, because the key table looks there for any of them.
+ * - Old keys (keyAge.ts) are neither read nor checkpointed, and when the disks are full only the newest keys are kept. The
+ *   table's floor rises past the omitted keys, so every node forgets them.
+ */
+import type { Batch } from '../formats/batch.ts';
+import type { Index } from '../epoch.ts';
+import {
+  type KeyedWrite,
+  type KeyedWrites,
+  type KeysMemory,
+  type LogPlace,
+  shortHashBytes,
+  type CheckpointedBatch,
+  type CheckpointEntry,
+} from './keyedWrites.ts';
+import { bodyHashOf, keyIn } from './keys.ts';
+import type { KeyTable } from './keyTable.ts';
+
+/** The target size of one `keys` entry. A batch is never split across entries. */
+const entryBytes = 512 * 1024;
+/** The estimated size of a write, excluding its key and hash. */
+const writeBytes = 32;
+/** The number of entries that we keep when the disks are full and only half a segment is left. */
+const entriesWhenFull = 8;
+
+/** The keyed writes of a data batch, by key. */
+export function keyedWrites(batch: Batch): KeyedWrites {
+  const found = new Map<string, KeyedWrite>();
+  if (!batch.hasKeys) return found;
+  for (const { write, firstId, firstLamport } of batch.writes()) {
+    const { key, run, contents, tag, seen, physicalSeconds } = write;
+    const facts = { firstId, firstLamport, count: contents.length, origin: tag.origin, seen, physicalSeconds };
+    if (key) found.set(key.key, { ...facts, bodyHash: key.bodyHash.toString('latin1') });
+    else if (run) found.set(keyIn(run, 0), { ...facts, bodyHash: contents.map(shortHashOf).join(''), run });
+  }
+  return found;
+}
+const shortHashOf = (content: Buffer): string => bodyHashOf([content]).toString('latin1', 0, shortHashBytes);
+
+const nowhere: LogPlace = { index: 0, lamport: 0 };
+/** The place of the batch's last keyed message. */
+const endOf = ({ baseIndex, writes }: CheckpointedBatch): LogPlace => {
+  const newest = [...writes.values()].at(-1);
+  return { index: baseIndex, lamport: newest ? newest.firstLamport + newest.count - 1 : 0 };
+};
+
+export class KeyCheckpoint {
+  readonly #keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>;
+  readonly #ready: CheckpointEntry[] = [];
+  #batches: CheckpointedBatch[] = [];
+  #bytes = 0;
+  readonly #isFull: boolean;
+  #isFinished = false;
+  #forgotten: LogPlace = nowhere;
+  readonly #old: LogPlace;
+
+  /** The keys of entries up to `old` may be forgotten. */
+  constructor(keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>, old: LogPlace = nowhere, isFull = false) {
+    this.#keys = keys;
+    this.#old = old;
+    this.#isFull = isFull;
+  }
+
+  /** Starts a checkpoint for trimming up to `last`. Returns the index up to which the log does not need to be read. */
+  begin(last: LogPlace): Index {
+    const { isEmpty, floor } = this.#keys;
+    if (isEmpty) return last.index;
+    const old = this.#old.index < last.index ? this.#old : last;
+    if (old.index > floor.index) this.#forget(old);
+    return Math.min(last.index, Math.max(old.index, floor.index));
+  }
+  /** Adds the next batch that will be trimmed. */
+  add(batch: Batch): void {
+    const { baseIndex, told } = batch;
+    if (told) {
+      if (!this.#keys.needs(baseIndex)) return;
+      this.#close();
+      for (const one of told.batches) this.#take(one);
+      this.#close();
+    } else if (batch.hasKeys) this.#take({ baseIndex, writes: keyedWrites(batch) });
+  }
+  /** Signals that all batches have been added. */
+  finish(): void {
+    this.#close();
+    this.#isFinished = true;
+  }
+  /** The content of the next `keys` entry, if one is ready. */
+  next(): CheckpointEntry | undefined {
+    return this.isReady ? this.#ready.shift() : undefined;
+  }
+  get isReady(): boolean {
+    return this.#ready.length > 0 && (!this.#isFull || this.#isFinished);
+  }
+  /** The content of the final entry: the table's state, with the floor raised past the omitted keys. */
+  remembered(memory: KeysMemory): CheckpointEntry {
+    const floor = memory.floor.index < this.#forgotten.index ? this.#forgotten : memory.floor;
+    return { memory: { ...memory, floor }, batches: [] };
+  }
+
+  #close(): void {
+    if (this.#batches.length > 0) this.#ready.push({ memory: null, batches: this.#batches });
+    this.#batches = [];
+    this.#bytes = 0;
+    if (!this.#isFull || this.#ready.length <= entriesWhenFull) return;
+    const last = this.#ready.shift()?.batches.at(-1);
+    if (last) this.#forget(endOf(last));
+  }
+  #forget(place: LogPlace): void {
+    if (place.index > this.#forgotten.index) this.#forgotten = place;
+  }
+
+  #take(batch: CheckpointedBatch): void {
+    if (batch.baseIndex <= this.#keys.floor.index) return;
+    if (batch.baseIndex <= this.#old.index) return this.#forget(endOf(batch));
+    this.#batches.push(batch);
+    for (const [key, { bodyHash }] of batch.writes) this.#bytes += key.length + bodyHash.length + writeBytes;
+    if (this.#bytes >= entryBytes) this.#close();
+  }
+}

@@ -1,0 +1,233 @@
+/**
+ * A batch holds entries that were appended together. It is the unit of encoding, disk frames, APPEND, DATA, truncation, match
+ * and commit (PROTOCOL §2). It is never split, and its bytes are the same on every node.
+ *
+ *   length u32 | crc u32 | version u8 | type u8 | flags u16 | epoch f64 | baseIndex f64 | baseLamport f64 | firstId f64
+ *   | count u32 | writes u32 | then each write (write.ts); in a `config` entry, the configuration;
+ *   in a `keys` entry, a key checkpoint (keyedWrites.ts)
+ *
+ * `crc` is CRC-32 (IEEE 802.3) over everything after it. A batch holds the writes of many clients. A write holds the
+ * messages of one request, with the tag (origin, boot, n) of the send that brought it (R10a). Message i of a batch has
+ * index baseIndex + i, Lamport time baseLamport + i and id firstId + i.
+ *
+ * - A batch is immutable. `decodeBatch` accepts exactly what `encodeBatch` produces.
+ * - `version` is the lowest log format that can express the batch, so a node must know that format to read it (R40). Version 2
+ *   adds configurations, 3 adds configurations with an extent and key checkpoints, and 4 adds runs.
+ */
+import { crc32 } from 'node:zlib';
+import { ByteReader } from './bytes.ts';
+import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
+import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
+import { encodeCheckpointEntry, hasRuns, readCheckpointEntry, type CheckpointEntry } from '../dedup/keyedWrites.ts';
+import { formatOfRuns, type Keys } from '../dedup/keys.ts';
+import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
+
+const batchVersion = 1;
+const configurationVersion = 2;
+const extentVersion = 3;
+function versionOf(content: Configuration | CheckpointEntry): number {
+  if (content instanceof Configuration) return content.hasExtent ? extentVersion : configurationVersion;
+  return hasRuns(content) ? formatOfRuns : extentVersion;
+}
+export const batchHeaderBytes = 52;
+/** A client request is at most 4 MiB. This leaves room for one such request plus the writes that arrived with it. */
+export const maxBatchBytes = 8 * 1024 * 1024;
+
+const batchTypes = ['data', 'barrier', 'config', 'keys'] as const;
+export type BatchType = (typeof batchTypes)[number];
+
+/** Flag: at least one write has a key or a run of keys. */
+const batchHasKeys = 1;
+
+export interface BatchHeader {
+  readonly epoch: Epoch;
+  readonly type: BatchType;
+  readonly baseIndex: Index;
+  readonly baseLamport: Lamport;
+  /** The id of the first message. In a barrier (no-op entry), the id that the next message will get. */
+  readonly firstId: number;
+  /** The number of entries, at least 1. A barrier is one entry and holds no message. */
+  readonly count: number;
+}
+
+export class Batch implements BatchHeader {
+  readonly bytes: Buffer;
+  readonly epoch: Epoch;
+  readonly type: BatchType;
+  readonly baseIndex: Index;
+  readonly baseLamport: Lamport;
+  readonly firstId: number;
+  readonly count: number;
+  readonly writeCount: number;
+  readonly hasKeys: boolean;
+
+  /** Internal to this module. Use `encodeBatch` or `decodeBatch` to create a batch. */
+  constructor(bytes: Buffer) {
+    this.bytes = bytes;
+    this.type = batchTypes[bytes[9] as number] ?? 'data';
+    this.hasKeys = (bytes.readUInt16BE(10) & batchHasKeys) !== 0;
+    this.epoch = bytes.readDoubleBE(12);
+    this.baseIndex = bytes.readDoubleBE(20);
+    this.baseLamport = bytes.readDoubleBE(28);
+    this.firstId = bytes.readDoubleBE(36);
+    this.count = bytes.readUInt32BE(44);
+    this.writeCount = bytes.readUInt32BE(48);
+  }
+
+  get version(): number {
+    return this.bytes[8] as number;
+  }
+  /** The log format that a node must know to continue the log after this batch (R41). */
+  get format(): number {
+    return this.type === 'config' ? Math.max(this.version, this.configuration?.format ?? 2) : this.version;
+  }
+  /** Null also for an empty `config` entry, which switches to format 2 in a way that older releases can store (R40). */
+  get configuration(): Configuration | null {
+    if (this.type !== 'config' || this.version < configurationVersion) return null;
+    const read = decodeConfiguration(this.bytes.subarray(batchHeaderBytes));
+    return read === 'malformed' ? null : read;
+  }
+  /** The key checkpoint in a `keys` entry, or null for other types. Decodes on every call. */
+  get told(): CheckpointEntry | null {
+    if (this.type !== 'keys') return null;
+    const reader = new ByteReader(this.bytes, batchHeaderBytes);
+    const told = readCheckpointEntry(reader);
+    return reader.done ? told : null;
+  }
+  /** Copies the bytes. Batches from recovery are views of a large block, which they would otherwise keep in memory. */
+  copy(): Batch {
+    return new Batch(Buffer.from(this.bytes));
+  }
+  get crc(): number {
+    return this.bytes.readUInt32BE(4);
+  }
+  get endIndex(): Index {
+    return this.baseIndex + this.count - 1;
+  }
+  get endLamport(): Lamport {
+    return this.baseLamport + this.count - 1;
+  }
+  get end(): Position {
+    return { epoch: this.epoch, index: this.endIndex };
+  }
+  /** The number of messages, and thus of ids that the batch uses. */
+  get messageCount(): number {
+    return this.type === 'data' ? this.count : 0;
+  }
+  get nextId(): number {
+    return this.firstId + this.messageCount;
+  }
+
+  /** The writes in order, each with the id of its first message. Decodes on every call. */
+  *writes(): Generator<{ readonly write: Write; readonly firstId: number; readonly firstLamport: Lamport }> {
+    const reader = new ByteReader(this.bytes, batchHeaderBytes);
+    let offset = 0;
+    for (let i = 0; i < this.writeCount; i++) {
+      const write = readWrite(reader);
+      yield { write, firstId: this.firstId + offset, firstLamport: this.baseLamport + offset };
+      offset += write.contents.length;
+    }
+  }
+
+  /** The writes in order, without decoding their messages. */
+  outlines(): readonly Outline[] {
+    const reader = new ByteReader(this.bytes, batchHeaderBytes);
+    const outlines: Outline[] = [];
+    for (let i = 0; i < this.writeCount; i++) outlines.push(skimWrite(reader));
+    return outlines;
+  }
+
+  /** The keys of its writes, in order. */
+  keys(): readonly Keys[] {
+    const keys: Keys[] = [];
+    if (!this.hasKeys) return keys;
+    for (const { keyAt, run } of this.outlines()) {
+      if (run) keys.push(run);
+      else if (keyAt > 0) keys.push(new ByteReader(this.bytes, keyAt).text());
+    }
+    return keys;
+  }
+}
+
+/** Encodes a batch, which happens only once in its life. `writes` is empty for a barrier. */
+export function encodeBatch(
+  header: BatchHeader,
+  writes: readonly EncodedWrite[],
+  content: Configuration | CheckpointEntry | null = null,
+): Batch {
+  const tail = content && (content instanceof Configuration ? encodeConfiguration(content) : encodeCheckpointEntry(content));
+  let length = batchHeaderBytes + (tail?.length ?? 0);
+  let keys = 0;
+  let version = content ? versionOf(content) : batchVersion;
+  for (const write of writes) {
+    length += write.bytes.length;
+    if (write.key || write.run) keys = batchHasKeys;
+    if (write.run) version = formatOfRuns;
+  }
+  const bytes = Buffer.allocUnsafe(length);
+  bytes.writeUInt32BE(length, 0);
+  bytes[8] = version;
+  bytes[9] = batchTypes.indexOf(header.type);
+  bytes.writeUInt16BE(keys, 10);
+  bytes.writeDoubleBE(header.epoch, 12);
+  bytes.writeDoubleBE(header.baseIndex, 20);
+  bytes.writeDoubleBE(header.baseLamport, 28);
+  bytes.writeDoubleBE(header.firstId, 36);
+  bytes.writeUInt32BE(header.count, 44);
+  bytes.writeUInt32BE(writes.length, 48);
+  let at = batchHeaderBytes;
+  for (const write of writes) {
+    bytes.set(write.bytes, at);
+    at += write.bytes.length;
+  }
+  if (tail) bytes.set(tail, at);
+  bytes.writeUInt32BE(crc32(bytes.subarray(8)), 4);
+  return new Batch(bytes);
+}
+
+/** The first id that `batch` must have if the previous batch ended at `nextId`. A configuration may skip ids (R42). */
+export const expectedFirstId = (nextId: number, batch: Batch): number =>
+  batch.type === 'config' ? (batch.configuration?.nextIdFrom(nextId) ?? nextId) : nextId;
+
+const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
+
+/** The length in the batch header at `at`, or 0 if no batch can start there. */
+export function batchLengthAt(bytes: Buffer, at: number): number {
+  if (bytes.length - at < batchHeaderBytes) return 0;
+  const length = bytes.readUInt32BE(at);
+  return length >= batchHeaderBytes && length <= maxBatchBytes ? length : 0;
+}
+
+/**
+ * Decodes a batch from a disk or a peer, checking its length, checksum, version and header fields. With `deep` it also checks
+ * every write. Batches from peers need that; batches on disk were checked when they arrived.
+ */
+export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
+  if (bytes.length === 0 || batchLengthAt(bytes, 0) !== bytes.length) return 'malformed';
+  if (crc32(bytes.subarray(8)) !== bytes.readUInt32BE(4)) return 'malformed';
+  const version = bytes[8] as number;
+  if (version < 1 || version > formatOfRuns || (bytes[9] as number) >= batchTypes.length) return 'malformed';
+  const batch = new Batch(bytes);
+  if (!isCount(batch.epoch) || !isCount(batch.baseIndex) || !isCount(batch.baseLamport)) return 'malformed';
+  if (!isCount(batch.firstId) || batch.count < 1 || batch.epoch < 1 || batch.baseIndex < 1) return 'malformed';
+  const isOne = batch.count === 1 && batch.writeCount === 0 && !batch.hasKeys;
+  const saysRuns = version === formatOfRuns && batch.type === 'data' && batch.hasKeys;
+  if (version >= configurationVersion && !saysRuns) {
+    const content = isOne ? (batch.configuration ?? batch.told) : null;
+    return content && versionOf(content) === version ? batch : 'malformed';
+  }
+  if (batch.type !== 'data' && !(isOne && bytes.length === batchHeaderBytes)) return 'malformed';
+  if (!deep || batch.type !== 'data') return batch;
+  const reader = new ByteReader(bytes, batchHeaderBytes);
+  let count = 0;
+  let flags = 0;
+  let holdsRuns = false;
+  for (let i = 0; i < batch.writeCount && reader.ok; i++) {
+    const write = skimWrite(reader);
+    count += write.count;
+    if (write.keyAt > 0 || write.run) flags = batchHasKeys;
+    if (write.run) holdsRuns = true;
+  }
+  if (holdsRuns !== saysRuns) return 'malformed';
+  return reader.done && count === batch.count && flags === bytes.readUInt16BE(10) ? batch : 'malformed';
+}

@@ -1,0 +1,154 @@
+/**
+ * The slots of the identity file: who this node is, what it promised, whether its log is damaged (R-D1a). Pure.
+ *
+ *   magic u32 | crc u32 | version u8 | 0 u24 | length u32 | sequence f64, then `length` bytes of JSON, then zeros
+ *
+ * The version is the log format. A release that does not know it leaves the data directory alone (R41).
+ *
+ * - A slot is 4 KiB. The largest identity (seven voters) takes a fifth of that, so the file never has to grow.
+ * - `crc` covers everything after it up to the end of the JSON, so a partly written slot is invalid.
+ * - A 'blank' slot is all zeros and was never written. An 'unsupported' slot is valid but comes from a newer release.
+ */
+import { crc32 } from 'node:zlib';
+import { type Incarnation, maxMembers, maxVoters, newestFormat, type Roster } from '../membership/configuration.ts';
+import { type Epoch, isNodeId, type NodeId } from '../epoch.ts';
+import { invariant } from '../logicalLog.ts';
+import type { Unreadable } from './record.ts';
+
+export const slotBytes = 4096;
+const slotMagic = 0xd15c_1de7;
+const headerBytes = 24;
+
+export interface Identity {
+  readonly clusterId: string | null;
+  readonly nodeId: NodeId;
+  readonly incarnation: Incarnation;
+  readonly roster: Roster | null;
+  readonly membership: readonly NodeId[];
+  readonly promised: Epoch;
+  /** The disk of the node that got the promise (R31). Null if written by an older release, in which an id had only one disk. */
+  readonly promisedTo: Incarnation | null;
+  readonly boot: number;
+  /** Whether the log has lost data that had been fsynced (R-D3). */
+  readonly damaged: boolean;
+  /** The log format. Absent as long as every release can read the log. */
+  readonly format?: number;
+  /** The ids that a rescue skipped. Kept here until the log itself records the gap (R42). */
+  readonly rescue?: { readonly firstId: number; readonly nextId: number; readonly wallTime: number };
+}
+/** Whether this disk joined after the cluster was formed. The founders may not know of it, and its PEERS may not list them. */
+export const hasJoined = ({ roster, nodeId, incarnation }: Identity): boolean =>
+  roster !== null && roster.get(nodeId) !== incarnation;
+
+/** Both lists must be in ascending order. */
+export const sameMembers = (a: readonly NodeId[], b: readonly NodeId[]): boolean =>
+  a.length === b.length && a.every((id, i) => id === b[i]);
+
+/** Returns 16 random hexadecimal digits, enough to make a collision unlikely in any realistic number of clusters. */
+export function drawId(random: () => number): string {
+  let id = '';
+  for (let i = 0; i < 4; i++)
+    id += Math.floor(random() * 65_536)
+      .toString(16)
+      .padStart(4, '0');
+  return id;
+}
+
+export interface Slot {
+  /** The slot with the higher sequence number is the newer one. */
+  readonly sequence: number;
+  readonly identity: Identity;
+}
+
+export function encodeSlot({ sequence, identity }: Slot): Buffer {
+  const { clusterId, nodeId, incarnation, roster, membership, promised, promisedTo, boot, damaged, format, rescue } =
+    identity;
+  const json = Buffer.from(
+    JSON.stringify({
+      clusterId,
+      nodeId,
+      incarnation,
+      roster: roster && [...roster],
+      membership,
+      promised,
+      promisedTo,
+      boot,
+      damaged,
+      rescue,
+    }),
+  );
+  invariant(headerBytes + json.length <= slotBytes, 'identity size', `an identity of ${json.length} bytes`);
+  const bytes = Buffer.alloc(slotBytes);
+  bytes.writeUInt32BE(slotMagic, 0);
+  bytes[8] = format ?? 1;
+  bytes.writeUInt32BE(json.length, 12);
+  bytes.writeDoubleBE(sequence, 16);
+  json.copy(bytes, headerBytes);
+  bytes.writeUInt32BE(crc32(bytes.subarray(8, headerBytes + json.length)), 4);
+  return bytes;
+}
+
+export function decodeSlot(bytes: Buffer): Slot | 'blank' | Unreadable {
+  if (bytes.length !== slotBytes) return 'malformed';
+  if (bytes.every((byte) => byte === 0)) return 'blank';
+  const end = headerBytes + bytes.readUInt32BE(12);
+  if (bytes.readUInt32BE(0) !== slotMagic || end > slotBytes) return 'malformed';
+  if (crc32(bytes.subarray(8, end)) !== bytes.readUInt32BE(4)) return 'malformed';
+  const version = bytes[8] as number;
+  if (version < 1 || version > newestFormat) return 'unsupported';
+  const sequence = bytes.readDoubleBE(16);
+  const read = identityOf(parse(bytes.toString('utf8', headerBytes, end)));
+  const identity = read && version > 1 ? { ...read, format: version } : read;
+  return identity && isCount(sequence) ? { sequence, identity } : 'malformed';
+}
+
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+const isName = (value: unknown): value is string => typeof value === 'string' && value.length > 0 && value.length <= 64;
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}
+
+function identityOf(value: unknown): Identity | null {
+  if (typeof value !== 'object' || value === null) return null;
+  const fields = value as Partial<Record<keyof Identity, unknown>>;
+  const {
+    clusterId,
+    nodeId,
+    incarnation,
+    roster,
+    membership,
+    promised,
+    promisedTo = null,
+    boot,
+    damaged,
+    rescue,
+  } = fields;
+  if (clusterId !== null && !isName(clusterId)) return null;
+  if (!isNodeId(nodeId) || !isName(incarnation) || typeof damaged !== 'boolean') return null;
+  if (!isCount(promised) || !isCount(boot) || (promisedTo !== null && !isName(promisedTo))) return null;
+  if (!Array.isArray(membership) || membership.length > maxMembers || !membership.every(isNodeId)) return null;
+  const members = rosterOf(roster);
+  if (members === 'malformed') return null;
+  const read = { clusterId, nodeId, incarnation, roster: members, membership, promised, promisedTo, boot, damaged };
+  if (rescue === undefined) return read;
+  const { firstId, nextId, wallTime } = Object(rescue);
+  return isCount(firstId) && isCount(nextId) && isCount(wallTime)
+    ? { ...read, rescue: { firstId, nextId, wallTime } }
+    : null;
+}
+
+function rosterOf(value: unknown): Roster | null | 'malformed' {
+  if (value === null) return null;
+  if (!Array.isArray(value) || value.length > maxVoters) return 'malformed';
+  const roster = new Map<NodeId, Incarnation>();
+  for (const pair of value) {
+    if (!Array.isArray(pair) || !isNodeId(pair[0]) || !isName(pair[1])) return 'malformed';
+    roster.set(pair[0], pair[1]);
+  }
+  return roster;
+}

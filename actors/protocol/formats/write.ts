@@ -1,0 +1,176 @@
+/**
+ * A write holds the messages of one request. It has the same encoding in a FORWARD and in a batch.
+ *
+ *   flags u8 | origin u16 | boot varint | n varint | by the flags: stream text | key text, digest of the body | producer: id, epoch,
+ *   sequence varint | run: session text, first, count varint | always: seen varint | physical seconds f64 | messages varint
+ *   | each message: length varint, UTF-8
+ *
+ * A run is shorthand for `count` writes, each with one message and one key. The send numbers after the run's own are reserved
+ * for those writes (R10e).
+ */
+import { ByteReader, ByteWriter } from './bytes.ts';
+import type { NodeId } from '../epoch.ts';
+import { bodyHashBytes, bodyHashOf, type KeyRun, keyIn, maxKeyBytes, readRun, writeRun } from '../dedup/keys.ts';
+
+export const maxMessagesInWrite = 10_000;
+export const maxStreamBytes = 255;
+export const defaultStream = 'messages';
+
+/** Identifies one send of a client write. A resend has the same key but a different `n`. */
+export interface WriteTag {
+  readonly origin: NodeId;
+  readonly boot: number;
+  readonly n: number;
+}
+
+export interface WriteKey {
+  /** Chosen by the client; at most `maxKeyBytes` bytes of UTF-8. */
+  readonly key: string;
+  /** The digest of the body, `bodyHashBytes` long. Reusing a key with a different body is refused. */
+  readonly bodyHash: Buffer;
+}
+
+/** The sequence position of an idempotent producer. Reserved in the format, but not used yet. */
+export interface ProducerFields {
+  readonly id: number;
+  readonly epoch: number;
+  readonly sequence: number;
+}
+
+/** What one client sent in one request. */
+export interface Write {
+  readonly tag: WriteTag;
+  readonly stream: string;
+  readonly key?: WriteKey | undefined;
+  /** Set instead of `key`, never together with it. */
+  readonly run?: KeyRun | undefined;
+  readonly producer?: ProducerFields;
+  /** The newest id that the origin had committed when it accepted the write (PROTOCOL §8, `seen`). */
+  readonly seen: number;
+  /** The origin's wall clock in seconds. Informational only. */
+  readonly physicalSeconds: number;
+  /** One or more messages in UTF-8. */
+  readonly contents: readonly Buffer[];
+}
+
+const hasStream = 1;
+const hasKey = 2;
+const hasProducer = 4;
+const hasRun = 8;
+const areFlags = (flags: number): boolean => flags < 2 * hasRun && !(flags & hasRun && flags & hasKey);
+
+export function encodeWrite(write: Write): Buffer {
+  const { tag, key, run, producer } = write;
+  const ownStream = write.stream !== defaultStream;
+  let size = 40 + write.contents.length * 3 + (key ? 2 + key.key.length + bodyHashBytes : 0);
+  if (run) size += 12 + run.session.length;
+  for (const content of write.contents) size += content.length;
+  const out = new ByteWriter(size);
+  out.u8((ownStream ? hasStream : 0) | (key ? hasKey : 0) | (producer ? hasProducer : 0) | (run ? hasRun : 0));
+  out.u16(tag.origin).varint(tag.boot).varint(tag.n);
+  if (ownStream) out.text(write.stream);
+  if (key) out.text(key.key).raw(key.bodyHash);
+  if (producer) out.varint(producer.id).varint(producer.epoch).varint(producer.sequence);
+  if (run) writeRun(out, run);
+  out.varint(write.seen).f64(write.physicalSeconds).varint(write.contents.length);
+  for (const content of write.contents) out.bytes(content);
+  return out.finish();
+}
+
+/** Reads one write. The messages are views of the reader's buffer. Check `reader.ok` for errors. */
+export function readWrite(reader: ByteReader): Write {
+  const flags = reader.u8();
+  if (!areFlags(flags)) reader.fail();
+  const tag = { origin: reader.u16(), boot: reader.varint(), n: reader.varint() };
+  const stream = flags & hasStream ? reader.text(maxStreamBytes) : defaultStream;
+  const key = flags & hasKey ? readKey(reader) : undefined;
+  const producer =
+    flags & hasProducer ? { id: reader.varint(), epoch: reader.varint(), sequence: reader.varint() } : undefined;
+  const run = flags & hasRun ? readRun(reader) : undefined;
+  const seen = reader.varint();
+  const physicalSeconds = reader.finite();
+  const count = readCount(reader, run);
+  const contents: Buffer[] = [];
+  for (let i = 0; i < count && reader.ok; i++) contents.push(reader.bytes());
+  return {
+    tag,
+    stream,
+    seen,
+    physicalSeconds,
+    contents,
+    ...(key && { key }),
+    ...(run && { run }),
+    ...(producer && { producer }),
+  };
+}
+
+function readCount(reader: ByteReader, run: KeyRun | undefined): number {
+  const count = reader.varint();
+  if (count < 1 || count > maxMessagesInWrite || (run && run.count !== count)) reader.fail();
+  return count;
+}
+
+/** The few fields of a write that most callers need. */
+export interface Outline {
+  readonly tag: WriteTag;
+  /** The number of messages. */
+  readonly count: number;
+  /** The offset of the key, which is followed by the body digest, or 0 if there is no key. */
+  readonly keyAt: number;
+  readonly run: KeyRun | undefined;
+}
+
+/** Skips over one write. It detects the same errors as `readWrite`, but allocates nothing per message. */
+export function skimWrite(reader: ByteReader): Outline {
+  const flags = reader.u8();
+  if (!areFlags(flags)) reader.fail();
+  const tag = { origin: reader.u16(), boot: reader.varint(), n: reader.varint() };
+  if (flags & hasStream) reader.skipText(maxStreamBytes);
+  const keyAt = flags & hasKey ? reader.at : 0;
+  if (keyAt > 0) {
+    reader.skipText(maxKeyBytes);
+    reader.skip(bodyHashBytes);
+  }
+  for (let left = flags & hasProducer ? 3 : 0; left > 0; left--) reader.varint();
+  const run = flags & hasRun ? readRun(reader) : undefined;
+  reader.varint();
+  reader.finite();
+  const count = readCount(reader, run);
+  for (let left = count; left > 0 && reader.ok; left--) reader.skip(reader.varint());
+  return { tag, count, keyAt, run };
+}
+
+/** Validates bytes that must hold exactly one write. */
+export function checkWrite(bytes: Buffer): EncodedWrite | 'malformed' {
+  const reader = new ByteReader(bytes);
+  const { tag, count, keyAt, run } = skimWrite(reader);
+  if (!reader.done) return 'malformed';
+  if (run) return { bytes, tag, count, run };
+  return keyAt === 0 ? { bytes, tag, count } : { bytes, tag, count, key: readKey(new ByteReader(bytes, keyAt)) };
+}
+
+const readKey = (reader: ByteReader): WriteKey => ({
+  key: reader.text(maxKeyBytes),
+  bodyHash: reader.raw(bodyHashBytes),
+});
+
+/** An encoded write, with the fields that the leader needs in order to append it. */
+export interface EncodedWrite {
+  readonly bytes: Buffer;
+  readonly tag: WriteTag;
+  readonly count: number;
+  readonly key?: WriteKey | undefined;
+  readonly run?: KeyRun | undefined;
+}
+
+/** Expands a run into the single-message writes that it stands for. */
+export function partsOfRun({ bytes }: EncodedWrite): readonly EncodedWrite[] {
+  const { run, tag: whole, stream, seen, physicalSeconds, contents: all } = readWrite(new ByteReader(bytes));
+  if (!run) throw new RangeError('this write is no run');
+  return all.map((content, i) => {
+    const tag = { ...whole, n: whole.n + 1 + i };
+    const contents = [content];
+    const key = { key: keyIn(run, i), bodyHash: bodyHashOf(contents) };
+    return { bytes: encodeWrite({ tag, stream, key, seen, physicalSeconds, contents }), tag, count: 1, key };
+  });
+}

@@ -1,0 +1,272 @@
+/**
+ * Admin requests: the changes that an operator can ask for, and how the leader decides on them (R28, R40). Pure.
+ *
+ *   {voters: [8001, 8002, {id: 8003, disk: '9f…'}]}   set the voters; the disk defaults to the voting or connected one
+ *   {format: 3}                                       allow a log format that older releases cannot read
+ *   {first_id: 1200000}                               trim the messages before this id (R32)
+ *   {keep: {bytes: 50e9, seconds: 0}}                 set the retention; 0 means no limit (R37)
+ *   {next_id: 1200000}                                set the next message's id, so that a restore keeps the backup's ids
+ *
+ * A dangerous request is refused, with the reason and the next step.
+ */
+import { Configuration, type Incarnation, minIdGap, maxVoters, newestFormat, type Voter } from './configuration.ts';
+import { type Index, isNodeId, type NodeId } from '../epoch.ts';
+
+export interface VoterChoice {
+  readonly id: NodeId;
+  readonly disk?: Incarnation;
+}
+export type Keep = Configuration['keep'];
+export type Change =
+  | { readonly voters: readonly VoterChoice[] }
+  | { readonly format: number }
+  | { readonly first_id: number }
+  | { readonly next_id: number }
+  | { readonly keep: Keep };
+export interface Order {
+  /**
+   * The revision that the operator saw, so that concurrent changes are detected. Null makes the request unconditional.
+   *
+   * An unconditional request can arrive twice, because it is retried after a leader change. It describes the desired state, so
+   * the repeat normally does nothing. It could only undo another change made during the second in which it is retried.
+   */
+  readonly revision: Index | null;
+  readonly change: Change;
+}
+
+/** A node as its leader sees it. */
+export interface Candidate {
+  readonly id: NodeId;
+  readonly disk: Incarnation;
+  /** The address at which its peers reach it, or empty if it does not advertise one. */
+  readonly address: string;
+  /** The newest log format that it supports. */
+  readonly format: number;
+  /** Whether it has nearly caught up with the log. */
+  readonly isNear: boolean;
+}
+
+export type Verdict =
+  | { readonly kind: 'append'; readonly configuration: (index: Index) => Configuration | null }
+  /** Move the start of the log to this message. That takes more than one entry. */
+  | { readonly kind: 'trim'; readonly firstId: number }
+  /** The cluster is already in the requested state. */
+  | { readonly kind: 'done' }
+  | { readonly kind: 'refused'; readonly code: 'CLUSTER_CHANGED' | 'CLUSTER_REFUSED'; readonly reason: string };
+
+const refuse = (reason: string): Verdict => ({ kind: 'refused', code: 'CLUSTER_REFUSED', reason });
+const listed = (ids: readonly NodeId[]): string => ids.join(', ');
+
+/**
+ * Decides on an admin request. `configuration` must be settled and committed. `lastId` is the id of the newest message, and
+ * `nextId` is the next id after the end of the log.
+ */
+export function judgeAdminRequest(
+  { revision, change }: Order,
+  configuration: Configuration,
+  connected: readonly Candidate[],
+  lastId = 0,
+  nextId = lastId + 1,
+): Verdict {
+  const verdict =
+    'next_id' in change
+      ? judgeNextId(change.next_id, configuration, nextId)
+      : judgeChange(change, configuration, connected, lastId);
+  const isOutdated = revision !== null && revision !== configuration.revision;
+  if (verdict.kind === 'done' || !isOutdated) return verdict;
+  const reason = `the cluster has changed in the meantime: the voters are now ${listed(configuration.ids)}. Check its status and try again`;
+  return { kind: 'refused', code: 'CLUSTER_CHANGED', reason };
+}
+
+function judgeChange(
+  change: Exclude<Change, { readonly next_id: number }>,
+  configuration: Configuration,
+  connected: readonly Candidate[],
+  lastId: number,
+): Verdict {
+  if ('format' in change) return judgeFormat(change.format, configuration, connected);
+  if ('first_id' in change) return judgeStart(change.first_id, configuration, lastId);
+  if ('keep' in change) return judgeRetention(change.keep, configuration);
+  return judgeVoters(change.voters, configuration, connected);
+}
+
+/** The first log format in which a log can start at any index. */
+export const formatOfTrims = 3;
+const tooOld = refuse(
+  `removing messages requires format ${formatOfTrims}, which the cluster has not agreed on yet: upgrade it first`,
+);
+
+function judgeStart(firstId: number, { format, start }: Configuration, lastId: number): Verdict {
+  if (firstId <= start.firstId) return { kind: 'done' };
+  if (format < formatOfTrims) return tooOld;
+  if (firstId > lastId)
+    return refuse(
+      lastId === 0 ? 'there are no messages yet' : `the newest message is ${lastId}, and it cannot be removed`,
+    );
+  return { kind: 'trim', firstId };
+}
+
+/** The minimum retention. With less, entries would be trimmed while a learner is still copying them. */
+export const minRetention: Keep = { bytes: 256 * 1024 * 1024, seconds: 10 };
+function judgeRetention({ bytes, seconds }: Keep, configuration: Configuration): Verdict {
+  const { format, keep } = configuration;
+  if (bytes === keep.bytes && seconds === keep.seconds) return { kind: 'done' };
+  if (format < formatOfTrims) return tooOld;
+  if (bytes > 0 && bytes < minRetention.bytes)
+    return refuse(`the retention limit must be at least ${minRetention.bytes} bytes`);
+  if (seconds > 0 && seconds < minRetention.seconds)
+    return refuse(`the retention limit must be at least ${minRetention.seconds} seconds`);
+  return {
+    kind: 'append',
+    configuration: (index) => new Configuration({ ...configuration, keep: { bytes, seconds }, revision: index }),
+  };
+}
+
+function judgeFormat(format: number, configuration: Configuration, connected: readonly Candidate[]): Verdict {
+  if (format <= configuration.format) return { kind: 'done' };
+  if (format > newestFormat) return refuse(`this release supports formats up to ${newestFormat}`);
+  const { voters } = configuration;
+  const there = connected.filter(({ id, disk }) => voters.some((voter) => voter.id === id && voter.disk === disk));
+  const old = there.filter((one) => one.format < format);
+  if (old.length > 0)
+    return refuse(
+      `${listed(old.map(({ id }) => id))} run an older release that does not support this format: upgrade them first`,
+    );
+  // Do not wait for voters that are down: they may be lost for good, and only this format lets us replace them. If one comes
+  // back with an old release, it is refused (R39).
+  if (there.length * 2 <= voters.length) return refuse('a majority of the voters must be connected: start them first');
+  // Format 2 starts with an empty entry, because older releases can store that. Going from 1 to a later format takes two entries.
+  if (configuration.format < 2) return { kind: 'append', configuration: () => null };
+  return {
+    kind: 'append',
+    configuration: (index) => new Configuration({ ...configuration, format, revision: index }),
+  };
+}
+
+function judgeNextId(wanted: number, configuration: Configuration, nextId: number): Verdict {
+  if (wanted === nextId) return { kind: 'done' };
+  if (configuration.format < formatOfTrims)
+    return refuse(`id gaps require format ${formatOfTrims}, which the cluster has not agreed on yet: upgrade it first`);
+  // A configuration holds only one gap, and the record of a rescue must not be overwritten.
+  if (configuration.gap.wallTime > 0)
+    return refuse('this log was rescued and already has an id gap: restore into a new cluster');
+  const least = nextId === 1 ? 2 : nextId + minIdGap;
+  if (wanted < least)
+    return refuse(`the next id is ${nextId}; ids can continue from there, or from ${least} or higher`);
+  const gap = { firstId: nextId, nextId: wanted, wallTime: 0 };
+  return { kind: 'append', configuration: (revision) => new Configuration({ ...configuration, revision, gap }) };
+}
+
+/**
+ * A new cluster agrees by itself on the newest format that all its founders knew (R40), once they are all connected and before its
+ * first message. A cluster that an older release helped to form waits for `upgrade`, so that its nodes can still go back.
+ */
+export function judgeInitialFormat(
+  configuration: Configuration,
+  connected: readonly Candidate[],
+  foundersFormat: number,
+): Verdict {
+  const knownTo = ({ id, disk }: Voter): number =>
+    connected.find((one) => one.id === id && one.disk === disk)?.format ?? 0;
+  // Format 2 is the first of two steps, and already closes the way back. Any later leader takes the second step.
+  const limit = configuration.format === 2 ? newestFormat : foundersFormat;
+  const format = Math.min(limit, ...configuration.voters.map(knownTo));
+  return format >= formatOfTrims ? judgeFormat(format, configuration, connected) : { kind: 'done' };
+}
+
+function judgeVoters(
+  wanted: readonly VoterChoice[],
+  configuration: Configuration,
+  connected: readonly Candidate[],
+): Verdict {
+  const { format } = configuration;
+  const voters = configuration.voters.map((voter) => located(voter, connected));
+  const ids = wanted.map(({ id }) => id);
+  if (ids.length % 2 === 0 || ids.length > maxVoters || new Set(ids).size < ids.length)
+    return refuse(`a cluster needs 1, 3, 5 or 7 distinct voters, but got ${listed(ids)}`);
+  const chosen: Voter[] = [];
+  for (const { id, disk } of wanted) {
+    const present = voters.find((voter) => voter.id === id);
+    const joining = connected.find((one) => one.id === id);
+    if (present && (disk === undefined || disk === present.disk)) chosen.push({ ...present, isBefore: false });
+    else if (!joining || (disk !== undefined && joining.disk !== disk))
+      return refuse(
+        `node ${id} is not connected${disk === undefined ? '' : ' on that disk'}: start it and let it copy the log`,
+      );
+    else if (!joining.isNear) return refuse(`node ${id} is still copying the log: wait until it has caught up`);
+    else chosen.push({ id, disk: joining.disk, address: joining.address, isNow: true, isBefore: false });
+  }
+  const has = (those: readonly Voter[], { id, disk }: Voter): boolean =>
+    those.some((one) => one.id === id && one.disk === disk);
+  if (chosen.length === voters.length && chosen.every((voter) => has(voters, voter))) return { kind: 'done' };
+  if (format < 2)
+    return refuse('changing the voters requires format 2, which the cluster has not agreed on yet: upgrade it first');
+  const there = (those: readonly Voter[]): number =>
+    those.filter(({ id, disk }) => connected.some((one) => one.id === id && one.disk === disk && one.isNear)).length;
+  for (const [set, name] of [
+    [voters, 'current'],
+    [chosen, 'new'],
+  ] as const)
+    if (there(set) * 2 <= set.length)
+      return refuse(`no majority of the ${name} voters is connected and up to date, so the change could not complete`);
+  const both = [
+    ...voters.map((voter) => ({ ...voter, isNow: has(chosen, voter), isBefore: true })),
+    ...chosen.filter((voter) => !has(voters, voter)),
+  ].sort((a, b) => a.id - b.id);
+  return {
+    kind: 'append',
+    configuration: (index) => new Configuration({ ...configuration, revision: index, voters: both }),
+  };
+}
+
+/** Fills in a voter's address. Founders are otherwise known only through PEERS, and a new node's PEERS may not list them. */
+function located(voter: Voter, connected: readonly Candidate[]): Voter {
+  const found = connected.find(({ id, disk }) => id === voter.id && disk === voter.disk);
+  return voter.address !== '' || !found ? voter : { ...voter, address: found.address };
+}
+
+/** The second entry of a joint consensus change, in which only the new set of voters remains (R28). */
+export const settled = (configuration: Configuration): Configuration =>
+  new Configuration({
+    ...configuration,
+    voters: configuration.voters.filter(({ isNow }) => isNow).map((voter) => ({ ...voter, isBefore: true })),
+  });
+
+/** Keeps a mistyped id from using up the safe integers. */
+const maxId = 2 ** 52;
+
+/** Validates an admin request from untrusted input. Returns null if it is invalid. */
+export function orderIn(value: unknown): Order | null {
+  if (typeof value !== 'object' || value === null) return null;
+  const { revision = null, change } = value as { readonly revision?: unknown; readonly change?: unknown };
+  const read = changeIn(change);
+  const isRevision = revision === null || (Number.isSafeInteger(revision) && (revision as number) >= 0);
+  return read && isRevision ? { revision: revision as Index | null, change: read } : null;
+}
+export function changeIn(value: unknown): Change | null {
+  if (typeof value !== 'object' || value === null || Object.keys(value).length !== 1) return null;
+  const { voters, format, first_id, next_id, keep } = value as Readonly<Record<string, unknown>>;
+  if (format !== undefined) return isCount(format, 1) ? { format } : null;
+  if (first_id !== undefined) return isCount(first_id, 1) ? { first_id } : null;
+  if (next_id !== undefined) return isCount(next_id, 1) && next_id <= maxId ? { next_id } : null;
+  if (keep !== undefined) return keepIn(keep);
+  if (!Array.isArray(voters) || voters.length === 0 || voters.length > 2 * maxVoters) return null;
+  const read = voters.map(voterIn);
+  return read.every((voter) => voter !== null) ? { voters: read as VoterChoice[] } : null;
+}
+const isCount = (value: unknown, least: number): value is number =>
+  Number.isSafeInteger(value) && (value as number) >= least;
+function keepIn(value: unknown): Change | null {
+  if (typeof value !== 'object' || value === null) return null;
+  const { bytes, seconds, ...rest } = value as Readonly<Record<string, unknown>>;
+  if (Object.keys(rest).length > 0 || !isCount(bytes, 0) || !isCount(seconds, 0)) return null;
+  return { keep: { bytes, seconds } };
+}
+function voterIn(value: unknown): VoterChoice | null {
+  if (isNodeId(value)) return { id: value };
+  if (typeof value !== 'object' || value === null) return null;
+  const { id, disk, ...rest } = value as { readonly id?: unknown; readonly disk?: unknown };
+  if (!isNodeId(id) || Object.keys(rest).length > 0) return null;
+  if (disk === undefined) return { id };
+  return typeof disk === 'string' && disk.length > 0 && disk.length <= 64 ? { id, disk } : null;
+}

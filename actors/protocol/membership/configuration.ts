@@ -1,0 +1,207 @@
+/**
+ * The cluster configuration: which disks vote, and what counts as a majority (R26, R27). It is stored in the log, in `config`
+ * entries. Before the first such entry, the roster that the cluster was formed with applies. Changes use joint consensus:
+ *
+ *   settled: now = before --a change--> both sets decide --the new one is committed--> settled
+ *
+ * - A vote belongs to a disk, not to an id (R31). The new set may hold a different disk under the id of a lost one.
+ * - `reached` is the only place that counts a majority.
+ *
+ *   format u16 | revision f64 | voters varint | then each: id u16, disk text, sets u8 (1 now, 2 before), address text
+ *   | in format 3, unless all of these have their default: time f64 | start: index f64, first id f64 | keys from f64
+ *   | keep: bytes f64, seconds f64 | gap: first id f64, next id f64, wall time f64
+ */
+import { ByteReader, ByteWriter } from '../formats/bytes.ts';
+import { type Index, isNodeId, type NodeId, reachedByMajority } from '../epoch.ts';
+
+/** Identifies a node on one particular disk. 16 hexadecimal digits, chosen at random when the disk was empty. */
+export type Incarnation = string;
+export type Roster = ReadonlyMap<NodeId, Incarnation>;
+
+/** The maximum number of voters in a cluster. */
+export const maxVoters = 7;
+/** The PEERS of a joining node lists all voters plus the node itself. */
+export const maxMembers = maxVoters + 1;
+export const maxAddressBytes = 300;
+/** The newest log format (R40). Format 2 adds configurations in the log, 3 adds trimmed logs and id gaps, and 4 adds runs. */
+export const newestFormat = 4;
+
+export interface Voter {
+  readonly id: NodeId;
+  readonly disk: Incarnation;
+  /** The `host:port` at which its peers reach it, or empty if they know it only from their PEERS. */
+  readonly address: string;
+  readonly isNow: boolean;
+  readonly isBefore: boolean;
+}
+
+/** The minimum width of an id gap, except before the first message, so that lines missing from a backup never pass for a gap. */
+export const minIdGap = 1_000_000;
+
+/** The fields that require log format 3. */
+interface Extent {
+  /** The total time for which the cluster has had a leader up to this entry, in seconds. */
+  readonly time: number;
+  /** The agreed start of the log. `firstId` may be in the middle of the batch that starts at `index`. */
+  readonly start: { readonly index: Index; readonly firstId: number };
+  /** The index of the key checkpoint that covers the trimmed messages, or 0 if nothing was ever trimmed. */
+  readonly keysFrom: Index;
+  /** The retention: at least this much of the log is kept. 0 means no limit. */
+  readonly keep: { readonly bytes: number; readonly seconds: number };
+  /**
+   * The ids from `firstId` up to, but not including, `nextId` have no message and never will. Both are 0 if there is no gap.
+   * `wallTime` is the time of the rescue in seconds, or 0 if a restore made the gap to preserve the original ids.
+   */
+  readonly gap: { readonly firstId: number; readonly nextId: number; readonly wallTime: number };
+}
+export interface ConfigurationFields extends Partial<Extent> {
+  readonly format: number;
+  /** The index of the last entry that an admin request produced, or 0 if there was none. */
+  readonly revision: Index;
+  /** Sorted by id. */
+  readonly voters: readonly Voter[];
+}
+
+const whole: Extent = {
+  time: 0,
+  start: { index: 1, firstId: 1 },
+  keysFrom: 0,
+  keep: { bytes: 0, seconds: 0 },
+  gap: { firstId: 0, nextId: 0, wallTime: 0 },
+};
+const numbersOf = ({ time, start, keysFrom, keep, gap }: Extent): readonly number[] => [
+  time,
+  start.index,
+  start.firstId,
+  keysFrom,
+  keep.bytes,
+  keep.seconds,
+  gap.firstId,
+  gap.nextId,
+  gap.wallTime,
+];
+const numbersOfWhole = numbersOf(whole);
+
+export class Configuration implements ConfigurationFields, Extent {
+  readonly format: number;
+  readonly revision: Index;
+  readonly voters: readonly Voter[];
+  readonly time: number;
+  readonly start: Extent['start'];
+  readonly keysFrom: Index;
+  readonly keep: Extent['keep'];
+  readonly gap: Extent['gap'];
+  readonly #now: readonly Voter[];
+  readonly #before: readonly Voter[];
+  /** True unless a membership change (joint consensus) is in progress. */
+  readonly isSettled: boolean;
+
+  constructor(fields: ConfigurationFields) {
+    const { format, revision, voters } = fields;
+    this.format = format;
+    this.revision = revision;
+    this.voters = voters;
+    this.time = fields.time ?? whole.time;
+    this.start = fields.start ?? whole.start;
+    this.keysFrom = fields.keysFrom ?? whole.keysFrom;
+    this.keep = fields.keep ?? whole.keep;
+    this.gap = fields.gap ?? whole.gap;
+    this.isSettled = voters.every(({ isNow, isBefore }) => isNow === isBefore);
+    this.#now = voters.filter(({ isNow }) => isNow);
+    this.#before = this.isSettled ? this.#now : voters.filter(({ isBefore }) => isBefore);
+  }
+
+  /** The greatest value reached by a majority of the old set and a majority of the new set, or 0 if there are no voters. */
+  reached(valueAt: (voter: Voter) => number): number {
+    const now = reachedByMajority(this.#now.map(valueAt));
+    return this.isSettled ? now : Math.min(now, reachedByMajority(this.#before.map(valueAt)));
+  }
+  decides(has: (voter: Voter) => boolean): boolean {
+    return this.reached((voter) => (has(voter) ? 1 : 0)) > 0;
+  }
+  hasVoter(id: NodeId, disk: Incarnation | undefined): boolean {
+    return this.voters.some((voter) => voter.id === id && voter.disk === disk);
+  }
+  /** Whether the node is in the new set, which remains after the change. */
+  isNow(id: NodeId, disk: Incarnation | undefined): boolean {
+    return this.#now.some((voter) => voter.id === id && voter.disk === disk);
+  }
+  /** The id of the first message after this entry: `nextId`, unless the gap starts there (R42). */
+  nextIdFrom(nextId: number): number {
+    return nextId === this.gap.firstId ? this.gap.nextId : nextId;
+  }
+  /** Whether any field that requires format 3 differs from its default. */
+  get hasExtent(): boolean {
+    return numbersOf(this).some((value, i) => value !== numbersOfWhole[i]);
+  }
+  get ids(): readonly NodeId[] {
+    return [...new Set(this.voters.map(({ id }) => id))];
+  }
+}
+
+export const emptyConfiguration = new Configuration({ format: 1, revision: 0, voters: [] });
+
+/** The initial configuration of a cluster that was formed with this roster. */
+export const formedWith = (roster: Roster): Configuration =>
+  new Configuration({
+    format: 1,
+    revision: 0,
+    voters: [...roster]
+      .sort(([a], [b]) => a - b)
+      .map(([id, disk]) => ({ id, disk, address: '', isNow: true, isBefore: true })),
+  });
+
+export function encodeConfiguration(configuration: Configuration): Buffer {
+  const { format, revision, voters } = configuration;
+  const out = new ByteWriter(256);
+  out.u16(format).f64(revision).varint(voters.length);
+  for (const { id, disk, address, isNow, isBefore } of voters)
+    out
+      .u16(id)
+      .text(disk)
+      .u8((isNow ? 1 : 0) | (isBefore ? 2 : 0))
+      .text(address);
+  if (configuration.hasExtent) for (const value of numbersOf(configuration)) out.f64(value);
+  return out.finish();
+}
+
+/** Reads a configuration, which must be the last thing in the reader. Check `reader.ok` for errors. */
+export function readConfiguration(reader: ByteReader): Configuration {
+  const format = reader.u16();
+  const revision = reader.integer();
+  const count = reader.varint();
+  if (format < 1 || count < 1 || count > 2 * maxVoters) reader.fail();
+  const voters: Voter[] = [];
+  for (let i = 0; i < count && reader.ok; i++) {
+    const [id, disk, sets, address] = [reader.u16(), reader.text(64), reader.u8(), reader.text(maxAddressBytes)];
+    if (!isNodeId(id) || disk === '' || sets < 1 || sets > 3) reader.fail();
+    voters.push({ id, disk, address, isNow: (sets & 1) !== 0, isBefore: (sets & 2) !== 0 });
+  }
+  const extent = reader.left > 0 ? readExtent(reader) : whole;
+  const configuration = new Configuration({ format, revision, voters, ...extent });
+  const sets = [voters.filter(({ isNow }) => isNow), voters.filter(({ isBefore }) => isBefore)];
+  if (!sets.every(isElectorate) || configuration.hasExtent !== (extent !== whole)) reader.fail();
+  return configuration;
+}
+function readExtent(reader: ByteReader): Extent {
+  const next = (): number => reader.integer();
+  const extent: Extent = {
+    time: next(),
+    start: { index: next(), firstId: next() },
+    keysFrom: next(),
+    keep: { bytes: next(), seconds: next() },
+    gap: { firstId: next(), nextId: next(), wallTime: next() },
+  };
+  const { start, gap } = extent;
+  const isGap = gap.firstId === 0 ? gap.nextId === 0 : gap.firstId < gap.nextId;
+  if (start.index < 1 || start.firstId < 1 || !isGap) reader.fail();
+  return extent;
+}
+const isElectorate = (voters: readonly Voter[]): boolean =>
+  voters.length % 2 === 1 && voters.length <= maxVoters && new Set(voters.map(({ id }) => id)).size === voters.length;
+
+export function decodeConfiguration(bytes: Buffer): Configuration | 'malformed' {
+  const reader = new ByteReader(bytes);
+  const configuration = readConfiguration(reader);
+  return reader.done ? configuration : 'malformed';
+}

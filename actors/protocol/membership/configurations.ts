@@ -1,0 +1,95 @@
+/**
+ * The configurations in a log. The newest one applies, whether or not it is committed. If its entry is truncated, the previous
+ * one applies again (R26).
+ *
+ * - Every `config` entry in the log is kept in memory, since there are few.
+ * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue skipped some (R42).
+ */
+import type { Batch } from '../formats/batch.ts';
+import { Configuration, formedWith, emptyConfiguration, type Roster } from './configuration.ts';
+import type { Index } from '../epoch.ts';
+
+/** A range of consecutive message ids in the log. */
+export interface Ids {
+  /** This id may not have been assigned yet. */
+  readonly first: number;
+  readonly last: number;
+  /** Why the range starts later than requested, or null if it does not. */
+  readonly missing: 'trimmed' | 'lost' | null;
+}
+
+interface Entry {
+  readonly index: Index;
+  readonly configuration: Configuration;
+}
+
+export class Configurations {
+  #first: Configuration;
+  readonly #entries: Entry[] = [];
+
+  /** `batches` are the log's `config` entries, in log order. */
+  constructor(roster: Roster | null, batches: readonly Batch[] = []) {
+    this.#first = roster ? formedWith(roster) : emptyConfiguration;
+    for (const batch of batches) this.append(batch);
+  }
+
+  /** Sets the initial configuration when the cluster is formed. The roster is not stored in the log. */
+  formed(roster: Roster): void {
+    if (this.#entries.length === 0) this.#first = formedWith(roster);
+  }
+
+  get newest(): Configuration {
+    return this.#entries.at(-1)?.configuration ?? this.#first;
+  }
+  /** The index of the newest configuration, or 0 if that is the roster. */
+  get newestIndex(): Index {
+    return this.#entries.at(-1)?.index ?? 0;
+  }
+  /** The newest committed configuration. */
+  committedAt(commit: Index): Configuration {
+    return this.#entries.findLast(({ index }) => index <= commit)?.configuration ?? this.#first;
+  }
+
+  /** The index of the newest entry written within the first `time` seconds of leader time (R37), or 0 if there is none. */
+  datedBy(time: number): Index {
+    return (
+      this.#entries.findLast(({ configuration }) => configuration.time > 0 && configuration.time <= time)?.index ?? 0
+    );
+  }
+
+  /** Drops the entries before `index` except the last, which applies until a newer one arrives. That can take a while (R35). */
+  forgetBefore(index: Index): void {
+    const gone = this.#entries.filter((entry) => entry.index < index).length;
+    this.#entries.splice(0, Math.max(0, gone - 1));
+  }
+
+  /** Called when the whole log is replaced (R34). The voters are unknown until the next `config` entry arrives (R26). */
+  forget(): void {
+    this.#first = emptyConfiguration;
+    this.#entries.length = 0;
+  }
+
+  /** The next range of ids after `id`, according to the committed log. `lowest` is the first id that this node still has. */
+  idsAfter(id: number, commit: Index, lowest = 1): Ids {
+    const { start } = this.committedAt(commit);
+    let first = Math.max(id + 1, start.firstId, lowest);
+    let missing: Ids['missing'] = first > id + 1 ? 'trimmed' : null;
+    for (const { index, configuration } of this.#entries) {
+      const { gap } = configuration;
+      if (index > commit || gap.nextId <= first) continue;
+      if (first < gap.firstId) return { first, last: gap.firstId - 1, missing };
+      first = gap.nextId;
+      missing = gap.wallTime > 0 ? 'lost' : 'trimmed';
+    }
+    return { first, last: Number.MAX_SAFE_INTEGER, missing };
+  }
+
+  append({ type, baseIndex: index, configuration }: Batch): void {
+    if (type !== 'config') return;
+    const agreed = configuration ?? new Configuration({ ...this.newest, format: 2 });
+    this.#entries.push({ index, configuration: agreed });
+  }
+  cutAfter(index: Index): void {
+    while (this.newestIndex > index) this.#entries.pop();
+  }
+}

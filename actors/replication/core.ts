@@ -1,0 +1,292 @@
+/**
+ * The state that all roles of the pipeline share: the in-memory log, the key table, the path to the writer, and the commit
+ * index.
+ *
+ * - Batches reach the writer in log order. Each gets a ticket number, and tickets become durable in order.
+ * - The commit index never decreases. Other actors are notified of each committed batch once, in order (R11).
+ */
+
+import type { Clock, Failpoints } from '../ports.ts';
+import { send } from '../runtime/post.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
+import type { Candidate } from '../protocol/membership/changes.ts';
+import { type Configuration, type Incarnation, newestFormat, type Voter } from '../protocol/membership/configuration.ts';
+import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
+import { type About, type DiskSpace, type Frame, formatOf, type Hello } from '../protocol/formats/frames.ts';
+import type { Identity } from '../protocol/formats/identityRecord.ts';
+import { KeyAge } from '../protocol/dedup/keyAge.ts';
+import { KeyRateLimiter } from '../protocol/dedup/keyRoom.ts';
+import type { KeyTable } from '../protocol/dedup/keyTable.ts';
+import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
+import { type Scope, tell } from '../runtime/system.ts';
+
+/** How much trimmed log is spared for a follower that is catching up, as a share of the retained entries. */
+const sparedShare = 1 / 4;
+
+export interface CoreInput {
+  readonly self: NodeId;
+  readonly about: About;
+  readonly clock: Clock;
+  readonly failpoints: Failpoints;
+}
+
+export class Core {
+  readonly self: NodeId;
+  readonly disk: Incarnation;
+  readonly about: About;
+  readonly clock: Clock;
+  readonly failpoints: Failpoints;
+  readonly log: LogicalLog;
+  readonly keys: KeyTable;
+  readonly keyRoom: KeyRateLimiter;
+  readonly keyAge: KeyAge;
+  readonly scope: Scope;
+  /** What each peer said in its latest HELLO. */
+  readonly greetings = new Map<NodeId, Pick<Hello, 'boot' | 'incarnation' | 'about'>>();
+  /**
+   * The newest format that every founder of the cluster knew (R40). Only a process that saw the cluster form can tell. One that
+   * started later takes the format that its folder is already bound to, because an older release may have run there before.
+   */
+  foundersFormat: number;
+  #toldConfiguration: Configuration;
+  damaged: boolean;
+  /** This node's disk space, or null if unknown. */
+  space: DiskSpace | null = null;
+  /** Too few voters have disk space to commit a write. */
+  diskFull = false;
+  /** The newest ticket issued, and the newest that is durable. */
+  lastTicket = 0;
+  durableTicket = 0;
+  /** The highest commit index that the writer has been sent. */
+  notedCommit: Index;
+  #fsyncMsMax = 0;
+  #droppedBefore: Index = 1;
+  #heardStart: Index = 1;
+  /** When this node learned that the newest committed configuration was committed. */
+  #datedAt: number;
+  #reported: Position | null = null;
+  /** When the writer last started work or made progress. Used to detect a stuck disk (R23). */
+  writingSince = 0;
+  /** For each outstanding ticket, the log's last durable index once that ticket is written. */
+  readonly #ends: { readonly ticket: number; readonly end: Index }[] = [];
+
+  constructor(input: CoreInput, log: LogicalLog, keys: KeyTable, identity: Identity, scope: Scope) {
+    this.self = input.self;
+    this.disk = identity.incarnation;
+    this.about = input.about;
+    this.clock = input.clock;
+    this.failpoints = input.failpoints;
+    this.log = log;
+    this.keys = keys;
+    this.keyRoom = new KeyRateLimiter(keys.memory, keys.count, this.clock.now());
+    this.keyAge = new KeyAge(keys.memory);
+    this.keyAge.note({ index: log.commit, lamport: log.commitLamport }, this.clock.now());
+    this.#datedAt = this.clock.now();
+    this.damaged = identity.damaged;
+    this.foundersFormat = identity.roster === null ? newestFormat : (identity.format ?? 1);
+    this.scope = scope;
+    this.notedCommit = log.commit;
+    this.#toldConfiguration = log.configurations.newest;
+  }
+
+  get configuration(): Configuration {
+    return this.log.configurations.newest;
+  }
+  noteGreeting(peer: NodeId, hello: Hello): void {
+    const { boot, incarnation, about } = hello;
+    this.greetings.set(peer, { boot, incarnation, about });
+    this.foundersFormat = Math.min(this.foundersFormat, formatOf(hello));
+  }
+  /** Whether the node with this id is the given voter. The disk must match as well as the id (R31). */
+  isVoter(id: NodeId, voter: Voter): boolean {
+    if (voter.id !== id) return false;
+    return voter.disk === (id === this.self ? this.disk : this.greetings.get(id)?.incarnation);
+  }
+  votes(peer: NodeId): boolean {
+    return this.configuration.hasVoter(peer, this.greetings.get(peer)?.incarnation);
+  }
+  /** Every peer that has connected since boot, including learners. */
+  get peers(): Iterable<NodeId> {
+    return this.greetings.keys();
+  }
+  /** The nodes that could become voters: this node and its connected peers. */
+  candidates(connected: Iterable<NodeId>, near: ReadonlySet<NodeId>): readonly Candidate[] {
+    const { self, disk, about } = this;
+    const address = about.address.startsWith(':') ? '' : about.address; // Only its peers know this node's host.
+    const candidates: Candidate[] = [{ id: self, disk, address, format: newestFormat, isNear: true }];
+    for (const id of connected) {
+      const hello = this.greetings.get(id);
+      if (!hello) continue;
+      candidates.push({
+        id,
+        disk: hello.incarnation,
+        address: hello.about?.address ?? '',
+        format: formatOf(hello),
+        isNear: near.has(id),
+      });
+    }
+    return candidates;
+  }
+  /** Announces a new configuration. It takes effect as soon as it is in the log, without waiting for its commit (R26). */
+  tellConfiguration(): void {
+    const { configuration } = this;
+    if (configuration === this.#toldConfiguration) return;
+    this.#toldConfiguration = configuration;
+    for (const name of ['election', 'formation', 'directory'] as const)
+      tell(this.scope, name, { type: 'configuration.changed', configuration });
+  }
+
+  /** For how many seconds the cluster has had a leader (R37). It may be too low if this node was down. */
+  get time(): number {
+    const { commit, configurations } = this.log;
+    return configurations.committedAt(commit).time + Math.floor((this.clock.now() - this.#datedAt) / 1000);
+  }
+  /** The epoch of the log's very first entry, or 0 if no entry is committed. */
+  get firstEpoch(): Epoch {
+    return this.log.firstEpoch || this.keys.firstEpoch;
+  }
+
+  get storeIdle(): boolean {
+    return this.durableTicket === this.lastTicket;
+  }
+
+  send(peer: NodeId, frame: Frame): void {
+    send(this.scope, peer, frame);
+  }
+
+  /** Writes a batch after `previous`, which must be in the log, and replaces any later entries. Its ticket is `lastTicket`. */
+  write(epoch: Epoch, previous: Position, batch: Batch): void {
+    this.append(previous, batch);
+    this.persist(epoch, previous, batch, 'received');
+  }
+  /**
+   * Replaces the whole log with this batch (R34). Returns false while a write is in progress, because that write could be
+   * mistaken for committed.
+   */
+  beginAnew(epoch: Epoch, previous: Position, batch: Batch): boolean {
+    if (!this.storeIdle || batch.baseIndex !== previous.index + 1) return false;
+    this.log.replaceLog(previous, batch);
+    this.keys.beginAnew(batch.baseIndex);
+    this.#appended(batch, batch.baseLamport - 1); // There is no predecessor to compare with.
+    this.persist(epoch, previous, batch, 'begins');
+    tell(this.scope, 'ingress', { type: 'log.begun' });
+    return true;
+  }
+
+  /** The first half of a write: appends the batch in memory. */
+  append(previous: Position, batch: Batch): void {
+    if (this.log.last.index > previous.index) this.log.cutAfter(previous.index);
+    const previousLamport = this.log.lastLamport;
+    this.log.append(batch);
+    this.#appended(batch, previousLamport);
+  }
+  #appended(batch: Batch, previousLamport: Lamport): void {
+    this.tellConfiguration();
+    if (this.storeIdle) this.writingSince = this.clock.now();
+    this.lastTicket++;
+    this.#ends.push({ ticket: this.lastTicket, end: batch.endIndex });
+    tell(this.scope, 'metrics', { type: 'batch.stored', batch, previousLamport });
+  }
+  /** The second half of a write: passes the batch that was just appended to the writer. */
+  persist(epoch: Epoch, previous: Position, batch: Batch, how: 'own' | 'received' | 'begins' = 'own'): void {
+    const { commit } = this.log;
+    this.notedCommit = commit;
+    tell(this.scope, 'writer', {
+      type: 'log.write',
+      ticket: this.lastTicket,
+      epoch,
+      previous,
+      batch,
+      commit,
+      begins: how === 'begins',
+      isReceived: how === 'received',
+    });
+  }
+
+  /** The writer has made everything up to this ticket durable, which took `ms`. */
+  persisted(ticket: number, ms: number): void {
+    this.durableTicket = ticket;
+    this.writingSince = this.clock.now();
+    this.#fsyncMsMax = Math.max(this.#fsyncMsMax, ms);
+    while (this.#ends.length > 0 && (this.#ends[0]?.ticket ?? 0) <= ticket) {
+      this.log.durable = this.#ends.shift()?.end ?? 0;
+    }
+    this.failpoints.reach('batch.persisted');
+  }
+
+  /**
+   * Runs on each heartbeat, and sends the updates that other actors do not need for every batch. `sendingFrom` is the lowest
+   * index that a leader still has to send to a follower.
+   */
+  report(sendingFrom: Index): void {
+    const { commit, last } = this.log;
+    if (commit > this.notedCommit) tell(this.scope, 'writer', { type: 'commit.noted', commit });
+    this.notedCommit = commit;
+    if (last !== this.#reported || this.#fsyncMsMax > 0)
+      tell(this.scope, 'election', { type: 'log.reported', position: last, fsyncMs: this.#fsyncMsMax });
+    this.#reported = last;
+    this.#fsyncMsMax = 0;
+    this.#dropOld(sendingFrom);
+  }
+
+  /** The agreed start of the log (R32), according to the configuration that is committed here. */
+  get start(): Configuration['start'] {
+    const { commit, configurations } = this.log;
+    return configurations.committedAt(commit).start;
+  }
+  /**
+   * Records the log's start as reported by a leader (R35). That start is committed, so it holds under any later leader. A node
+   * with a full disk must learn it this way, because it has no space for the entry that announces it.
+   */
+  hearStart(index: Index): void {
+    if (index <= this.#heardStart) return;
+    this.#heardStart = index;
+    tell(this.scope, 'writer', { type: 'start.heard', index });
+  }
+  /**
+   * Deletes the entries before the committed start (R35). Entries that a follower is still being sent are spared, up to a
+   * quarter of the retained log. Otherwise, a follower that catches up under heavy load would have to start over repeatedly. A
+   * full disk spares nothing.
+   */
+  #dropOld(sendingFrom: Index): void {
+    const { commit, last } = this.log;
+    const { index: start } = this.start;
+    this.hearStart(start);
+    const spared = Math.ceil(start - (last.index - start) * sparedShare);
+    const before = Math.min(start, Math.max(sendingFrom, spared));
+    if (before <= this.#droppedBefore) return;
+    this.#droppedBefore = before;
+    tell(this.scope, 'writer', { type: 'log.drop', before, commit });
+  }
+
+  commitTo(index: Index): void {
+    invariant(index > this.log.commit && index <= this.log.last.index, 'R8', `commit ${this.log.commit} to ${index}`);
+    const batches = this.log.commitTo(index);
+    const marks = batches.reduce((sum, batch) => sum + this.keys.commit(batch).count, 0);
+    if (batches.some(({ type }) => type === 'config')) {
+      this.#datedAt = this.clock.now();
+      const configuration = this.log.configurations.committedAt(index);
+      tell(this.scope, 'metrics', { type: 'configuration.committed', configuration });
+    }
+    const now = this.clock.now();
+    if (marks > 0) this.keyRoom.committed(marks, now);
+    this.keyAge.note({ index, lamport: this.log.commitLamport }, now);
+    const event = {
+      type: 'commit.advanced',
+      commit: index,
+      lamport: this.log.commitLamport,
+      lastId: this.log.lastCommittedId,
+      batches,
+    } as const;
+    tell(this.scope, 'ingress', event);
+    tell(this.scope, 'sessions', event);
+    tell(this.scope, 'metrics', event);
+    this.failpoints.reach('commit.advanced');
+  }
+}
+
+/** What all roles of the pipeline have in common. */
+export interface PipelineRole {
+  readonly kind: 'halted' | 'following' | 'adopting' | 'leading';
+  persisted(): void;
+}

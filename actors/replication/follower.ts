@@ -1,0 +1,149 @@
+/**
+ * The follower role: appends the leader's batches if they match the log (R7), and acknowledges and commits them (R8).
+ *
+ * - An ACK is sent only after its batch is durable. ACKs are sent in the order of their APPENDs, and one that the next ACK
+ *   supersedes is skipped.
+ * - A damaged node marks its ACKs as a learner's, so they do not count towards a quorum (R-D3).
+ */
+import type { FrameReceived } from '../runtime/events.ts';
+import type { Incarnation } from '../protocol/membership/configuration.ts';
+import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
+import type { Append, Ping } from '../protocol/formats/frames.ts';
+import { tell, tellLink } from '../runtime/system.ts';
+import type { Core, PipelineRole } from './core.ts';
+
+interface WaitingAck {
+  readonly ticket: number;
+  readonly match: Index;
+  readonly readRound: number;
+}
+
+export class Follower implements PipelineRole {
+  readonly kind = 'following';
+  readonly epoch: Epoch;
+  readonly leader: NodeId;
+  readonly #core: Core;
+  /** The leader's disk. A node with the same id but another disk is a different node (R31). */
+  readonly #disk: Incarnation | undefined;
+  readonly #waiting: WaitingAck[] = [];
+  /** The highest match index that this node has acknowledged in this epoch. */
+  #acknowledged: Index = 0;
+  #leaderCommit: Index = 0;
+  /** The newest read round seen from this leader. This node confirms it in its pings (PROTOCOL §6). */
+  heardRound = 0;
+  /** The leader's last index when we first got its ping. A damaged node is repaired once its log matches that far (R-D3). */
+  #healsAt: Index | null = null;
+  #healing = false;
+  #behind = false;
+  /** An APPEND that replaces the whole log, and is waiting for the writer to become idle (R34). */
+  #beginning: FrameReceived<'append'> | null = null;
+
+  constructor(core: Core, epoch: Epoch, leader: NodeId) {
+    this.#core = core;
+    this.epoch = epoch;
+    this.leader = leader;
+    this.#disk = core.greetings.get(leader)?.incarnation;
+  }
+
+  isLedBy(peer: NodeId): boolean {
+    return peer === this.leader && this.#core.greetings.get(peer)?.incarnation === this.#disk;
+  }
+
+  append(received: FrameReceived<'append'>): void {
+    const { peer, frame } = received;
+    const core = this.#core;
+    const { log } = core;
+    if (!log.holds(frame.previous) && !this.#beginAnew(frame)) {
+      // Hold the frame. If we rejected it, the leader would only resend it immediately.
+      if (frame.begins && !core.storeIdle) {
+        this.#beginning = received;
+        return;
+      }
+      this.#note(true);
+      core.send(peer, { kind: 'reject', epoch: this.epoch, hint: log.hintBelow(frame.previous) });
+      return;
+    }
+    this.heardRound = Math.max(this.heardRound, frame.readRound);
+    this.#leaderCommit = Math.max(this.#leaderCommit, frame.commit);
+    if (frame.batch && !this.#keepOrWrite(frame, peer)) return;
+    const match = frame.batch ? frame.batch.endIndex : frame.previous.index;
+    if (!frame.quiet) this.#waiting.push({ ticket: core.lastTicket, match, readRound: frame.readRound });
+    this.#note(frame.commit > log.last.index);
+    this.persisted();
+  }
+
+  /** Replaces the whole log, if the leader has trimmed the entries that this node is missing (R34). */
+  #beginAnew({ begins, previous, batch }: Append): boolean {
+    return begins === true && batch !== null && this.#core.beginAnew(this.epoch, previous, batch);
+  }
+
+  #keepOrWrite(frame: Append, peer: NodeId): boolean {
+    const { log } = this.#core;
+    const batch = frame.batch as NonNullable<Append['batch']>;
+    // Log matching (L2): the same index and epoch imply the same entry and prefix. Keep it, and do not truncate what follows.
+    if (log.has(batch)) return true;
+    if (batch.baseIndex !== frame.previous.index + 1) {
+      tellLink(this.#core.scope, peer, { type: 'peer.misbehaved', reason: 'it sent a batch that does not join' });
+      return false;
+    }
+    this.#core.write(this.epoch, frame.previous, batch);
+    return true;
+  }
+
+  /** Sends the ACKs whose batches are now durable, then advances the commit index (R8). */
+  persisted(): void {
+    const core = this.#core;
+    const beginning = this.#beginning;
+    if (beginning && core.storeIdle) {
+      this.#beginning = null;
+      return this.append(beginning);
+    }
+    while (this.#waiting.length > 0 && (this.#waiting[0] as WaitingAck).ticket <= core.durableTicket) {
+      const { match, readRound } = this.#waiting.shift() as WaitingAck;
+      this.#acknowledged = Math.max(this.#acknowledged, match);
+      const next = this.#waiting[0];
+      if (next && next.ticket <= core.durableTicket && next.match > match && next.readRound >= readRound) continue;
+      core.send(this.leader, { kind: 'ack', epoch: this.epoch, match, readRound, learner: core.damaged });
+    }
+    this.#advance();
+  }
+
+  /** This node may vote again (R-D3). It repeats its last ACK as a voter, so that it counts even if no new batch arrives. */
+  healed(): void {
+    if (this.#acknowledged === 0) return;
+    const ack = { epoch: this.epoch, match: this.#acknowledged, readRound: 0, learner: false } as const;
+    this.#core.send(this.leader, { kind: 'ack', ...ack });
+  }
+
+  /** A ping from the leader carries the same information as an empty APPEND, but without the log consistency check. */
+  pinged(ping: Ping): void {
+    this.heardRound = Math.max(this.heardRound, ping.readRound);
+    this.#leaderCommit = Math.max(this.#leaderCommit, ping.commit);
+    this.#healsAt ??= ping.position.index;
+    this.#note(ping.commit > this.#core.log.last.index);
+    this.#advance();
+  }
+
+  #advance(): void {
+    const { log } = this.#core;
+    const commit = Math.min(this.#leaderCommit, this.#acknowledged);
+    if (commit > log.commit) this.#core.commitTo(commit);
+    this.#heal(commit);
+  }
+
+  /** Clears the damage once the logs match up to `#healsAt` and the leader has committed its barrier without this node's ACKs. */
+  #heal(commit: Index): void {
+    const { damaged, log, scope } = this.#core;
+    if (!damaged || this.#healing || this.#healsAt === null || this.#acknowledged < this.#healsAt) return;
+    if (log.epochAt(commit) !== this.epoch) return;
+    this.#healing = true;
+    tell(scope, 'writer', { type: 'damage.clear' });
+  }
+
+  /** Tells the replicator whether this node is catching up or has reached the leader's commit index. */
+  #note(behind: boolean): void {
+    if (behind === this.#behind) return;
+    this.#behind = behind;
+    tell(this.#core.scope, 'replicator', { type: behind ? 'follower.behind' : 'follower.level' });
+  }
+}

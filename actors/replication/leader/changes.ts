@@ -1,0 +1,118 @@
+/**
+ * The leader's side of configuration changes. It carries out admin requests, and changes the voters by joint consensus (R28):
+ *
+ *   requested --> joint configuration --committed by both sets--> new configuration --committed--> answered
+ *
+ * - No change is appended until the barrier and the previous configuration are committed.
+ * - A change that an earlier leader started is completed even without a request, but only by a voter of the new set (R30).
+ * - A new cluster agrees on the newest log format that all its founders support before it takes its first message (R40).
+ * - Requests are handled one at a time. Each is validated only when its turn comes.
+ */
+import { type Candidate, formatOfTrims, judgeInitialFormat, judgeAdminRequest, type Order, settled } from '../../protocol/membership/changes.ts';
+import { Configuration } from '../../protocol/membership/configuration.ts';
+import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
+import type { Told } from '../../protocol/formats/frames.ts';
+import { tell } from '../../runtime/system.ts';
+import type { Core } from '../core.ts';
+import { Retention } from './retention.ts';
+import { type InternalEntry, Trimmer, type TrimTarget } from './trimmer.ts';
+
+/** Admin requests come from operators, so a longer queue would be pointless. */
+const asksMax = 64;
+
+interface Ask {
+  readonly peer: NodeId;
+  readonly nonce: number;
+  readonly order: Order;
+}
+
+export class Changes {
+  readonly #core: Core;
+  readonly #connected: () => readonly Candidate[];
+  readonly trimmer: Trimmer;
+  readonly retention: Retention;
+  #asks: readonly Ask[] = [];
+
+  constructor(core: Core, epoch: Epoch, connected: () => readonly Candidate[]) {
+    this.#core = core;
+    this.trimmer = new Trimmer(core, epoch);
+    this.retention = new Retention(core);
+    this.#connected = connected;
+  }
+
+  /** Queues a request. A retry has the same nonce, and is ignored while the original is still queued. */
+  ask(ask: Ask): void {
+    if (this.#asks.some(({ peer, nonce }) => peer === ask.peer && nonce === ask.nonce)) return;
+    if (this.#asks.length < asksMax) this.#asks = [...this.#asks, ask];
+    else this.#answer(ask, { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'too many changes are asked for' });
+  }
+
+  /** Whether a retention check is due. */
+  isDue(now: number): boolean {
+    return this.retention.isDue(now);
+  }
+
+  /** Whether a new cluster is still agreeing on its format. Messages wait for that, which takes a round trip or two. */
+  get isBeginning(): boolean {
+    const { log } = this.#core;
+    return log.nextId === 1 && log.configurations.newestIndex > log.commit;
+  }
+
+  /** Returns the next entry that a change needs, if any. Call this only after the barrier is committed. */
+  next(): InternalEntry | null {
+    const { log, self, disk, foundersFormat } = this.#core;
+    const { newest, newestIndex } = log.configurations;
+    if (newestIndex > log.commit) return null;
+    if (!newest.isSettled) return newest.isNow(self, disk) ? this.#entry(() => settled(newest)) : null;
+    const beginning = log.nextId === 1 ? judgeInitialFormat(newest, this.#connected(), foundersFormat) : null;
+    if (beginning?.kind === 'append') return this.#entry(beginning.configuration);
+    for (const ask of this.#asks) {
+      const verdict = judgeAdminRequest(ask.order, newest, this.#connected(), log.lastCommittedId, log.nextId);
+      if (verdict.kind === 'append') return this.#entry(verdict.configuration);
+      if (verdict.kind === 'trim') return this.#trim({ id: verdict.firstId }, (index) => index);
+      this.#asks = this.#asks.slice(1);
+      this.#answer(ask, verdict.kind === 'done' ? { kind: 'done', revision: newest.revision } : verdict);
+    }
+    const due = this.retention.next();
+    if (due === null || 'type' in due) {
+      this.trimmer.abandon();
+      return this.#dated(due);
+    }
+    return this.#trim(due, () => newest.revision);
+  }
+
+  #trim(wish: TrimTarget, revision: (index: Index) => Index): InternalEntry | null {
+    const entry = this.trimmer.next(wish, revision);
+    if (entry === 'vain' || entry?.type === 'config') this.retention.fulfilled();
+    return entry === 'vain' ? null : this.#dated(entry);
+  }
+
+  #entry(content: (index: Index) => Configuration | null): InternalEntry | null {
+    return this.#dated({ type: 'config', content });
+  }
+  /** Stamps a configuration entry with the total time for which the cluster has had a leader. Retention by age uses it (R37). */
+  #dated(entry: InternalEntry | null): InternalEntry | null {
+    const { log, time } = this.#core;
+    if (entry?.type !== 'config' || log.configurations.newest.format < formatOfTrims) return entry;
+    const { content } = entry;
+    return {
+      type: 'config',
+      content: (index) => {
+        const configuration = content(index);
+        return configuration && new Configuration({ ...configuration, time });
+      },
+    };
+  }
+
+  /** Called when leadership ends. The senders retry their requests with the next leader. */
+  end(): void {
+    for (const ask of this.#asks) this.#answer(ask, { kind: 'notLeader' });
+    this.#asks = [];
+  }
+
+  #answer({ peer, nonce }: Ask, answer: Told['answer']): void {
+    const { self, scope } = this.#core;
+    if (peer === self) tell(scope, 'council', { type: 'order.answered', nonce, answer });
+    else this.#core.send(peer, { kind: 'told', nonce, answer });
+  }
+}

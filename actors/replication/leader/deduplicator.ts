@@ -1,0 +1,160 @@
+/**
+ * Deduplication at the leader (PROTOCOL §8). The key table covers the committed log. This class adds the idempotency keys in
+ * flight, from the moment a write is selected for a batch until it is committed.
+ *
+ * - At most one write per key is appended. Duplicates join that write, and are answered when it is committed.
+ * - A new key is refused if storing it would make the table forget another key too early (R10c).
+ * - A run is accepted whole only if all its keys are new and fit. Otherwise it is split and checked write by write (R10e).
+ */
+import type { Batch } from '../../protocol/formats/batch.ts';
+import type { Index, NodeId } from '../../protocol/epoch.ts';
+import { type Span, spansOf } from '../../protocol/dedup/keys.ts';
+import type { EncodedWrite } from '../../protocol/formats/write.ts';
+import type { Core } from '../core.ts';
+import type { Submission } from './submissions.ts';
+
+export type KeyJudgement =
+  | { readonly kind: 'new' | 'joined' | 'reused' | 'expired' | 'full' | 'divide' }
+  /** The key's write is already committed, in the batch that starts at this index. */
+  | { readonly kind: 'known'; readonly batch: Index };
+
+export interface Joined {
+  readonly submission: Submission;
+  readonly batch: Index;
+}
+
+type Keyed = Pick<EncodedWrite, 'key' | 'run' | 'count'>;
+/** The keys that a write has reserved while it is in flight. */
+interface Claim extends Span {
+  readonly write: Keyed;
+  joined: readonly Submission[];
+}
+interface KeyedBatch {
+  readonly begin: Index;
+  readonly end: Index;
+  readonly claims: readonly Claim[];
+  readonly marks: number;
+}
+
+const nobody: readonly Submission[] = [];
+
+export class Deduplicator {
+  readonly #core: Pick<Core, 'keys' | 'keyRoom' | 'clock'>;
+  /** The claims by key stem, oldest first. */
+  readonly #claims = new Map<string, Claim[]>();
+  /** The uncommitted batches with keys, in order, and the number of key digests that they will add to the table. */
+  readonly #batches: KeyedBatch[] = [];
+  #marks = 0;
+  /** The claims for the next batch. Each is estimated to add one digest. */
+  #taken: Claim[] = [];
+
+  /** `uncommitted` holds the batches after the commit index at the time when this node becomes leader. */
+  constructor(core: Pick<Core, 'keys' | 'keyRoom' | 'clock'>, uncommitted: readonly Batch[]) {
+    this.#core = core;
+    for (const batch of uncommitted.filter(({ hasKeys }) => hasKeys)) {
+      for (const { write } of batch.writes()) {
+        const keyed = { key: write.key, run: write.run, count: write.contents.length };
+        this.#claim(keyed, spansIn(keyed));
+      }
+      this.appended(batch);
+    }
+  }
+
+  /** Decides what to do with a write. If the write is new, this reserves its keys. */
+  judge(submission: Submission): KeyJudgement {
+    const { write } = submission;
+    if (!write.key && !write.run) return { kind: 'new' };
+    const spans = spansIn(write);
+    const obstacle = this.#obstacle(submission, spans);
+    if (!obstacle) {
+      this.#claim(write, spans);
+      return { kind: 'new' };
+    }
+    if (write.run) return { kind: 'divide' };
+    if ('kind' in obstacle) return obstacle;
+    if (differs(obstacle.write, write)) return { kind: 'reused' };
+    obstacle.joined = [...obstacle.joined, submission];
+    return { kind: 'joined' };
+  }
+
+  #obstacle({ firstTry }: Submission, spans: readonly Span[]): Claim | KeyJudgement | null {
+    const { keys, keyRoom, clock } = this.#core;
+    for (const span of spans) {
+      const claim = this.#claims.get(span.stem)?.find(({ from, to }) => from <= span.to && to >= span.from);
+      if (claim) return claim;
+      const batch = keys.findAny(span);
+      if (batch > 0) return { kind: 'known', batch };
+    }
+    if (keys.mayHaveForgotten(firstTry)) return { kind: 'expired' };
+    return keyRoom.isLeft(this.#marks + this.#taken.length + spans.length - 1, clock.now()) ? null : { kind: 'full' };
+  }
+
+  #claim(write: Keyed, spans: readonly Span[]): void {
+    for (const { stem, from, to } of spans) {
+      const claim = { stem, from, to, write, joined: nobody };
+      const others = this.#claims.get(stem);
+      if (others) others.push(claim);
+      else this.#claims.set(stem, [claim]);
+      this.#taken.push(claim);
+    }
+  }
+  #release(claim: Claim): void {
+    const all = this.#claims.get(claim.stem) ?? [];
+    if (all.length > 1) all.splice(all.indexOf(claim), 1);
+    else this.#claims.delete(claim.stem);
+  }
+
+  /** The batch must hold all writes that were found to be new since the previous batch. */
+  appended(batch: Batch): void {
+    if (this.#taken.length === 0) return;
+    const marks = this.#core.keys.marksOf(batch).count;
+    this.#batches.push({ begin: batch.baseIndex, end: batch.endIndex, claims: this.#taken, marks });
+    this.#marks += marks;
+    this.#taken = [];
+  }
+
+  /** Releases the claims up to the commit index, and returns the duplicates that were waiting for those writes. */
+  committedTo(commit: Index): readonly Joined[] {
+    const committed: Joined[] = [];
+    let count = 0;
+    for (const { begin, end, claims, marks } of this.#batches) {
+      if (end > commit) break;
+      count++;
+      this.#marks -= marks;
+      for (const claim of claims) {
+        this.#release(claim);
+        for (const submission of claim.joined) committed.push({ submission, batch: begin });
+      }
+    }
+    this.#batches.splice(0, count);
+    return committed;
+  }
+
+  /** Releases the keys of a write that was dropped before being appended. Returns its duplicates, which must be checked again. */
+  free({ write }: Submission): readonly Submission[] {
+    const freed = this.#taken.filter((claim) => claim.write === write);
+    this.#taken = this.#taken.filter((claim) => claim.write !== write);
+    for (const claim of freed) this.#release(claim);
+    return freed.flatMap(({ joined }) => joined);
+  }
+
+  /** Drops the duplicates that came over a closed connection, because they must not be appended later (R24). */
+  dropFrom(origin: NodeId): void {
+    for (const claim of [...this.#claims.values()].flat())
+      claim.joined = claim.joined.filter((submission) => submission.origin !== origin);
+  }
+
+  /** All duplicates that are waiting for their original to commit. */
+  get waiting(): readonly Submission[] {
+    return [...this.#claims.values()].flat().flatMap(({ joined }) => joined);
+  }
+}
+
+function spansIn({ key, run }: Keyed): readonly Span[] {
+  const keys = run ?? key?.key;
+  return keys === undefined ? [] : spansOf(keys);
+}
+
+/** Whether a key is being reused for other messages. A run has no body hashes, so it is compared only after it is committed. */
+const differs = (earlier: Keyed, { key, count }: Keyed): boolean =>
+  earlier.key !== undefined && !(earlier.count === count && key?.bodyHash.equals(earlier.key.bodyHash));

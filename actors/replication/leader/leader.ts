@@ -1,0 +1,446 @@
+/**
+ * The leader role: it appends the barrier (no-op entry, R6), batches and replicates writes, advances the commit index (R8, R9),
+ * answers the writers (R10), and serves read index requests.
+ *
+ * Waiting writes are put into one batch as soon as the writer is idle (group commit). A single message therefore goes out
+ * immediately, and batches grow naturally under load. A batch is encoded once, and the same bytes go to the writer and to every
+ * peer.
+ *
+ * - A write is appended only in the epoch that its sender addressed (R24).
+ * - The leader counts itself only after its own fsync, and commits by counting replicas only for entries of its own epoch (R9).
+ * - During a leadership transfer nothing is appended, and new writes wait in a bounded queue.
+ * - When a run is split, its parts take its place in the queue (R10e). They are a lot of work, so the leader first yields to
+ *   peers and timers.
+ */
+import type { FrameReceived, LogReadBack } from '../../runtime/events.ts';
+import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
+import { Configuration } from '../../protocol/membership/configuration.ts';
+import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
+import type { ForwardedWrite, ForwardResult, ReadIndex } from '../../protocol/formats/frames.ts';
+import { gatheredBytes } from '../../protocol/window.ts';
+import { partsOfRun } from '../../protocol/formats/write.ts';
+import { tell } from '../../runtime/system.ts';
+import { Wake } from '../../runtime/wake.ts';
+import { Answers } from './answers.ts';
+import { Changes } from './changes.ts';
+import type { Core, PipelineRole } from '../core.ts';
+import { Followers } from './followers.ts';
+import { Deduplicator, type KeyJudgement } from './deduplicator.ts';
+import { DuplicateLookup } from './duplicateLookup.ts';
+import { type ConfirmedRead, ReadRounds } from './readRounds.ts';
+import { countOf, originsOf, type Submission, Submissions } from './submissions.ts';
+import type { InternalEntry } from './trimmer.ts';
+
+/** The limits of one batch. Appending, committing and answering it each block the event loop, which must not starve the peers. */
+const batchLimits = { maxBytes: 1024 * 1024, maxMessages: 10_000, maxWrites: 1_000 };
+/** The limit on uncommitted data. A leader that has lost its majority stops appending here. */
+const maxUncommittedBytes = 16 * 1024 * 1024;
+/** Beyond this, writes accumulate into larger batches, because a distant follower can take only so many frames per round trip. */
+const maxUncommittedBatches = 256;
+/** The limit on writes waiting to be appended. Further writes are refused as not done. */
+const maxWaitingBytes = 32 * 1024 * 1024;
+
+interface Forming {
+  readonly writes: readonly Submission[];
+  readonly count: number;
+  /** Set for an internal entry, which has no client writes. */
+  readonly entry: 'barrier' | InternalEntry | null;
+}
+/** An appended batch that is not committed yet, with the replies to send when it is. */
+interface UncommittedBatch {
+  readonly end: Index;
+  readonly ticket: number;
+  readonly bytes: number;
+  readonly messages: number;
+  readonly at: number;
+  /** The nodes that received its writes from clients. */
+  readonly origins: readonly NodeId[];
+  readonly answers: readonly { readonly origin: NodeId; readonly boot: number; readonly result: ForwardResult }[];
+}
+
+export class Leader implements PipelineRole {
+  readonly kind = 'leading';
+  readonly epoch: Epoch;
+  readonly #core: Core;
+  readonly reads: ReadRounds;
+  readonly followers: Followers;
+  readonly #submissions = new Submissions();
+  readonly #answers: Answers;
+  /** Resumes batching on the next turn of the event loop after a run was split. */
+  readonly #nextTurn: Wake;
+  readonly #uncommittedBatches: UncommittedBatch[] = [];
+  #uncommittedBytes = 0;
+  #durable: Index = 0;
+  #forming: Forming | null = null;
+  #barrierIndex = 0;
+  established = false;
+  #drainingFor: NodeId | null = null;
+  #drained = false;
+  readonly #keys: Deduplicator;
+  readonly #recall: DuplicateLookup;
+  /**
+   * The uncommitted log holds a key checkpoint. The key table may lack those keys until it is committed, so writes wait (R33).
+   */
+  readonly #hasUncommittedCheckpoint: boolean;
+  readonly changes: Changes;
+  /** The highest send number appended in this epoch, for each origin and its boot (R24). */
+  readonly #appended = new Map<NodeId, { readonly boot: number; readonly n: number }>();
+  /** When replication last made progress. Used to detect a stuck leader (R23). */
+  movedAt: number;
+
+  constructor(core: Core, epoch: Epoch, connected: ReadonlySet<NodeId>, near: ReadonlySet<NodeId>) {
+    this.#core = core;
+    this.epoch = epoch;
+    this.#answers = new Answers(core);
+    this.#nextTurn = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'writes.due' }));
+    this.reads = new ReadRounds(core);
+    this.followers = new Followers(core, epoch, this.reads);
+    this.movedAt = core.clock.now();
+    for (const peer of connected) this.followers.connected(peer);
+    const uncommitted = core.log.batchesAfter(core.log.commit, Number.POSITIVE_INFINITY);
+    this.#keys = new Deduplicator(core, uncommitted === 'cold' ? [] : uncommitted);
+    this.#hasUncommittedCheckpoint = uncommitted !== 'cold' && uncommitted.some(({ type }) => type === 'keys');
+    this.#recall = new DuplicateLookup(core, epoch, (submission, earlier) => this.#answers.repeated(submission, earlier));
+    this.changes = new Changes(core, epoch, () => core.candidates(this.followers.progress.keys(), near));
+    this.#form({ writes: [], count: 1, entry: 'barrier' });
+  }
+
+  get uncommitted(): boolean {
+    return this.#uncommittedBatches.length > 0;
+  }
+
+  // ---------------------------------------------------------------------------------------- accepting writes
+
+  forwarded(origin: NodeId, epoch: Epoch, writes: readonly ForwardedWrite[]): void {
+    if (epoch !== this.epoch) return this.#answers.refuse(origin, writes, 'notLeader');
+    if (this.#core.diskFull) return this.#answers.refuse(origin, writes, 'diskFull');
+    if (this.#submissions.bytes > maxWaitingBytes) return this.#answers.refuse(origin, writes, 'overloaded');
+    for (const { write, firstTry } of writes) this.#submissions.add({ origin, write, firstTry });
+    this.flush();
+  }
+
+  /** Refuses all queued writes because too few voters have disk space. They are in no log and never will be. */
+  refuseWaiting(): void {
+    this.#answers.refuseAll(this.#submissions.takeAll(), 'diskFull');
+  }
+
+  /** Starts the next batch from the queued writes, unless something blocks it. */
+  flush(): void {
+    const core = this.#core;
+    const isHeld = (): boolean => this.#forming !== null || this.#drainingFor !== null || !core.storeIdle;
+    const entry = this.established && !isHeld() ? this.changes.next() : null;
+    if (entry) return this.#form({ writes: [], count: 1, entry });
+    if (this.changes.isBeginning) return;
+    while (!this.#submissions.isEmpty) {
+      if (isHeld() || this.#nextTurn.isSet || this.changes.trimmer.isClosing) return;
+      if (this.#hasUncommittedCheckpoint && !this.established) return;
+      if (this.#barrierIndex === 0 || this.#uncommittedBytes > maxUncommittedBytes) return;
+      if (this.#uncommittedBatches.length >= maxUncommittedBatches || this.#isGathering) return;
+      const writes = this.#newOf(this.#submissions.take(batchLimits));
+      if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null });
+    }
+  }
+
+  /** Whether small writes should wait for the previous batch of local writes to commit. Followers do the same in ingress.ts. */
+  get #isGathering(): boolean {
+    const { pacing: haste } = this.followers;
+    const isBehindOwn = this.#uncommittedBatches.at(-1)?.origins.includes(this.#core.self) === true;
+    return isBehindOwn && this.#submissions.bytes < gatheredBytes && haste.isStreaming && haste.isNear;
+  }
+
+  /** Returns the writes that should be appended, stopping at the first run that must be split. */
+  #newOf(taken: readonly Submission[]): readonly Submission[] {
+    const writes: Submission[] = [];
+    for (const submission of taken) {
+      const kind = this.#judge(submission);
+      if (kind === 'new') writes.push(submission);
+      if (kind !== 'divide') continue;
+      const parts = partsOfRun(submission.write).map((write) => ({ ...submission, write }));
+      this.#submissions.putBack([...parts, ...taken.slice(taken.indexOf(submission) + 1)]);
+      this.#nextTurn.by(this.#core.clock.now());
+      break;
+    }
+    return writes;
+  }
+
+  /** Checks a write's idempotency key. A duplicate is answered, attached to its original, or refused. */
+  #judge(submission: Submission): KeyJudgement['kind'] {
+    const { origin } = submission;
+    const judgement = this.#keys.judge(submission);
+    if (judgement.kind === 'known') this.#recall.ask(submission, judgement.batch);
+    if (judgement.kind === 'reused') this.#answers.refuse(origin, [submission], 'keyReused');
+    if (judgement.kind === 'expired') this.#answers.refuse(origin, [submission], 'keyExpired', false);
+    if (judgement.kind === 'full') this.#answers.refuse(origin, [submission], 'keysFull');
+    return judgement.kind;
+  }
+
+  readBack({ purpose, peer, after, batches }: LogReadBack): void {
+    if (purpose === 'key') this.#recall.readBack(after + 1, batches);
+    else if (purpose === 'trim') {
+      this.changes.trimmer.readBack(batches);
+      this.flush();
+    } else this.followers.readBack(peer, after, batches);
+  }
+
+  #form(forming: Forming): void {
+    this.#forming = forming;
+    const { scope, log } = this.#core;
+    tell(scope, 'clock', { type: 'batch.stamp', epoch: this.epoch, count: forming.count, floor: log.lastLamport });
+  }
+
+  /** The clock has assigned the Lamport times. Encodes the batch, and sends it to the followers and the writer. */
+  stamped(firstLamport: Lamport): void {
+    const forming = this.#forming;
+    if (!forming) return;
+    this.#forming = null;
+    if (forming.count === 0) return this.flush();
+    const core = this.#core;
+    const { log } = core;
+    const previous = log.last;
+    const { entry } = forming;
+    const baseIndex = previous.index + 1;
+    const content = entry === null || entry === 'barrier' ? null : entry.content(baseIndex);
+    const header = {
+      epoch: this.epoch,
+      type: entry === null ? ('data' as const) : entry === 'barrier' ? entry : entry.type,
+      baseIndex,
+      baseLamport: firstLamport,
+      firstId: content instanceof Configuration ? content.nextIdFrom(log.nextId) : log.nextId,
+      count: forming.count,
+    };
+    const batch = encodeBatch(
+      header,
+      forming.writes.map(({ write }) => write),
+      content,
+    );
+    core.failpoints.reach(entry === 'barrier' ? 'barrier.appended' : 'batch.encoded');
+    core.append(previous, batch);
+    if (entry === 'barrier') this.#barrierIndex = batch.endIndex;
+    const origins = originsOf(forming.writes);
+    this.#note(batch, forming, origins);
+    // Send to the followers first, because the path to their disks is longer than the path to ours.
+    this.followers.feedAll(batch, origins, forming.writes.length);
+    core.persist(this.epoch, previous, batch);
+    core.failpoints.reach('batch.sent');
+  }
+
+  #note(batch: Batch, { writes }: Forming, origins: readonly NodeId[]): void {
+    let firstId = batch.firstId;
+    let firstLamport = batch.baseLamport;
+    const answers: { origin: NodeId; boot: number; result: ForwardResult }[] = [];
+    for (const { origin, write } of writes) {
+      const { boot, n } = write.tag;
+      answers.push({ origin, boot, result: { n, firstId, firstLamport, earlier: null } });
+      firstId += write.count;
+      firstLamport += write.count;
+      // A duplicate that took its original's place can be appended after a newer write from the same origin.
+      this.#appended.set(origin, { boot, n: Math.max(n, this.appendedFrom(origin, boot)) });
+    }
+    this.#keys.appended(batch);
+    this.#uncommittedBytes += batch.bytes.length;
+    // An idle leader is not stuck, so the progress timeout starts now (R23).
+    if (this.#uncommittedBatches.length === 0) this.movedAt = this.#core.clock.now();
+    this.#uncommittedBatches.push({
+      end: batch.endIndex,
+      ticket: this.#core.lastTicket,
+      bytes: batch.bytes.length,
+      messages: batch.messageCount,
+      at: this.#core.clock.now(),
+      origins,
+      answers,
+    });
+  }
+
+  // --------------------------------------------------------------------------------------------- replicating
+
+  /** A peer has completed its handshake. */
+  connected(peer: NodeId): void {
+    this.followers.connected(peer);
+    if (this.#barrierIndex > 0) this.followers.probe(peer);
+    this.flush();
+  }
+  /** Drops the peer's forwarded writes that are not appended yet, including those in the batch that is being stamped (R24). */
+  disconnected(peer: NodeId): void {
+    this.followers.disconnected(peer);
+    this.reads.disconnected(peer);
+    this.#submissions.dropFrom(peer);
+    this.#keys.dropFrom(peer);
+    if (!this.#forming || this.#forming.entry !== null) return;
+    // A duplicate of a dropped write takes that write's place, so it stays ahead of later writes from its own client.
+    const writes = this.#forming.writes.flatMap((one) =>
+      one.origin === peer ? this.#newOf(this.#keys.free(one)) : one,
+    );
+    this.#forming = { entry: null, writes, count: countOf(writes) };
+  }
+  appendedFrom(origin: NodeId, boot: number): number {
+    const appended = this.#appended.get(origin);
+    return appended?.boot === boot ? appended.n : 0;
+  }
+
+  acknowledged({ peer, frame }: FrameReceived<'ack'>): void {
+    if (frame.epoch !== this.epoch || !this.followers.acknowledged(peer, frame)) return;
+    this.movedAt = this.#core.clock.now();
+    if (!frame.learner) this.confirmed(peer, frame.readRound);
+    this.#advance();
+    this.followers.feed(peer);
+  }
+  rejected({ peer, frame }: FrameReceived<'reject'>): void {
+    if (frame.epoch === this.epoch) this.followers.rejected(peer, frame);
+  }
+  /** The peer is still receiving our data, so replication is slow but not stuck (R23). */
+  receiving(peer: NodeId): void {
+    if (this.followers.receiving(peer)) this.movedAt = this.#core.clock.now();
+  }
+  /** Called when one of the leader's own timers fires. */
+  woken(why: 'writes.due' | 'commit.untold'): void {
+    if (why === 'writes.due') this.flush();
+    else if (!this.#forming) this.followers.commitUntold();
+  }
+
+  /** The leader's own fsync has completed, so it now counts towards the quorum for those entries (R9). */
+  persisted(): void {
+    const { durableTicket, self } = this.#core;
+    const writers = new Set<NodeId>();
+    for (const { ticket, end, origins } of this.#uncommittedBatches) {
+      if (ticket > durableTicket) break;
+      if (end <= this.#durable) continue;
+      this.#durable = end;
+      for (const origin of origins) if (origin !== self) writers.add(origin);
+    }
+    this.followers.durable(this.#durable);
+    this.#advance();
+    this.flush();
+    // A batch that is about to be sent will carry the commit index anyway.
+    if (!this.#forming) this.followers.tellDurable(writers);
+  }
+
+  #advance(): void {
+    const core = this.#core;
+    const { log } = core;
+    const reached = core.configuration.reached((voter) => this.followers.matchOf(voter));
+    if (reached > log.commit && log.epochAt(reached) === this.epoch) {
+      core.commitTo(reached);
+      this.movedAt = core.clock.now();
+      this.followers.noteCommit();
+      const writers = this.#settle(reached);
+      if (!this.established && reached >= this.#barrierIndex) {
+        this.established = true;
+        tell(core.scope, 'replicator', { type: 'barrier.committed', epoch: this.epoch });
+      }
+      this.flush();
+      if (!this.#forming) {
+        // Followers with waiting writers are notified immediately.
+        this.followers.tellAhead(writers);
+        this.followers.tellCommit();
+      }
+    }
+    this.#noteDrained();
+  }
+
+  /**
+   * Answers the writes that are now committed (R10), except for followers that will find them in their own log (R8a). Returns
+   * the followers that had forwarded any of these writes.
+   */
+  #settle(commit: Index): ReadonlySet<NodeId> {
+    const now = this.#core.clock.now();
+    const results = new Map<NodeId, ForwardResult[]>();
+    const writers = new Set<NodeId>();
+    let settled = 0;
+    for (const led of this.#uncommittedBatches) {
+      if (led.end > commit) break;
+      settled++;
+      this.#uncommittedBytes -= led.bytes;
+      for (const { origin, boot, result } of led.answers) {
+        if (!this.#answers.isListening(origin, boot)) continue;
+        if (origin !== this.#core.self) writers.add(origin);
+        if (this.followers.needsNoAnswer(origin, led.end)) continue;
+        const list = results.get(origin);
+        if (list) list.push(result);
+        else results.set(origin, [result]);
+      }
+      tell(this.#core.scope, 'metrics', { type: 'batch.led', messages: led.messages, ms: now - led.at });
+    }
+    this.#uncommittedBatches.splice(0, settled);
+    for (const [origin, list] of results) this.#answers.done(origin, list);
+    for (const { submission, batch } of this.#keys.committedTo(commit)) this.#recall.ask(submission, batch);
+    return writers;
+  }
+
+  // ------------------------------------------------------------------------------------------------- reading
+
+  /**
+   * Handles a read index request, which requires a committed barrier (R6). If the leader and the requesting follower form a
+   * majority, no confirmation round is needed (R6a).
+   */
+  readIndex(peer: NodeId, { nonce, epoch }: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
+    if (!this.established) return this.#noRead(peer, nonce);
+    if (this.followers.pacing.isStreaming) this.followers.tellAhead([peer]); // Pacing would delay the read.
+    const index = Math.max(this.#core.log.commit, this.followers.highestEarlyCommit);
+    if (epoch === this.epoch && this.#isMajorityWith(peer)) return this.#serve([{ peer, nonce, index }]);
+    this.reads.ask(peer, nonce, index);
+    this.#beginRound();
+  }
+
+  #isMajorityWith(peer: NodeId): boolean {
+    const core = this.#core;
+    return core.configuration.decides((voter) => core.isVoter(core.self, voter) || core.isVoter(peer, voter));
+  }
+
+  #beginRound(): void {
+    if (!this.reads.begin(this.#core.clock.now())) return;
+    for (const peer of this.followers.progress.keys()) this.followers.probe(peer);
+    this.#serve(this.reads.settle());
+  }
+
+  /** A peer has confirmed a read round, with an ACK or PING in this epoch. */
+  confirmed(peer: NodeId, round: number): void {
+    if (this.followers.progress.get(peer)?.learner === false) this.#serve(this.reads.confirm(peer, round));
+  }
+
+  #serve(reads: readonly ConfirmedRead[]): void {
+    const { self, scope } = this.#core;
+    for (const { peer, nonce, index } of reads) {
+      if (peer === self) tell(scope, 'sessions', { type: 'readIndex.confirmed', nonce, epoch: this.epoch, index });
+      else this.#core.send(peer, { kind: 'readIndexOk', nonce, epoch: this.epoch, index });
+    }
+    this.#beginRound();
+  }
+
+  #noRead(peer: NodeId, nonce: number): void {
+    if (peer === this.#core.self) tell(this.#core.scope, 'sessions', { type: 'readIndex.refused', nonce });
+    else this.#core.send(peer, { kind: 'readIndexNo', nonce });
+  }
+
+  // ------------------------------------------------------------------------------------ leadership transfer
+
+  drainFor(peer: NodeId): void {
+    this.#drainingFor = peer;
+    this.#drained = false;
+    this.#noteDrained();
+  }
+  resume(): void {
+    this.#drainingFor = null;
+    this.flush();
+  }
+
+  #noteDrained(): void {
+    const { log, scope } = this.#core;
+    const peer = this.#drainingFor;
+    if (peer === null || this.#drained || this.#forming || log.commit !== log.last.index) return;
+    if (this.followers.progress.get(peer)?.match !== log.last.index) return;
+    this.#drained = true;
+    tell(scope, 'election', { type: 'office.drained', epoch: this.epoch, peer });
+  }
+
+  /** Called when leadership ends. Queued writes are refused as not done, and the outcome of appended ones stays unknown (R10). */
+  end(): void {
+    this.followers.end();
+    this.changes.end();
+    this.#nextTurn.cancel();
+    const forming = this.#forming?.writes ?? [];
+    this.#forming = null;
+    const waiting = [...this.#submissions.takeAll(), ...this.#keys.waiting, ...this.#recall.waiting];
+    this.#answers.refuseAll([...forming, ...waiting], 'notLeader');
+    for (const { peer, nonce } of this.reads.abandon()) this.#noRead(peer, nonce);
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * Retention: decides which messages the log drops next (R37). The leader checks every ten seconds, and sooner when the log
+ * grows fast.
+ *
+ * No wall clock decides a message's age. Each configuration entry records for how many seconds the cluster has had a leader,
+ * and everything before an entry that is old enough may be removed. A restart forgets the time since the last such checkpoint,
+ * so the leader keeps writing them for as long as the log holds messages, even if no new ones arrive.
+ */
+import { Configuration } from '../../protocol/membership/configuration.ts';
+import type { Index } from '../../protocol/epoch.ts';
+import { tell } from '../../runtime/system.ts';
+import type { Core } from '../core.ts';
+import type { InternalEntry } from './trimmer.ts';
+
+const checkEveryMs = 10_000;
+const checkAfterGrowthMs = 250;
+/** With a size limit, the leader checks early once the log has grown by 1/16 of the retained entries. */
+const checksPerRetainedSize = 16;
+/** The number of checkpoints within the retention period. It sets how exact the age limit is. */
+const checkpointsPerPeriod = 64;
+/** A new leader writes checkpoints more often, so that a restart never forgets more than this share of its term. */
+const forgettableShareOfTerm = 1 / 8;
+
+export class Retention {
+  readonly #core: Core;
+  readonly #ledSince: number;
+  #lookedAt: number;
+  /** The commit index at which the log has grown enough for an early check. */
+  #grownAt: Index = Number.POSITIVE_INFINITY;
+  #wish: { readonly index: Index } | null = null;
+
+  constructor(core: Core) {
+    this.#core = core;
+    this.#ledSince = core.clock.now();
+    this.#lookedAt = this.#ledSince;
+  }
+
+  isDue(now: number): boolean {
+    const hasGrown = this.#core.log.commit >= this.#grownAt;
+    return now >= this.#lookedAt + (hasGrown ? checkAfterGrowthMs : checkEveryMs);
+  }
+
+  /** Returns a time checkpoint to append, an index to trim to, or null. The newest configuration must be committed. */
+  next(): InternalEntry | { readonly index: Index } | null {
+    const { log, clock, time, scope } = this.#core;
+    const { newest } = log.configurations;
+    if (this.#wish) return this.#wish;
+    const now = clock.now();
+    if (!this.isDue(now)) return null;
+    this.#lookedAt = now;
+    const { bytes, seconds } = newest.keep;
+    const reply = (first: Index): void => tell(scope, 'pipeline', { type: 'log.measured', first });
+    if (bytes > 0) tell(scope, 'writer', { type: 'log.measure', bytes, reply });
+    if (seconds === 0) return null;
+    const old = log.configurations.datedBy(time - seconds);
+    if (old > 0) this.want(old);
+    return this.#needsCheckpoint(now)
+      ? { type: 'config', content: () => new Configuration({ ...newest }) }
+      : this.#wish;
+  }
+
+  #needsCheckpoint(now: number): boolean {
+    const { log, time, diskFull } = this.#core;
+    const { newest, newestIndex } = log.configurations;
+    const hasNewEntries = log.last.index > newestIndex;
+    // The little room that full disks have left is reserved for barriers and for the entries that trim the log.
+    const hasAgeingMessages = newest.start.firstId < log.nextId && !diskFull;
+    const termSeconds = (now - this.#ledSince) / 1000;
+    const everySeconds = Math.min(newest.keep.seconds / checkpointsPerPeriod, termSeconds * forgettableShareOfTerm);
+    return (hasNewEntries || hasAgeingMessages) && time - newest.time >= everySeconds;
+  }
+
+  /** Receives the writer's measurement: `first` is the oldest entry that still fits within the size limit. */
+  measured(first: Index): void {
+    const { commit } = this.#core.log;
+    this.#grownAt = commit + (commit - first) / checksPerRetainedSize;
+    this.want(first);
+  }
+
+  /** Requests a trim. `index` is the first entry that one of the limits retains. */
+  want(index: Index): void {
+    const { commit, configurations } = this.#core.log;
+    if (index <= configurations.newest.start.index || index > commit) return;
+    if (this.#wish === null || this.#wish.index < index) this.#wish = { index };
+  }
+  /** The trim is done, or it would not have removed any message. */
+  fulfilled(): void {
+    this.#wish = null;
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * Trims the log: the leader moves the log's start forward (R32), after it has copied the idempotency keys of the removed
+ * messages into key checkpoints, so that deduplication still works (R33). The steps are:
+ *
+ *   1. Find the batch that will be the new start.
+ *   2. Read the batches before it, and append their keys as `keys` entries.
+ *   3. Wait until the whole log is committed, and append a last `keys` entry with the state of the key table.
+ *   4. Append the configuration that moves the start.
+ *
+ * - Clients keep writing during a trim, which has only one entry in flight at a time. They wait only in step 3, for one round
+ *   trip to a majority, so that the state in that entry is correct on every node that commits it.
+ * - After a leader change, the new leader starts over. The checkpoints that were already written remain valid.
+ */
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { Configuration } from '../../protocol/membership/configuration.ts';
+import type { Epoch, Index } from '../../protocol/epoch.ts';
+import type { CheckpointEntry } from '../../protocol/dedup/keyedWrites.ts';
+import { windowBytes } from '../../protocol/progress.ts';
+import { KeyCheckpoint } from '../../protocol/dedup/keyCheckpoint.ts';
+import { tell } from '../../runtime/system.ts';
+import type { Core } from '../core.ts';
+
+/** An internal entry. Its content is computed once its index is known. */
+export type InternalEntry =
+  | { readonly type: 'config'; readonly content: (index: Index) => Configuration | null }
+  | { readonly type: 'keys'; readonly content: (index: Index) => CheckpointEntry };
+
+/** The requested start of the log: a message id, or the first index of a batch. */
+export type TrimTarget = { readonly id: number } | { readonly index: Index };
+const isSame = (a: TrimTarget, b: TrimTarget): boolean =>
+  'id' in a ? 'id' in b && a.id === b.id : 'index' in b && a.index === b.index;
+
+/** The most keyed messages to process in one turn. Messages in runs are hashed only now, and a read can hold very many. */
+const keyedInOneGo = 10_000;
+
+interface TrimProgress {
+  readonly wish: TrimTarget;
+  readonly checkpoint: KeyCheckpoint;
+  /** Null until the batch is found. */
+  start: Configuration['start'] | null;
+  /** The entries to be removed have been read up to this index. */
+  readTo: Index;
+  /** The indexes of the newest and the first key checkpoint of this trim, or 0 if there is none yet. */
+  toldAt: Index;
+  toldFrom: Index;
+  isTold: boolean;
+}
+
+export class Trimmer {
+  readonly #core: Core;
+  readonly #epoch: Epoch;
+  #progress: TrimProgress | null = null;
+  /** No other trim starts during a read: it would take the reply for its own, and remove the wrong messages. */
+  #isReading = false;
+
+  constructor(core: Core, epoch: Epoch) {
+    this.#core = core;
+    this.#epoch = epoch;
+  }
+
+  /** Whether client writes must wait, because the last key checkpoint needs a fully committed log. */
+  get isClosing(): boolean {
+    return this.#progress !== null && this.#isAllRead(this.#progress) && !this.#progress.isTold;
+  }
+
+  /**
+   * Returns the next entry of the trim, null if something else must happen first, or 'vain' if no message would be removed. The
+   * newest configuration must be committed.
+   */
+  next(wish: TrimTarget, revision: (index: Index) => Index): InternalEntry | null | 'vain' {
+    const { log, keys, keyAge, clock, diskFull } = this.#core;
+    if (this.#isReading) return null;
+    if (!this.#progress || !isSame(this.#progress.wish, wish)) {
+      const checkpoint = new KeyCheckpoint(keys, keyAge.oldTo(clock.now()), diskFull);
+      this.#progress = { wish, checkpoint, start: null, readTo: 0, toldAt: 0, toldFrom: 0, isTold: false };
+    }
+    const way = this.#progress;
+    if (way.toldAt > log.commit) return null;
+    if (!way.start) return this.#find(way);
+    const { newest } = log.configurations;
+    if (way.start.firstId <= newest.start.firstId) {
+      this.#progress = null;
+      return 'vain';
+    }
+    const told = way.checkpoint.next();
+    if (told) return this.#tell(way, () => told);
+    if (!this.#isAllRead(way)) return this.#read(way);
+    if (!way.isTold) {
+      if (log.commit < log.last.index) return null;
+      way.isTold = true;
+      return this.#tell(way, () => way.checkpoint.remembered(keys.remembered(this.#core.firstEpoch)));
+    }
+    this.#progress = null;
+    const { start, toldFrom: keysFrom } = way;
+    return {
+      type: 'config',
+      content: (index) => new Configuration({ ...newest, start, keysFrom, revision: revision(index) }),
+    };
+  }
+
+  /** Cancels the trim, because it is no longer requested. */
+  abandon(): void {
+    this.#progress = null;
+  }
+
+  #tell(way: TrimProgress, content: () => CheckpointEntry): InternalEntry {
+    return {
+      type: 'keys',
+      content: (index) => {
+        way.toldAt = index;
+        way.toldFrom ||= index;
+        return content();
+      },
+    };
+  }
+
+  #isAllRead({ start, readTo, checkpoint }: TrimProgress): boolean {
+    return start !== null && readTo + 1 >= start.index && !checkpoint.isReady;
+  }
+
+  // ---------------------------------------------------------------------------------------------------- reading
+
+  #find(way: TrimProgress): null {
+    const { log, scope } = this.#core;
+    const { wish } = way;
+    if ('index' in wish) return this.#fetch(wish.index - 1, 1);
+    this.#isReading = true;
+    const afterId = wish.id - 1;
+    const found = log.committedAfterId(afterId, 1);
+    if (found !== 'cold') this.#reply(0, found);
+    else tell(scope, 'writer', { type: 'messages.read', afterId, maxBytes: 1, reply: (read) => this.#reply(0, read) });
+    return null;
+  }
+
+  #read(way: TrimProgress): null {
+    return this.#fetch(way.readTo, windowBytes);
+  }
+  #fetch(after: Index, maxBytes: number): null {
+    const { log, scope } = this.#core;
+    this.#isReading = true;
+    const found = log.batchesAfter(after, maxBytes);
+    if (found !== 'cold') this.#reply(after, found);
+    else tell(scope, 'writer', { type: 'log.read', after, maxBytes, reply: (read) => this.#reply(after, read) });
+    return null;
+  }
+  /** Always replies with a separate event, even from memory, so that other queued events are handled first. */
+  #reply(after: Index, batches: readonly Batch[]): void {
+    const { scope, self: peer } = this.#core;
+    tell(scope, 'pipeline', { type: 'log.read-back', peer, purpose: 'trim', epoch: this.#epoch, after, batches });
+  }
+
+  readBack(batches: readonly Batch[]): void {
+    const way = this.#progress;
+    const [first] = batches;
+    this.#isReading = false;
+    if (!way) return;
+    if (!first) {
+      this.#progress = null; // The entries have been removed in the meantime.
+      return;
+    }
+    if (!way.start) {
+      const { log } = this.#core;
+      const { start } = log.configurations.newest;
+      way.start = { index: first.baseIndex, firstId: 'id' in way.wish ? way.wish.id : first.firstId };
+      const unread = way.checkpoint.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
+      way.readTo = Math.max(start.index - 1, log.beginning.index, unread);
+      if (first.baseIndex === start.index) way.isTold = true;
+      return;
+    }
+    let keyed = 0;
+    for (const batch of batches) {
+      if (batch.baseIndex >= way.start.index || keyed >= keyedInOneGo) break;
+      if (batch.hasKeys) keyed += batch.count;
+      way.checkpoint.add(batch);
+      way.readTo = batch.endIndex;
+    }
+    if (way.readTo + 1 >= way.start.index) way.checkpoint.finish();
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * The scrubber: verifies full segments in the background, one at a time.
+ *
+ * - It first writes the missing segment summaries, which make the next startup fast. Then it reads the segments for which the
+ *   last startup used only the summary. Damage is thus found some time after startup, even if no reader runs into it.
+ * - It works at most a tenth of the time and reads at most about 20 MB per second.
+ * - Finding damage does not stop the node, although a read of that part would. The scrubber logs the damage and deletes the
+ *   summary, so the next startup reads the segment and handles it (R-D3).
+ */
+import type { Clock, LogLines } from '../ports.ts';
+import type { KeyTable } from '../protocol/dedup/keyTable.ts';
+import type { SegmentedLog } from './segments/segments.ts';
+import type { Pace } from './segments/survey.ts';
+
+const lookEveryMs = 1000;
+const restMs = 5;
+const restShare = 9;
+
+export class Scrubber implements Pace {
+  readonly #segments: SegmentedLog;
+  readonly #keys: KeyTable;
+  readonly #clock: Clock;
+  readonly #log: LogLines;
+  #timer: unknown;
+  /** What to run when the current pause ends. */
+  #next = (): void => this.#scrubNext();
+  #since = 0;
+  isStopped = false;
+
+  constructor(segments: SegmentedLog, keys: KeyTable, clock: Clock, log: LogLines) {
+    this.#segments = segments;
+    this.#keys = keys;
+    this.#clock = clock;
+    this.#log = log;
+    this.#after(lookEveryMs, this.#next);
+  }
+
+  /** Runs the pending step at once, so that a segment that is being read gets closed. */
+  stop(): void {
+    this.isStopped = true;
+    this.#clock.clearTimeout(this.#timer);
+    this.#next();
+  }
+
+  rest(goOn: () => void): void {
+    const worked = this.#clock.now() - this.#since;
+    this.#after(Math.max(restMs, worked * restShare), goOn);
+  }
+
+  #after(ms: number, next: () => void): void {
+    this.#next = next;
+    if (this.isStopped) return next();
+    this.#timer = this.#clock.setTimeout(() => {
+      this.#since = this.#clock.now();
+      this.#next = () => {};
+      next();
+    }, ms);
+  }
+
+  #scrubNext(): void {
+    if (this.isStopped) return;
+    const next = this.#segments.nextToSurvey();
+    if (!next) return this.#after(lookEveryMs, () => this.#scrubNext());
+    this.#segments.survey(next, this.#keys, this, (why) => {
+      if (why !== null)
+        this.#log.write(
+          'error',
+          'log_damaged',
+          `the log is damaged: ${why}. Restart this node and it will repair itself`,
+          {
+            segment: next.segment,
+          },
+        );
+      this.rest(() => this.#scrubNext());
+    });
+  }
+}

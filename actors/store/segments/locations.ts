@@ -1,0 +1,221 @@
+/**
+ * Maps log indexes to locations in the segment files. Its memory use is one item per uncommitted batch, plus 12 bytes of sparse
+ * index per 64 KiB of log (about 6 KB per segment, whatever the message size), plus one jump for each truncation.
+ *
+ * - The exact location of every uncommitted live batch is known, and so is every point at which the log can be truncated (R7).
+ * - A mark of the sparse index points to a live batch. Live batches are stored in log order. Anything between two neighbours is
+ *   dead, because the later one replaced it.
+ * - A reader that reaches the `from` of a jump continues at its `to`, so it never sees a dead batch.
+ * - The log may start at any index (R34, R35). The entries up to `beginning` were committed and are no longer stored.
+ */
+import type { Batch } from '../../protocol/formats/batch.ts';
+import { type Index, type Position, samePosition, start } from '../../protocol/epoch.ts';
+import { invariant } from '../../protocol/logicalLog.ts';
+import { isBefore, type Place } from '../../protocol/formats/record.ts';
+import { SparseIndex } from './sparseIndex.ts';
+
+const markEveryBytes = 64 * 1024;
+
+export interface Jump {
+  readonly from: Place;
+  readonly to: Place;
+}
+
+interface Recent {
+  /** The end of the preceding batch. */
+  readonly previous: Position;
+  readonly place: Place;
+}
+
+export class Locations {
+  /** One sparse index for each segment that has a live batch, in ascending order. */
+  #sparseIndexes: SparseIndex[] = [];
+  /** The uncommitted batches. Those before `#recentFrom` have been committed since. */
+  readonly #recent: Recent[] = [];
+  #recentFrom = 0;
+  #jumps: Jump[] = [];
+  #beginning: Position;
+  #last: Position;
+  #commit: Index;
+
+  constructor(beginning: Position = start) {
+    this.#beginning = beginning;
+    this.#last = beginning;
+    this.#commit = beginning.index;
+  }
+
+  /** The entry just before the first stored one. */
+  get beginning(): Position {
+    return this.#beginning;
+  }
+  /** The id of the first stored message, or 1 if the log is empty. */
+  get lowestId(): number {
+    return this.#sparseIndexes[0]?.firstId ?? 1;
+  }
+  get last(): Position {
+    return this.#last;
+  }
+  get commit(): Index {
+    return this.#commit;
+  }
+
+  /** Whether a batch may follow `previous`: it must be the end of the log, or the end of a batch at or above the commit index. */
+  holds(previous: Position): boolean {
+    return samePosition(previous, this.#last) || this.#recentPlace(previous) >= 0;
+  }
+
+  /** Records a durable batch at `place`, the current end of the files. It replaces everything after `previous`. */
+  append(previous: Position, batch: Batch, place: Place): void {
+    if (!samePosition(previous, this.#last)) this.#cut(previous, place);
+    this.#recent.push({ previous, place });
+    this.#last = batch.end;
+    let chapter = this.#sparseIndexes.at(-1);
+    if (chapter?.segment === place.segment && place.offset - chapter.newestOffset < markEveryBytes) return;
+    if (chapter?.segment !== place.segment) {
+      chapter = new SparseIndex(place.segment, previous, batch.firstId);
+      this.#sparseIndexes.push(chapter);
+    }
+    chapter.add(previous.index, batch.firstId, place.offset);
+  }
+
+  /** Appends a whole segment that is committed up to `end`. `jumps` holds pairs of from and to offsets within the segment. */
+  adopt(chapter: SparseIndex, jumps: readonly number[], end: Position): void {
+    const { segment } = chapter;
+    this.#sparseIndexes.push(chapter);
+    for (let i = 0; i < jumps.length; i += 2) {
+      const [from, to] = jumps.slice(i, i + 2) as [number, number];
+      this.#jumps.push({ from: { segment, offset: from }, to: { segment, offset: to } });
+    }
+    this.#last = end;
+    this.commitTo(end.index);
+  }
+
+  /** Clears everything, because the batch that follows `previous` replaces the whole log (R34). */
+  beginAnew(previous: Position): void {
+    this.#sparseIndexes = [];
+    this.#jumps = [];
+    this.#recent.length = 0;
+    this.#recentFrom = 0;
+    this.#beginning = previous;
+    this.#last = previous;
+    this.#commit = previous.index;
+  }
+
+  /** The newest segment at which the log could start and still contain the entry `first`, or null if there is none. */
+  beginningBefore(first: Index): SparseIndex | null {
+    return this.#sparseIndexes.findLast((each) => each.before.index < first && !this.#isCrossed(each)) ?? null;
+  }
+  /** Whether a batch in or after this segment replaces batches in an earlier segment. */
+  #isCrossed({ segment }: SparseIndex): boolean {
+    return this.#jumps.some(({ from, to }) => from.segment < segment && to.segment >= segment);
+  }
+
+  /** The first wanted segment, provided that it is full and fully committed, so that no truncation can ever reach it. */
+  firstSettled(
+    isWanted: (segment: number) => boolean,
+  ): { readonly segment: number; readonly isCrossed: boolean } | null {
+    const at = this.#sparseIndexes.findIndex(({ segment }) => isWanted(segment));
+    const [own, next] = this.#sparseIndexes.slice(at, at + 2);
+    if (at < 0 || !own || !next || next.before.index > this.#commit) return null;
+    return { segment: own.segment, isCrossed: this.#isCrossed(own) || this.#isCrossed(next) };
+  }
+  /** The sparse index and the jumps of a log that consists of one segment, for that segment's summary. */
+  get onlySparseIndex(): { readonly marks: Uint32Array; readonly jumps: readonly number[] } | null {
+    const [chapter] = this.#sparseIndexes;
+    const jumps = this.#jumps.flatMap(({ from, to }) => [from.offset, to.offset]);
+    return chapter ? { marks: chapter.marks, jumps } : null;
+  }
+  /** The first entry of the newest segments that fit into `bytes`, at least one segment. Used for retention by size (R37). */
+  firstWithin(bytes: number, bytesOf: (segment: number) => number): Index {
+    let left = bytes;
+    let first = this.#last.index + 1;
+    for (const { segment, before } of this.#sparseIndexes.toReversed()) {
+      left -= bytesOf(segment);
+      if (left < 0 && first <= this.#last.index) break;
+      first = before.index + 1;
+    }
+    return first;
+  }
+  /** Forgets the segments before this one. */
+  beginWith({ segment, before }: SparseIndex): void {
+    this.#sparseIndexes = this.#sparseIndexes.filter((each) => each.segment >= segment);
+    this.#jumps = this.#jumps.filter(({ from }) => from.segment >= segment);
+    this.#beginning = before;
+  }
+
+  commitTo(commit: Index): void {
+    this.#commit = Math.max(this.#commit, Math.min(commit, this.#last.index));
+    while (this.#recentFrom < this.#recent.length) {
+      if ((this.#recent[this.#recentFrom] as Recent).previous.index >= this.#commit) break;
+      this.#recentFrom++;
+    }
+    if (this.#recentFrom >= 1024 && this.#recentFrom * 2 > this.#recent.length) {
+      this.#recent.splice(0, this.#recentFrom);
+      this.#recentFrom = 0;
+    }
+  }
+
+  /** Where to start reading to find the batch that holds `after + 1`: at that batch, or less than `markEveryBytes` before it. */
+  placeFor(after: Index): Place | null {
+    const chapter = this.#sparseIndexFor((each) => each.before.index <= after);
+    return chapter && { segment: chapter.segment, offset: chapter.offsetFor(after) };
+  }
+
+  /** An index shortly before the batch that holds the message `messageId`. */
+  indexFor(messageId: number): Index {
+    return this.#sparseIndexFor((each) => each.firstId <= messageId)?.indexFor(messageId) ?? this.#beginning.index;
+  }
+
+  /** The first jump at or after `place`. */
+  jumpFrom(place: Place): Jump | null {
+    let low = 0;
+    let high = this.#jumps.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (isBefore((this.#jumps[middle] as Jump).from, place)) low = middle + 1;
+      else high = middle;
+    }
+    return this.#jumps[low] ?? null;
+  }
+
+  #cut(previous: Position, to: Place): void {
+    invariant(
+      previous.index >= this.#commit,
+      'R7',
+      `cannot truncate after ${previous.index}: committed up to ${this.#commit}`,
+    );
+    const at = this.#recentPlace(previous);
+    invariant(at >= 0, 'batch boundary', `no batch ends at ${previous.index} in epoch ${previous.epoch}`);
+    const { place: from } = this.#recent[at] as Recent;
+    this.#recent.length = at;
+    while (this.#sparseIndexes.at(-1)?.cutFrom(previous.index)) this.#sparseIndexes.pop();
+    for (let last = this.#jumps.at(-1); last && !isBefore(last.from, from); last = this.#jumps.at(-1))
+      this.#jumps.pop();
+    this.#jumps.push({ from, to });
+  }
+
+  /** The index in `#recent` of the batch that follows `previous`, or -1 if there is none. */
+  #recentPlace(previous: Position): number {
+    let low = this.#recentFrom;
+    let high = this.#recent.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#recent[middle] as Recent).previous.index < previous.index) low = middle + 1;
+      else high = middle;
+    }
+    const found = this.#recent[low];
+    return found && samePosition(found.previous, previous) ? low : -1;
+  }
+
+  /** Binary search for the last sparse index that satisfies `isEarly`, which must be monotonic along the log. */
+  #sparseIndexFor(isEarly: (chapter: SparseIndex) => boolean): SparseIndex | null {
+    let low = 0;
+    let high = this.#sparseIndexes.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (isEarly(this.#sparseIndexes[middle] as SparseIndex)) low = middle + 1;
+      else high = middle;
+    }
+    return this.#sparseIndexes[low - 1] ?? null;
+  }
+}

@@ -1,0 +1,121 @@
+/** The segment files during recovery: which exist and which are open. Any I/O error is reported once and ends the recovery. */
+import type { Disk, DiskCallback, DiskError, DiskFile } from '../../ports.ts';
+import type { Place } from '../../protocol/formats/record.ts';
+import { copyFile, endOfData, freeQuarantine, segmentName, segmentsAmong } from './segmentFiles.ts';
+
+export class OpenSegments {
+  readonly #disk: Disk;
+  readonly #segmentBytes: number;
+  readonly #failed: (error: DiskError) => void;
+  readonly #files = new Map<number, DiskFile>();
+  /** Cached scans, by segment. A scan that started at `from` found only zeros after `end`. */
+  readonly #zeros = new Map<number, { readonly from: number; readonly end: number }>();
+  /** The names of all files in the data directory. */
+  names: readonly string[] = [];
+  /** The segment numbers, in ascending order. */
+  numbers: readonly number[] = [];
+
+  constructor(disk: Disk, segmentBytes: number, failed: (error: DiskError) => void) {
+    this.#disk = disk;
+    this.#segmentBytes = segmentBytes;
+    this.#failed = failed;
+  }
+
+  list(then: () => void): void {
+    this.#disk.list(
+      this.or((names) => {
+        this.names = names;
+        this.numbers = segmentsAmong(names);
+        then();
+      }),
+    );
+  }
+
+  has(segment: number): boolean {
+    return this.numbers.includes(segment);
+  }
+  /** The first segment that is missing between two existing ones, or 0 if there is none. */
+  get missing(): number {
+    const [lowest = 0] = this.numbers;
+    const gap = this.numbers.findIndex((segment, i) => segment !== lowest + i);
+    return gap < 0 ? 0 : lowest + gap;
+  }
+
+  open(segment: number, then: (file: DiskFile) => void): void {
+    const known = this.#files.get(segment);
+    if (known) {
+      then(known);
+      return;
+    }
+    const take = (file: DiskFile): void => {
+      this.#files.set(segment, file);
+      then(file);
+    };
+    if (this.has(segment)) return this.#disk.open(segmentName(segment), this.or(take));
+    this.#disk.create(
+      segmentName(segment),
+      this.#segmentBytes,
+      this.or((file) => {
+        this.numbers = [...this.numbers, segment].sort((a, b) => a - b);
+        take(file);
+      }),
+    );
+  }
+  close(isWanted: (segment: number) => boolean = () => false): void {
+    for (const [segment, file] of this.#files) {
+      if (isWanted(segment)) continue;
+      file.close();
+      this.#files.delete(segment);
+    }
+  }
+
+  read(segment: number, offset: number, bytes: number, then: (bytes: Buffer) => void): void {
+    this.open(segment, (file) => {
+      file.read(offset, Math.min(bytes, file.bytes - offset), this.or(then));
+    });
+  }
+  /** Finds the offset at or after the given place from which the file is all zeros. Cached, because settling asks again. */
+  endOfData({ segment, offset }: Place, then: (end: number) => void): void {
+    const known = this.#zeros.get(segment);
+    if (known && known.from <= offset) {
+      then(Math.max(known.end, offset));
+      return;
+    }
+    const note = (end: number): void => {
+      this.#zeros.set(segment, { from: offset, end });
+      then(end);
+    };
+    this.open(segment, (file) => endOfData(file, offset, this.or(note)));
+  }
+  /** Reads the file from `place` to its end. The result is empty if that part is all zeros. */
+  dataAfter(place: Place, then: (data: Buffer) => void): void {
+    const { segment, offset } = place;
+    this.endOfData(place, (end) => {
+      if (end === offset) then(Buffer.alloc(0));
+      else this.read(segment, offset, Number.MAX_SAFE_INTEGER, then);
+    });
+  }
+
+  /** Quarantines everything after `at`: renames the later segments and copies the one that is cut. Nothing is deleted. */
+  quarantineAfter(at: Place, then: () => void): void {
+    const aside = freeQuarantine(this.names);
+    const isMoved = (segment: number): boolean => segment > at.segment || (segment === at.segment && at.offset === 0);
+    const moved = this.numbers.filter(isMoved);
+    const moveNext = (): void => {
+      const segment = moved.shift();
+      if (segment !== undefined)
+        return this.#disk.rename(segmentName(segment), aside + segmentName(segment), this.or(moveNext));
+      this.numbers = this.numbers.filter((each) => !isMoved(each));
+      then();
+    };
+    this.close();
+    this.#zeros.clear();
+    if (at.offset === 0) return moveNext();
+    this.open(at.segment, (file) => copyFile(this.#disk, file, aside + segmentName(at.segment), this.or(moveNext)));
+  }
+
+  /** A disk callback that passes the value to `then`, or reports the error. */
+  or<T>(then: (value: T) => void): DiskCallback<T> {
+    return (outcome) => (outcome.ok ? then(outcome.value) : this.#failed(outcome.error));
+  }
+}

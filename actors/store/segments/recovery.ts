@@ -1,0 +1,351 @@
+/**
+ * Crash recovery: reads the segments at startup and decides whether the log is clean, torn or damaged (R-D3).
+ *
+ *   list > enter segment > frames ... > end of segment --next one chains--> enter segment
+ *                                            `--else--> judge > clean or torn: settle > done
+ *                                                             > damaged: done; later quarantine > settle
+ *
+ * - The bad place is the first one at which the checksum chain breaks. It is damage if and only if something was written after it
+ *   had been fsynced. The proof is a valid frame whose write began after it (`writeStart` in record.ts), or any valid record
+ *   in a later segment. Otherwise it is a torn tail: a power cut can keep any subset of the sectors of the write in flight, so
+ *   valid frames of that write prove nothing.
+ * - A damaged log is not changed until `quarantine` is called. That copies or renames first and truncates last, so a crash in the
+ *   middle leaves either the damage or a cleanly truncated log.
+ * - A torn tail is discarded for good (settling.ts).
+ * - The lowest existing file need not be segment 1 (R35). In that case a later record, possibly beyond any damage, must say that
+ *   the log starts there or later (`begins` in record.ts). Without such a record, a file of unknown content is missing, and the
+ *   whole log is quarantined.
+ * - For a full segment that has a summary (summary.ts), only the summary is read, except for the newest segments. Damage in such
+ *   a segment is not found here. A reader or the scrubber (scrubber.ts) finds it later and deletes the summary, so that the next
+ *   startup reads the segment.
+ * - Memory use does not grow with the log: it holds one block at a time, plus the log's tail (replay.ts).
+ */
+import type { Disk, DiskError, DiskFile } from '../../ports.ts';
+import type { Index } from '../../protocol/epoch.ts';
+import type { LogPlace } from '../../protocol/dedup/keyedWrites.ts';
+import {
+  decodeFrameHeader,
+  decodeSegmentHeader,
+  findFrames,
+  type Place,
+  type SegmentHeader,
+  segmentHeaderBytes,
+} from '../../protocol/formats/record.ts';
+import { walkFrames } from './frames.ts';
+import { OpenSegments } from './openSegments.ts';
+import type { Replay } from './replay.ts';
+import { segmentName } from './segmentFiles.ts';
+import { settle } from './settling.ts';
+import { KeysAhead, type KnownSegment, type Summaries } from './summaries.ts';
+
+const blockBytes = 2 * 1024 * 1024;
+
+export type Verdict =
+  | { readonly kind: 'clean' }
+  | { readonly kind: 'torn'; readonly at: Place }
+  | { readonly kind: 'damaged'; readonly at: Place; readonly why: string };
+
+/** The state from which the writer continues. */
+export interface WriterState {
+  readonly segment: number;
+  /** The lowest existing segment. */
+  readonly lowest: number;
+  readonly file: DiskFile;
+  /** The offset of the next write, or 0 if the segment is blank. */
+  readonly end: number;
+  /** The next segment, if it already exists. */
+  readonly next: DiskFile | null;
+  /** The end offset of each segment, indexed by segment number - 1. */
+  readonly ends: number[];
+  /** The segments for which only the summary was read, in ascending order. */
+  readonly adopted: readonly number[];
+  readonly chain: number;
+  /** The highest write number ever found. */
+  readonly write: number;
+}
+
+export type ScanOutcome =
+  | { readonly kind: 'open'; readonly verdict: Verdict; readonly writer: WriterState; readonly fresh: boolean }
+  | { readonly kind: 'damaged'; readonly verdict: Verdict & { readonly kind: 'damaged' } }
+  | { readonly kind: 'failed'; readonly error: DiskError };
+
+const newestFloor = (known: ReadonlyMap<number, KnownSegment>): LogPlace => {
+  let newest: LogPlace = { index: 0, lamport: 0 };
+  for (const { summary } of known.values()) if (summary.floor.index > newest.index) newest = summary.floor;
+  return newest;
+};
+
+export class Recovery {
+  readonly #segments: OpenSegments;
+  readonly #replay: Replay;
+  #done: (outcome: ScanOutcome) => void = () => {};
+  #ends: number[] = [];
+  #lowest = 1;
+  /** The files lack the entries up to `#missingTo`. That is fine if a record says that they were trimmed (`#droppedTo`). */
+  #missingTo: Index = 0;
+  #droppedTo: Index = 0;
+  #chain = 0;
+  /** Where the write of the newest good frame began. */
+  #writeStart: Place = { segment: 1, offset: 0 };
+  #highestWrite = 0;
+  #fresh = false;
+  readonly #summaries: Summaries | null;
+  #known: ReadonlyMap<number, KnownSegment> = new Map();
+  #keys: KeysAhead | null = null;
+  /** The key table's floor: keys up to here have been evicted for good. */
+  #keyFloor: LogPlace = { index: 0, lamport: 0 };
+  readonly #adopted: number[] = [];
+
+  constructor(disk: Disk, segmentBytes: number, replay: Replay, summaries: Summaries | null) {
+    this.#segments = new OpenSegments(disk, segmentBytes, (error) => this.#done({ kind: 'failed', error }));
+    this.#summaries = summaries;
+    this.#replay = replay;
+  }
+
+  /** Reads the log and reports the verdict. */
+  run(done: (outcome: ScanOutcome) => void): void {
+    this.#done = done;
+    const segments = this.#segments;
+    segments.list(() => {
+      const [lowest] = segments.numbers;
+      this.#fresh = lowest === undefined;
+      if (lowest === undefined) return this.#settle({ segment: 1, offset: 0 }, { kind: 'clean' });
+      this.#lowest = lowest;
+      this.#ends = Array(lowest - 1).fill(0);
+      const summaries = this.#summaries;
+      if (!summaries) return this.#enter(lowest);
+      summaries.read(segments.numbers, segments.names, (known) => {
+        this.#known = known;
+        this.#keyFloor = newestFloor(known);
+        const keyed = [...known].filter(([, each]) => this.#hasKeys(each)).sort(([a], [b]) => a - b);
+        this.#keys = new KeysAhead(summaries, keyed);
+        this.#replay.reader.onFloor?.(this.#keyFloor, this.#keys.marks);
+        this.#enter(lowest);
+      });
+    });
+  }
+
+  // ------------------------------------------------------------------------------------------------------ reading
+
+  #enter(first: number): void {
+    for (let segment = first; ; segment++) {
+      const known = this.#known.get(segment);
+      if (!known) return this.#readHeader(segment);
+      if (!this.#continues(segment, known.header)) return;
+      if (this.#hasKeys(known)) return this.#adoptWithKeys(segment, known);
+      this.#adopt(segment, known, null);
+    }
+  }
+
+  /** Whether the segment holds keys that the key table still needs. */
+  #hasKeys({ next, summary }: KnownSegment): boolean {
+    return summary.keysBytes > 0 && (summary.tellsKeys || next.begin.position.index > this.#keyFloor.index);
+  }
+
+  #readHeader(segment: number): void {
+    this.#segments.read(segment, 0, segmentHeaderBytes, (bytes) => {
+      const header = decodeSegmentHeader(bytes, segment);
+      if (header === 'unsupported') this.#unsupported({ segment, offset: 0 });
+      else if (header === 'malformed')
+        this.#judge(segment === this.#lowest ? { segment, offset: 0 } : this.#endBefore(segment));
+      else if (this.#continues(segment, header)) this.#frames(segment);
+    });
+  }
+  #endBefore(segment: number): Place {
+    return { segment: segment - 1, offset: this.#ends[segment - 2] ?? 0 };
+  }
+
+  /** Whether the segment with this header continues the log. If not, reports the damage. */
+  #continues(segment: number, { previousCrc, begin }: SegmentHeader): boolean {
+    const isLowest = segment === this.#lowest;
+    if (isLowest && segment > 1) {
+      this.#chain = previousCrc;
+      this.#missingTo = begin.position.index;
+      this.#replay.beginWith(begin);
+    }
+    const fits = previousCrc === this.#chain && begin.position.index === this.#replay.end.position.index;
+    if (fits) {
+      this.#segments.close((each) => each >= segment - 1);
+      this.#writeStart = { segment, offset: 0 };
+    } else if (isLowest) this.#damaged({ segment, offset: 0 }, 'the log does not begin with this segment');
+    else this.#damaged(this.#endBefore(segment), `segment ${segment} does not continue it`);
+    return fits;
+  }
+
+  /** Takes a segment from its summary, without reading its frames. */
+  #adopt(segment: number, { summary, next }: KnownSegment, keys: Uint32Array | null): void {
+    this.#replay.adopt(segment, summary, next.begin, keys);
+    this.#droppedTo = Math.max(this.#droppedTo, summary.droppedTo);
+    this.#chain = next.previousCrc;
+    this.#highestWrite = Math.max(this.#highestWrite, next.firstWrite - 1);
+    this.#ends[segment - 1] = summary.end;
+    this.#adopted.push(segment);
+  }
+  #adoptWithKeys(segment: number, known: KnownSegment): void {
+    this.#keys?.take(segment, (keys) => {
+      if (!keys) return this.#frames(segment);
+      this.#adopt(segment, known, keys);
+      this.#enter(segment + 1);
+    });
+  }
+
+  #frames(segment: number): void {
+    this.#replay.reader.onSegment?.(segment, this.#segments.numbers.at(-1) as number);
+    this.#segments.open(segment, (file) =>
+      walkFrames({
+        file,
+        from: { segment, offset: segmentHeaderBytes },
+        chain: this.#chain,
+        blockBytes,
+        take: (header, batch, place) => {
+          const why = batch && this.#replay[header.begins ? 'beginAnew' : 'add'](header.previous, batch, place);
+          if (why) return why;
+          if (header.begins) this.#droppedTo = Math.max(this.#droppedTo, header.previous.index);
+          this.#replay.commitTo(header.commit);
+          this.#chain = header.crc;
+          this.#highestWrite = Math.max(this.#highestWrite, header.write);
+          this.#writeStart = { segment, offset: header.writeStart };
+          return null;
+        },
+        done: (end) => {
+          if (end.kind === 'end') this.#endOfFrames(end.at);
+          else if (end.kind === 'refused') this.#damaged(end.at, end.why);
+          else if (end.kind === 'unsupported') this.#unsupported(end.at);
+          else this.#done(end);
+        },
+      }),
+    );
+  }
+
+  #endOfFrames(place: Place): void {
+    this.#ends[place.segment - 1] = place.offset;
+    if (this.#segments.has(place.segment + 1)) {
+      this.#enter(place.segment + 1);
+      return;
+    }
+    this.#judge(place);
+  }
+
+  // ------------------------------------------------------------------------------------------------------ judging
+
+  /** Decides between clean, torn and damaged when the chain continues neither at `bad` nor in the next segment. */
+  #judge(bad: Place): void {
+    this.#segments.dataAfter(bad, (data) => {
+      for (const frame of findFrames(data, bad)) {
+        this.#highestWrite = Math.max(this.#highestWrite, frame.write);
+        if (frame.writeStart > bad.offset) return this.#damaged(bad, `write ${frame.write} follows it`);
+      }
+      this.#evidence(bad.segment + 1, false, (isProof, hasData) => {
+        if (isProof && data.length > 0) return this.#damaged(bad, 'a later segment was written');
+        if (isProof) return this.#judgeNext(bad);
+        const { missing } = this.#segments;
+        if (missing) return this.#damaged(bad, `segment ${missing} is missing`);
+        if (!this.#beginsWell()) return this.#damaged(bad, `segment ${this.#lowest - 1} is missing`);
+        const torn = data.length > 0 || hasData;
+        this.#settle(bad, torn ? { kind: 'torn', at: bad } : { kind: 'clean' });
+      });
+    });
+  }
+
+  /**
+   * There are only zeros at `bad`, as at the normal end of a segment, but the next segment starts badly. Usually its first write
+   * was torn or damaged. If its first frame chains to a frame that we do not have, though, the zeros have replaced data.
+   */
+  #judgeNext(bad: Place): void {
+    const next = { segment: bad.segment + 1, offset: 0 };
+    this.#segments.dataAfter(next, (data) => {
+      const first = decodeFrameHeader(data, segmentHeaderBytes, { ...next, offset: segmentHeaderBytes });
+      const followsOther = typeof first === 'object' && first.previousCrc !== this.#chain;
+      if (followsOther) this.#damaged(bad, 'the next segment continues from entries that are missing');
+      else this.#judge(next);
+    });
+  }
+
+  /** Checks whether this or any later segment holds a valid record (`isProof`), or at least non-zero bytes (`hasData`). */
+  #evidence(segment: number, hadData: boolean, then: (isProof: boolean, hasData: boolean) => void): void {
+    if (!this.#segments.has(segment)) {
+      then(false, hadData);
+      return;
+    }
+    this.#segments.dataAfter({ segment, offset: 0 }, (data) => {
+      let isProof = decodeSegmentHeader(data, segment) !== 'malformed';
+      for (const frame of findFrames(data, { segment, offset: 0 })) {
+        this.#highestWrite = Math.max(this.#highestWrite, frame.write);
+        isProof = true;
+      }
+      if (isProof) then(true, true);
+      else this.#evidence(segment + 1, hadData || data.length > 0, then);
+    });
+  }
+
+  // ----------------------------------------------------------------------------------------------------- settling
+
+  #settle(end: Place, verdict: Verdict): void {
+    const { segment, offset } = end;
+    this.#ends[segment - 1] = offset;
+    this.#ends.length = segment;
+    settle(this.#segments, end, this.#writeStart, (file, next) => {
+      this.#segments.close((each) => each === segment || (next !== null && each === segment + 1));
+      const writer = {
+        segment,
+        lowest: this.#lowest,
+        file,
+        end: offset,
+        next,
+        ends: this.#ends,
+        adopted: this.#adopted,
+      };
+      const state = { ...writer, chain: this.#chain, write: this.#highestWrite };
+      this.#done({ kind: 'open', verdict, fresh: this.#fresh, writer: state });
+    });
+  }
+
+  // --------------------------------------------------------------------------------------------------- quarantine
+
+  #damaged(at: Place, why: string): void {
+    const tell = (place: Place): void => this.#done({ kind: 'damaged', verdict: { kind: 'damaged', at: place, why } });
+    this.#findBeginning(this.#segments.numbers.at(-1) as number, at.segment, () => {
+      if (this.#beginsWell()) return tell(at);
+      this.#replay.forget();
+      this.#chain = 0;
+      this.#ends = [];
+      tell({ segment: this.#lowest, offset: 0 });
+    });
+  }
+
+  /** Whether the log starts at segment 1, or a record confirms that the entries before the lowest segment were trimmed. */
+  #beginsWell(): boolean {
+    return this.#lowest === 1 || (this.#missingTo > 0 && this.#droppedTo >= this.#missingTo);
+  }
+  /** Searches beyond the damage for the record of the trim. Starts with the newest segment, where it is most likely to be. */
+  #findBeginning(segment: number, lowest: number, then: () => void): void {
+    if (this.#beginsWell() || this.#missingTo === 0 || segment < lowest) return then();
+    const note = (droppedTo: Index): void => {
+      this.#droppedTo = Math.max(this.#droppedTo, droppedTo);
+      this.#findBeginning(segment - 1, lowest, then);
+    };
+    if (!this.#segments.has(segment)) return note(0);
+    this.#segments.dataAfter({ segment, offset: 0 }, (data) => {
+      const frames = [...findFrames(data, { segment, offset: 0 })].filter(({ begins }) => begins);
+      note(Math.max(0, ...frames.map(({ previous }) => previous.index)));
+    });
+  }
+
+  /** Quarantines the damaged part, and then truncates the log before it. */
+  quarantine(verdict: Verdict & { readonly kind: 'damaged' }, done: (outcome: ScanOutcome) => void): void {
+    this.#done = done;
+    const { at } = verdict;
+    const isAll = at.segment === this.#lowest && at.offset === 0;
+    const end = at.offset > 0 ? at : this.#endBefore(at.segment);
+    if (isAll) {
+      this.#lowest = 1;
+      this.#adopted.length = 0;
+    }
+    this.#segments.quarantineAfter(at, () => this.#settle(isAll ? { segment: 1, offset: 0 } : end, verdict));
+  }
+
+  #unsupported({ segment, offset }: Place): void {
+    const message = `${segmentName(segment)} at ${offset} was written by a newer version of this program`;
+    this.#done({ kind: 'failed', error: { kind: 'failed', message } });
+  }
+}

@@ -1,0 +1,195 @@
+/**
+ * Replays frames in file order to rebuild the logical log.
+ *
+ * - The tail holds every uncommitted batch, and older ones as `tailBytesMax` allows.
+ * - The commit index is the highest one recorded in any frame, and is the end of a batch. No committed entry is replaced (R7).
+ * - Everything before the start of the log was committed.
+ */
+import { type Batch, expectedFirstId } from '../../protocol/formats/batch.ts';
+import type { Index, Lamport, Position } from '../../protocol/epoch.ts';
+import type { LogPlace } from '../../protocol/dedup/keyedWrites.ts';
+import {
+  type EpochRun,
+  type LogMark,
+  logStart,
+  markBefore,
+  type RecoveredLog,
+  runsFrom,
+} from '../../protocol/logicalLog.ts';
+import type { Place } from '../../protocol/formats/record.ts';
+import { SparseIndex } from './sparseIndex.ts';
+import { Locations } from './locations.ts';
+import type { Summary } from './summary.ts';
+
+/** Callbacks that observe the log during recovery. They are called in file order. */
+export interface RecoveryReader {
+  /**
+   * Reports a batch that is now the end of the log. `previousLamport` is the Lamport time of the entry before it. The batch is a
+   * view of a large block, so copy any bytes that you keep.
+   */
+  onBatch?(batch: Batch, previousLamport: Lamport): void;
+  /** Everything reported after index `after` was replaced. The replacement is reported next. */
+  onReplaced?(after: Index): void;
+  /** Nothing up to this index will be replaced. Some of the batches up to it may not have been reported yet. */
+  onCommit?(commit: Index): void;
+  /** Replaces the `onBatch` calls for a segment that is taken from its summary. Pass the key digests to `addPacked`. */
+  onKeys?(packed: Uint32Array): void;
+  /** This segment is about to be read batch by batch. `last` is the newest existing segment. */
+  onSegment?(segment: number, last: number): void;
+  /** Called first. Keys up to `floor` have been evicted, and `onKeys` will deliver `marks` key digests. */
+  onFloor?(floor: LogPlace, marks: number): void;
+  /** The log has nothing before this entry. */
+  onStart?(first: Index): void;
+  /** The whole log was replaced (R34). Discard everything reported so far. */
+  onBeginning?(): void;
+}
+
+const markAfter = (batch: Batch): LogMark => ({
+  position: batch.end,
+  lamport: batch.endLamport,
+  nextId: batch.nextId,
+});
+
+export class Replay {
+  readonly locations = new Locations();
+  readonly reader: RecoveryReader;
+  readonly #tailBytesMax: number;
+  #runs: EpochRun[] = [];
+  #lowestId = 1;
+  #tail: Batch[] = [];
+  #tailFrom = 0;
+  #tailBytes = 0;
+  #floor: LogMark = logStart;
+  /** The Lamport time of the newest message before the tail. */
+  #messageLamport: Lamport = 0;
+  #end: LogMark = logStart;
+  #configurations: Batch[] = [];
+
+  constructor(reader: RecoveryReader, tailBytesMax: number) {
+    this.reader = reader;
+    this.#tailBytesMax = tailBytesMax;
+  }
+
+  get end(): LogMark {
+    return this.#end;
+  }
+
+  /** Resets the replay to a log that starts after `mark`. */
+  beginWith(mark: LogMark): void {
+    this.reader.onStart?.(mark.position.index + 1);
+    this.#lowestId = mark.nextId;
+    this.locations.beginAnew(mark.position);
+    this.#runs = runsFrom(mark.position);
+    this.#configurations = [];
+    this.#tail = [];
+    this.#tailFrom = 0;
+    this.#tailBytes = 0;
+    this.#floor = mark;
+    this.#end = mark;
+    this.#messageLamport = 0;
+  }
+
+  /** Discards everything read so far, because the beginning of the log may have been lost. */
+  forget(): void {
+    this.reader.onBeginning?.();
+    this.beginWith(logStart);
+  }
+
+  /** Applies a batch that replaces the whole log (R34). Returns null, or the reason why it cannot. */
+  beginAnew(previous: Position, batch: Batch, place: Place): string | null {
+    const { commit } = this.locations;
+    if (previous.index <= commit)
+      return `restarts the log after ${previous.index}, but it is committed up to ${commit}`;
+    this.reader.onBeginning?.();
+    this.beginWith(markBefore(batch, previous));
+    return this.add(previous, batch, place);
+  }
+
+  /** Applies the summary of a fully committed segment that ends at `end`. */
+  adopt(segment: number, summary: Summary, end: LogMark, keys: Uint32Array | null): void {
+    const { position, nextId } = this.#end;
+    this.locations.adopt(new SparseIndex(segment, position, nextId, summary.marks), summary.jumps, end.position);
+    this.#runs.push(...summary.runs);
+    this.#configurations.push(...summary.configurations);
+    this.#messageLamport = summary.messageLamport || this.#newestMessage();
+    this.#tail = [];
+    this.#tailFrom = 0;
+    this.#tailBytes = 0;
+    this.#floor = end;
+    this.reader.onCommit?.(this.#end.position.index);
+    if (keys) this.reader.onKeys?.(keys);
+    this.#end = end;
+  }
+  #newestMessage(): Lamport {
+    const newest = this.#tail.findLast(({ type }, i) => i >= this.#tailFrom && type === 'data');
+    return newest?.endLamport ?? this.#messageLamport;
+  }
+
+  /** Applies a frame's batch. Returns null, or the reason why it cannot follow `previous`. */
+  add(previous: Position, batch: Batch, place: Place): string | null {
+    const { locations } = this;
+    if (previous.index < locations.commit)
+      return `replaces entries after ${previous.index}, but the log is committed up to ${locations.commit}`;
+    if (!locations.holds(previous))
+      return `follows entry ${previous.index} of epoch ${previous.epoch}, which is not in the log`;
+    if (batch.baseIndex !== previous.index + 1) return `begins at ${batch.baseIndex}, after ${previous.index}`;
+    if (batch.epoch < previous.epoch) return `epoch ${batch.epoch} follows epoch ${previous.epoch}`;
+    if (previous.index < this.#end.position.index) this.#cut(previous.index);
+    const firstId = expectedFirstId(this.#end.nextId, batch);
+    if (batch.firstId !== firstId) return `first id ${batch.firstId}, expected ${firstId}`;
+    locations.append(previous, batch, place);
+    this.reader.onBatch?.(batch, this.#end.lamport);
+    if (batch.epoch !== previous.epoch) this.#runs.push({ epoch: batch.epoch, firstIndex: batch.baseIndex });
+    if (batch.type === 'config') this.#configurations.push(batch.copy());
+    this.#tail.push(batch);
+    this.#tailBytes += batch.bytes.length;
+    this.#end = markAfter(batch);
+    return null;
+  }
+
+  commitTo(commit: Index): void {
+    this.locations.commitTo(commit);
+    this.reader.onCommit?.(this.locations.commit);
+    while (this.#tailBytes > this.#tailBytesMax && this.#tailFrom < this.#tail.length) {
+      const oldest = this.#tail[this.#tailFrom] as Batch;
+      if (oldest.endIndex > this.locations.commit) break;
+      this.#tailBytes -= oldest.bytes.length;
+      this.#floor = markAfter(oldest);
+      if (oldest.type === 'data') this.#messageLamport = oldest.endLamport;
+      this.#tailFrom++;
+    }
+    if (this.#tailFrom >= 1024 && this.#tailFrom * 2 > this.#tail.length) {
+      this.#tail = this.#tail.slice(this.#tailFrom);
+      this.#tailFrom = 0;
+    }
+  }
+
+  finish(): RecoveredLog {
+    const tail = this.#tail.slice(this.#tailFrom);
+    let commit = this.#floor.position.index;
+    for (const { endIndex } of tail) if (endIndex <= this.locations.commit) commit = endIndex;
+    return {
+      beginning: this.locations.beginning,
+      lowestId: this.#lowestId,
+      runs: this.#runs,
+      floor: this.#floor,
+      messageLamport: this.#messageLamport,
+      tail,
+      commit,
+      configurations: this.#configurations,
+    };
+  }
+
+  #cut(after: Index): void {
+    this.reader.onReplaced?.(after);
+    while (this.#tail.length > this.#tailFrom) {
+      const newest = this.#tail.at(-1) as Batch;
+      if (newest.endIndex <= after) break;
+      this.#tail.pop();
+      this.#tailBytes -= newest.bytes.length;
+    }
+    this.#end = this.#tail.length > this.#tailFrom ? markAfter(this.#tail.at(-1) as Batch) : this.#floor;
+    while (this.#runs.length > 0 && (this.#runs.at(-1) as EpochRun).firstIndex > after) this.#runs.pop();
+    while ((this.#configurations.at(-1)?.endIndex ?? 0) > after) this.#configurations.pop();
+  }
+}

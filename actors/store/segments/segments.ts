@@ -1,0 +1,465 @@
+/**
+ * SegmentedLog stores the log's batches in segment files. It writes them by group commit and reads them in blocks (R-D1, R-D3).
+ *
+ *   new > recover --clean, torn--> open
+ *                 --damaged--> [the caller makes `damaged` durable] > quarantine > open
+ *
+ * It knows where the bytes are. LogicalLog knows what they mean to the protocol and holds the newest batches. The logical log
+ * may be ahead of this one by the writes in progress.
+ *
+ * - Only one write or marker is in flight at a time. A write is one DiskFile.write, or one per segment if the group does not fit
+ *   into the current segment. Each of those has its own write number.
+ * - 'full' means that nothing was written or changed, so the call can be retried. 'failed' is permanent, and the process must
+ *   exit (R-D2).
+ * - A segment is created and zero-filled when the previous one is half full, so a roll waits for it only if the disk is slower
+ *   than the writes. It needs no more disk space later. A full disk therefore stops writes only here, and is detected (`hasRoom`)
+ *   while half a segment is still left for writes in flight. The end of that segment is reserved for markers, because no file
+ *   can be deleted without one.
+ * - Segments are never reused. A frame replaces everything after `previous`, but never a committed entry (R7).
+ * - A read returns only complete, live, verified and contiguous batches, starting with the one that holds `after + 1`.
+ * - The log may start at any index. Files are deleted oldest first, after a marker has recorded the new start on disk (R35). A
+ *   batch with `begins` replaces the whole log in a single frame (R34). Before writing either, the caller must make sure that
+ *   older releases refuse to start on this data directory (R41).
+ */
+import type { Disk, DiskError, DiskFile } from '../../ports.ts';
+import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
+import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
+import { invariant, type LogMark, logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
+import { frameBytes, type Place, segmentHeaderBytes } from '../../protocol/formats/record.ts';
+import { encodeGroup, type FrameItem, itemBytes, type LogItem } from './group.ts';
+import { Locations } from './locations.ts';
+import { NextSegment } from './nextSegment.ts';
+import { type ReadOutcome, SegmentReader } from './reader.ts';
+import { Recovery, type Verdict, type WriterState } from './recovery.ts';
+import { type RecoveryReader, Replay } from './replay.ts';
+import { segmentName } from './segmentFiles.ts';
+import { Summaries } from './summaries.ts';
+import { type FullSegment, type Pace, survey } from './survey.ts';
+
+export type { LogItem } from './group.ts';
+export type { ReadOutcome } from './reader.ts';
+export type { Verdict } from './recovery.ts';
+export type { RecoveryReader } from './replay.ts';
+
+export interface SegmentedLogOptions {
+  /** The size of a segment file. It must hold the largest group that is ever written; see `maxGroupBytes`. */
+  readonly segmentBytes: number;
+  /** How many bytes of committed batches recovery returns, in addition to all uncommitted ones. */
+  readonly cacheBytes: number;
+  /**
+   * A fingerprint of the settings that segment summaries depend on (summary.ts). If it is absent, summaries are not used and
+   * startup reads every segment.
+   */
+  readonly stamp?: number;
+}
+export const defaultSegments: SegmentedLogOptions = { segmentBytes: 32 * 1024 * 1024, cacheBytes: 8 * 1024 * 1024 };
+
+export interface Recovered {
+  readonly kind: 'recovered';
+  /** If 'damaged', the log holds only what precedes the damage, and `quarantine` must be called before anything else. */
+  readonly verdict: Verdict;
+  /** For `new LogicalLog`. */
+  readonly log: RecoveredLog;
+  readonly last: Position;
+  readonly lastLamport: Lamport;
+  readonly nextId: number;
+  readonly commit: Index;
+  /**
+   * True if there were no segments at all. If the identity is bound to a cluster, this is a lost log rather than a new one, since
+   * segments are created before binding. The caller must then treat it as damage. This also happens when `--memory` restarts.
+   */
+  readonly fresh: boolean;
+}
+export type RecoverOutcome = Recovered | { readonly kind: 'failed'; readonly error: DiskError };
+export type WriteOutcome = { readonly kind: 'written' } | RequestError;
+export type RequestError = { readonly kind: 'full' | 'failed'; readonly error: DiskError };
+
+/** The space at the end of a segment that is reserved for markers while the disk is full. */
+const roomForMarkers = 16 * frameBytes(0);
+
+export class SegmentedLog {
+  readonly #disk: Disk;
+  readonly #options: SegmentedLogOptions;
+  readonly #reader: SegmentReader;
+  readonly #summaries: Summaries | null;
+  /** `#summarized` segments have a summary or cannot get one. For `#unread` segments, only the summary has been read so far. */
+  readonly #summarized = new Set<number>();
+  #unread: number[] = [];
+  #recovery: Recovery | null = null;
+  /** Damage was found after the start. */
+  damageFound = false;
+  #damage: (Verdict & { readonly kind: 'damaged' }) | null = null;
+  #locations = new Locations();
+  #end: LogMark = logStart;
+  #state: 'new' | 'recovering' | 'open' | 'failed' = 'new';
+  #writing = false;
+
+  #segment = 0;
+  /** `#lowest` is the lowest existing segment. Segments below `#firstKept` are waiting to be deleted. */
+  #lowest = 1;
+  #firstKept = 1;
+  #unlinking = false;
+  #file: DiskFile | null = null;
+  #fileEnd = 0;
+  /** The offset at which each segment's frames end, indexed by segment number - 1. */
+  #ends: number[] = [];
+  #bytesBefore = 0;
+  #chain = 0;
+  #write = 0;
+  readonly #next: NextSegment;
+  #preparedFor = 0;
+
+  constructor(disk: Disk, options: Partial<SegmentedLogOptions> = {}) {
+    this.#disk = disk;
+    this.#options = { ...defaultSegments, ...options };
+    this.#next = new NextSegment(disk, this.#options.segmentBytes);
+    this.#reader = new SegmentReader(disk);
+    this.#summaries = options.stamp === undefined ? null : new Summaries(disk, options.stamp);
+  }
+
+  /** The entry just before the first readable one, or `start` if the log was never trimmed. */
+  get beginning(): Position {
+    return this.#locations.beginning;
+  }
+  /** The id of the first readable message. */
+  get lowestId(): number {
+    return this.#locations.lowestId;
+  }
+  /** The last durable entry. */
+  get last(): Position {
+    return this.#locations.last;
+  }
+  /** Bytes in use in all segments. */
+  get bytes(): number {
+    return this.#bytesBefore + this.#fileEnd;
+  }
+  get segments(): number {
+    return this.#segment;
+  }
+  /** The first entry of the newest segments that fit into `bytes`. The newest segment counts even if it alone is larger. */
+  firstWithin(bytes: number): Index {
+    return this.#locations.firstWithin(bytes, (segment) => this.#ends[segment - 1] ?? 0);
+  }
+  /** False while there is no room for the next segment. */
+  get hasRoom(): boolean {
+    return this.#next.hasRoom;
+  }
+  /** Called when `hasRoom` changes. */
+  set onRoomChanged(hear: () => void) {
+    this.#next.onRoomChanged = hear;
+  }
+  /** The maximum size of one `write` on disk, measured as the sum of `frameBytes(batch.bytes.length)`. */
+  get maxGroupBytes(): number {
+    return this.#options.segmentBytes - segmentHeaderBytes;
+  }
+
+  // --------------------------------------------------------------------------------------------------- recovering
+
+  /** Reads the whole log. Call it once, before anything else. A full disk makes it fail only if there is no segment yet. */
+  recover(reader: RecoveryReader, done: (outcome: RecoverOutcome) => void): void {
+    invariant(this.#state === 'new', 'log state', `cannot recover while ${this.#state}`);
+    this.#state = 'recovering';
+    const replay = new Replay(reader, this.#options.cacheBytes);
+    const recovery = new Recovery(this.#disk, this.#options.segmentBytes, replay, this.#summaries);
+    this.#recovery = recovery;
+    recovery.run((outcome) => {
+      if (outcome.kind === 'failed') {
+        this.#state = 'failed';
+        return done(outcome);
+      }
+      this.#locations = replay.locations;
+      this.#end = replay.end;
+      if (outcome.kind === 'damaged') this.#damage = outcome.verdict;
+      else this.#open(outcome.writer);
+      const { position: last, lamport: lastLamport, nextId } = replay.end;
+      const log = replay.finish();
+      const fresh = outcome.kind === 'open' && outcome.fresh;
+      done({ kind: 'recovered', verdict: outcome.verdict, log, last, lastLamport, nextId, commit: log.commit, fresh });
+    });
+  }
+
+  /** Moves the damaged part aside without deleting it. Call it after a 'damaged' verdict, once the `damaged` flag is durable. */
+  quarantine(done: (outcome: WriteOutcome) => void): void {
+    invariant(this.#damage !== null && this.#recovery !== null, 'log state', 'quarantine without damage');
+    this.#recovery.quarantine(this.#damage, (outcome) => {
+      if (outcome.kind === 'open') {
+        this.#damage = null;
+        this.#open(outcome.writer);
+        if (this.beginning.index === 0) return done({ kind: 'written' });
+        // The record of the log's start may have been in the damaged part, so write it again.
+        return this.#begin([{ previous: this.beginning, batch: null, begins: true }], this.#locations.commit, done);
+      }
+      this.#state = 'failed';
+      const message = 'the log is still damaged after the quarantine';
+      done({ kind: 'failed', error: outcome.kind === 'failed' ? outcome.error : { kind: 'failed', message } });
+    });
+  }
+
+  #open(writer: WriterState): void {
+    this.#segment = writer.segment;
+    this.#lowest = writer.lowest;
+    this.#firstKept = writer.lowest;
+    this.#file = writer.file;
+    this.#fileEnd = writer.end;
+    this.#ends = writer.ends;
+    this.#unread = [...writer.adopted];
+    for (const segment of writer.adopted) this.#summarized.add(segment);
+    this.#bytesBefore = writer.ends.reduce((sum, end) => sum + end, -writer.end);
+    this.#chain = writer.chain;
+    this.#write = writer.write;
+    this.#next.file = writer.next;
+    this.#recovery = null;
+    this.#state = 'open';
+    this.#prepareEarly();
+  }
+
+  // ------------------------------------------------------------------------------------------------------ writing
+
+  /** Appends a group, all of which is durable on 'written'. `commit` is this node's commit index, saved for the next startup. */
+  write(items: readonly LogItem[], commit: Index, done: (outcome: WriteOutcome) => void): void {
+    invariant(items.length > 0, 'group size', 'an empty group');
+    this.#begin(items, commit, done);
+  }
+
+  /** Writes a marker: a frame without a batch, which records the commit index when there is no batch to carry it. */
+  mark(commit: Index, done: (outcome: WriteOutcome) => void): void {
+    this.#begin([{ previous: start, batch: null }], commit, done);
+  }
+
+  /** Whether `drop` would find a file to delete. */
+  hasFileBefore(first: Index): boolean {
+    return (this.#locations.beginningBefore(first)?.before.index ?? 0) > this.beginning.index;
+  }
+  /**
+   * Deletes the files that hold only entries before `first`, all of which must be committed. On 'written', `beginning` has moved
+   * and those entries can no longer be read. The files are then deleted one by one in the background, and the next call deletes
+   * any that a crash left behind. This counts as a write, and can report 'full'. It writes nothing if there is nothing to drop.
+   */
+  drop(first: Index, commit: Index, done: (outcome: WriteOutcome) => void): void {
+    invariant(first <= this.#locations.commit + 1, 'R35', `entries before ${first} are not all committed`);
+    const chapter = this.#locations.beginningBefore(first);
+    const finish = (outcome: WriteOutcome): void => {
+      if (outcome.kind === 'written' && chapter && chapter.segment > this.#firstKept) {
+        this.#locations.beginWith(chapter);
+        this.#firstKept = chapter.segment;
+        this.#reader.forget();
+      }
+      done(outcome);
+      if (outcome.kind === 'written') this.#unlink();
+    };
+    if (chapter && chapter.before.index > this.beginning.index)
+      this.#begin([{ previous: chapter.before, batch: null, begins: true }], commit, finish);
+    else finish({ kind: 'written' });
+  }
+
+  #begin(items: readonly FrameItem[], commit: Index, done: (outcome: WriteOutcome) => void): void {
+    invariant(
+      this.#state === 'open' && !this.#writing,
+      'log state',
+      `cannot write while ${this.#writing ? 'writing' : this.#state}`,
+    );
+    let bytes = 0;
+    let spare = 0;
+    let end = this.#locations.last;
+    for (const item of items) {
+      const { previous, batch, begins } = item;
+      bytes += itemBytes(item);
+      if (!batch) continue;
+      if (!this.hasRoom) spare = roomForMarkers;
+      // A batch may also replace one from the same group. `append` asserts that `previous` is really in the log.
+      const lowest = this.#locations.commit + (begins ? 1 : 0);
+      invariant(previous.index >= lowest, 'R7', `cannot replace entries after ${previous.index}`);
+      const follows = begins || samePosition(previous, end) || previous.index < end.index;
+      invariant(
+        follows && batch.baseIndex === previous.index + 1,
+        'log continuity',
+        `batch ${batch.baseIndex} does not follow ${end.index}`,
+      );
+      end = batch.end;
+    }
+    invariant(
+      bytes <= this.maxGroupBytes,
+      'group size',
+      `a group of ${bytes} bytes, at most ${this.maxGroupBytes} fit`,
+    );
+    this.#writing = true;
+    const finish = (outcome: WriteOutcome): void => {
+      this.#writing = false;
+      if (outcome.kind === 'failed') this.#state = 'failed';
+      done(outcome);
+    };
+    if (this.#start() + bytes + spare <= this.#currentFile().bytes) {
+      this.#put(items, 0, commit, finish);
+      return;
+    }
+    this.#prepare((outcome) => (outcome.kind === 'written' ? this.#put(items, 0, commit, finish) : finish(outcome)));
+  }
+
+  #currentFile(): DiskFile {
+    invariant(this.#file !== null, 'log state', 'no segment is open');
+    return this.#file;
+  }
+
+  /** The offset of the next frame. */
+  #start(): number {
+    return this.#fileEnd === 0 ? segmentHeaderBytes : this.#fileEnd;
+  }
+
+  /** Writes the items starting at `from`: those that fit go into this segment, the rest into the next, which is ready by then. */
+  #put(items: readonly FrameItem[], from: number, commit: Index, done: (outcome: WriteOutcome) => void): void {
+    const file = this.#currentFile();
+    let end = this.#start();
+    let to = from;
+    for (; to < items.length; to++) {
+      const after = end + itemBytes(items[to] as FrameItem);
+      if (after > file.bytes) break;
+      end = after;
+    }
+    if (to === from) {
+      this.#prepare((outcome) => {
+        if (outcome.kind !== 'written') {
+          done(from === 0 ? outcome : { kind: 'failed', error: outcome.error });
+          return;
+        }
+        this.#roll();
+        this.#put(items, from, commit, done);
+      });
+      return;
+    }
+    const write = this.#write + 1;
+    const at = { segment: this.#segment, offset: this.#fileEnd };
+    const group = encodeGroup(items.slice(from, to), { at, write, chain: this.#chain, end: this.#end, commit });
+    file.write(this.#fileEnd, group.parts, (outcome) => {
+      if (!outcome.ok) {
+        // 'full' promises that nothing has changed, which is no longer true once part of the group is durable.
+        const kind = outcome.error.kind === 'full' && from === 0 ? 'full' : 'failed';
+        done({ kind, error: outcome.error });
+        return;
+      }
+      this.#write = write;
+      this.#chain = group.chain;
+      this.#fileEnd += group.bytes;
+      this.#ends[this.#segment - 1] = this.#fileEnd;
+      for (let i = from; i < to; i++) {
+        const { previous, batch, begins } = items[i] as FrameItem;
+        if (!batch) continue;
+        if (previous.index !== this.#end.position.index) this.#reader.forget();
+        if (begins) this.#beginAnew(previous);
+        this.#locations.append(previous, batch, group.places[i - from] as Place);
+        this.#end = { position: batch.end, lamport: batch.endLamport, nextId: batch.nextId };
+      }
+      this.#locations.commitTo(commit);
+      if (to < items.length) return this.#put(items, to, commit, done);
+      this.#prepareEarly();
+      this.#unlink();
+      done({ kind: 'written' });
+    });
+  }
+
+  #beginAnew(previous: Position): void {
+    this.#locations.beginAnew(previous);
+    this.#firstKept = this.#segment;
+  }
+
+  // ----------------------------------------------------------------------------------------------------- segments
+
+  /** Deletes the trimmed segments, oldest first. If one cannot be deleted, it is retried after the next write. */
+  #unlink(): void {
+    if (this.#unlinking || this.#lowest >= this.#firstKept) return;
+    this.#unlinking = true;
+    this.#reader.close(this.#firstKept);
+    const segment = this.#lowest;
+    this.#disk.remove(segmentName(segment), (outcome) => {
+      this.#unlinking = false;
+      if (!outcome.ok && outcome.error.kind !== 'missing') return;
+      this.#lowest = segment + 1;
+      this.#summarized.delete(segment);
+      this.#summaries?.remove(segment, () => {});
+      this.#bytesBefore -= this.#ends[segment - 1] ?? 0;
+      this.#ends[segment - 1] = 0;
+      this.#unlink();
+    });
+  }
+
+  #roll(): void {
+    const next = this.#next.file;
+    invariant(
+      next !== null && this.#fileEnd > 0,
+      'segment rollover',
+      'the next segment is not prepared, or the frame is too large for any segment',
+    );
+    this.#currentFile().close();
+    this.#bytesBefore += this.#fileEnd;
+    this.#segment++;
+    this.#file = next;
+    this.#fileEnd = 0;
+    this.#next.file = null;
+  }
+
+  /** Retries creating the next segment after the disk was full. */
+  seekRoom(): void {
+    if (!this.hasRoom) this.#next.make(this.#segment + 1);
+  }
+
+  /** Preallocates the next segment, once per segment. If the disk is full, the caller must retry with `seekRoom`. */
+  #prepareEarly(): void {
+    if (this.#preparedFor === this.#segment || this.#fileEnd < this.#currentFile().bytes / 2) return;
+    this.#preparedFor = this.#segment;
+    this.#next.make(this.#segment + 1);
+  }
+
+  /** Calls back when the next segment exists. */
+  #prepare(done: (outcome: WriteOutcome) => void): void {
+    this.#next.make(this.#segment + 1, (error) => {
+      if (error) done({ kind: error.kind === 'full' ? 'full' : 'failed', error });
+      else done({ kind: 'written' });
+    });
+  }
+
+  // ------------------------------------------------------------------------------------------------------ reading
+
+  /**
+   * Reads about `maxBytes` of committed batches from disk, at least one, starting with the batch that holds `after + 1`. At the
+   * end of the log it calls back immediately with none. Trimmed entries yield 'gone'. Uncommitted batches come from LogicalLog.
+   */
+  read(after: Index, maxBytes: number, done: (outcome: ReadOutcome) => void): void {
+    this.#reader.read({ locations: this.#locations, ends: this.#ends, after, maxBytes, done });
+  }
+
+  // ---------------------------------------------------------------------------------------------------- summaries
+
+  /** The next segment to scrub: a full one without a summary, or else one that startup did not read. Null if there is none. */
+  nextToSurvey(): FullSegment | null {
+    if (!this.#summaries || this.#state !== 'open') return null;
+    const settled = this.#locations.firstSettled((segment) => !this.#summarized.has(segment));
+    const unread = settled ? undefined : this.#unread.shift();
+    const found = settled ?? (unread === undefined ? null : { segment: unread, isCrossed: false });
+    return found && { ...found, end: this.#ends[found.segment - 1] ?? 0 };
+  }
+
+  /** Verifies the segment and writes its summary if it has none. Calls back with a description of any damage, or null. */
+  survey(full: FullSegment, keys: KeyTable, pace: Pace, done: (why: string | null) => void): void {
+    const summaries = this.#summaries as Summaries;
+    const { segment } = full;
+    const isKnown = this.#summarized.has(segment);
+    survey({ ...full, disk: this.#disk, summaries, keys, pace }, (found) => {
+      this.#summarized.add(segment);
+      if (segment < this.#firstKept || found.kind === 'failed') done(null);
+      else if (found.kind === 'damaged') this.distrust(segment, () => done(`segment ${segment}: ${found.why}`));
+      else if (isKnown || !found.summary) done(null);
+      else summaries.write(segment, found.summary, () => done(null));
+    });
+  }
+
+  /** Deletes the summary of a damaged segment, so that the next startup reads the segment itself. */
+  distrust(segment: number, done: () => void): void {
+    this.damageFound = true;
+    if (this.#summaries) this.#summaries.remove(segment, done);
+    else done();
+  }
+
+  /** An index to read after, such that the batch with this message starts within the first 64 KiB. */
+  locateId(id: number): Index {
+    return this.#locations.indexFor(id);
+  }
+}

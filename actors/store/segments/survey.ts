@@ -1,0 +1,148 @@
+/**
+ * The scrubber's pass over one full, committed segment: verifies that it is intact and builds its summary.
+ *
+ * - Damage means the same as at startup: an invalid frame, or a break in the checksum chain, before the end of the segment.
+ * - A summary cannot express entries that replace those of another segment, a replacement of the whole log, or Lamport times that
+ *   are out of order. Such a segment gets no summary and is read at every startup.
+ */
+import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
+import { samePosition } from '../../protocol/epoch.ts';
+import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
+import { type BatchMarks, packMarks } from '../../protocol/dedup/packedMarks.ts';
+import { decodeSegmentHeader, type SegmentHeader, segmentHeaderBytes } from '../../protocol/formats/record.ts';
+import { walkFrames } from './frames.ts';
+import { Replay } from './replay.ts';
+import { segmentName } from './segmentFiles.ts';
+import type { Summaries } from './summaries.ts';
+import { type Bounds, encodeKeys, encodeSummary } from './summary.ts';
+
+const blockBytes = 128 * 1024;
+
+export interface FullSegment {
+  readonly segment: number;
+  /** The offset at which the segment's frames end. */
+  readonly end: number;
+  /** Whether a truncation crosses one of its boundaries. */
+  readonly isCrossed: boolean;
+}
+
+export type Survey =
+  | { readonly kind: 'whole'; readonly summary: Buffer | null }
+  | { readonly kind: 'damaged'; readonly why: string }
+  /** The segment could not be read or no longer exists, or the node is stopping. */
+  | { readonly kind: 'failed' };
+
+export interface Pace {
+  /** Pauses between two blocks. */
+  rest(goOn: () => void): void;
+  /** True once the node is stopping, which ends the scan. */
+  readonly isStopped: boolean;
+}
+
+export interface SurveyInput extends FullSegment {
+  readonly disk: Disk;
+  readonly summaries: Summaries;
+  readonly keys: KeyTable;
+  readonly pace: Pace;
+}
+
+export function survey(input: SurveyInput, done: (survey: Survey) => void): void {
+  const { disk, segment, summaries } = input;
+  withHeader(disk, segment + 1, (next) => {
+    if (!next) return done({ kind: 'failed' });
+    next.file.close();
+    withHeader(disk, segment, (own) => {
+      if (!own) return done({ kind: 'failed' });
+      const finish = (outcome: Survey): void => {
+        own.file.close();
+        done(outcome);
+      };
+      const [header, follower] = [
+        decodeSegmentHeader(own.bytes, segment),
+        decodeSegmentHeader(next.bytes, segment + 1),
+      ];
+      if (typeof header === 'string' || typeof follower === 'string')
+        return finish({ kind: 'damaged', why: 'the header of a segment is malformed' });
+      surveyFrames(input, own.file, header, follower, summaries.bounds(own.bytes, next.bytes), finish);
+    });
+  });
+}
+
+type Opened = { readonly file: DiskFile; readonly bytes: Buffer };
+function withHeader(disk: Disk, segment: number, done: (opened: Opened | null) => void): void {
+  disk.open(segmentName(segment), (opened) => {
+    if (!opened.ok) return done(null);
+    const file = opened.value;
+    const take: DiskCallback<Buffer> = (read) => {
+      if (read.ok) return done({ file, bytes: read.value });
+      file.close();
+      done(null);
+    };
+    file.read(0, segmentHeaderBytes, take);
+  });
+}
+
+function surveyFrames(
+  { segment, end, isCrossed, keys, pace }: SurveyInput,
+  file: DiskFile,
+  header: SegmentHeader,
+  next: SegmentHeader,
+  bounds: Bounds,
+  done: (survey: Survey) => void,
+): void {
+  const { begin } = header;
+  let isPlain = !isCrossed;
+  let droppedTo = 0;
+  const marks: BatchMarks[] = [];
+  const replay = new Replay(
+    {
+      onBatch: (batch, previousLamport) => {
+        if (batch.baseLamport <= previousLamport) isPlain = false;
+        if (batch.hasKeys || batch.type === 'keys') marks.push(keys.marksOf(batch));
+      },
+      onReplaced: (after) => {
+        while ((marks.at(-1)?.endIndex ?? 0) > after) marks.pop();
+      },
+    },
+    0,
+  );
+  replay.beginWith(begin);
+  walkFrames({
+    file,
+    from: { segment, offset: segmentHeaderBytes },
+    chain: header.previousCrc,
+    blockBytes,
+    rest: (goOn) => pace.rest(goOn),
+    take: ({ begins, previous, commit }, batch, place) => {
+      if (pace.isStopped) return 'stopped';
+      if (begins) droppedTo = Math.max(droppedTo, previous.index);
+      if (!isPlain) return null;
+      if (batch && (begins || replay.add(previous, batch, place) !== null)) isPlain = false;
+      else replay.commitTo(commit);
+      return null;
+    },
+    done: (found) => {
+      if (found.kind === 'failed' || found.kind === 'refused') return done({ kind: 'failed' });
+      if (found.kind !== 'end' || found.at.offset !== end || found.chain !== next.previousCrc)
+        return done({ kind: 'damaged', why: `the record at ${found.at.offset} is corrupt` });
+      if (isPlain) replay.commitTo(next.begin.position.index);
+      const chapter = replay.locations.onlySparseIndex;
+      if (!isPlain || !chapter || !samePosition(replay.end.position, next.begin.position))
+        return done({ kind: 'whole', summary: null });
+      const { runs, configurations, messageLamport } = replay.finish();
+      const summary = {
+        bounds,
+        end,
+        droppedTo,
+        messageLamport: next.begin.nextId > begin.nextId ? messageLamport : 0,
+        runs: runs.filter(({ firstIndex }) => firstIndex > begin.position.index),
+        configurations,
+        ...chapter,
+        floor: keys.floor,
+        tellsKeys: marks.some(({ told }) => told !== undefined),
+        keyMarks: marks.reduce((sum, { count }) => sum + count, 0),
+      };
+      done({ kind: 'whole', summary: encodeSummary(summary, encodeKeys(packMarks(marks))) });
+    },
+  });
+}

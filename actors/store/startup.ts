@@ -1,0 +1,234 @@
+/**
+ * Starts a node from its disk: reads the identity and the log, and increments the boot number. What it finds there decides who
+ * this node is (R-D1a, R-D3, R-D4, R25).
+ *
+ *   read identity --empty--> draw an incarnation, save --> read log --clean, torn--> count the boot, save --> recovered
+ *                 --found-------------------------------->          --damaged------> save `damaged`, quarantine --^
+ *
+ * - The incarnation and boot number are on disk before any peer hears from this node.
+ * - The `damaged` flag is on disk before anything is quarantined.
+ * - A bound node without a log has lost it, which counts as damage and not as a fresh start. This includes a `--memory` restart.
+ */
+
+import { crc32 } from 'node:zlib';
+import type { Recovered, Violation } from '../runtime/events.ts';
+import type { RandomSource, Disk, DiskError, Failpoints, LogLines } from '../ports.ts';
+import { Configurations } from '../protocol/membership/configurations.ts';
+import type { Index, NodeId } from '../protocol/epoch.ts';
+import { drawId, hasJoined, type Identity } from '../protocol/formats/identityRecord.ts';
+import type { HashSeed } from '../protocol/dedup/keyHash.ts';
+import { type KeyMemory, KeyTable } from '../protocol/dedup/keyTable.ts';
+import type { RecoveredLog } from '../protocol/logicalLog.ts';
+import type { BatchMarks } from '../protocol/dedup/packedMarks.ts';
+import { WriteQueue } from './writeQueue.ts';
+import { IdentityFile } from './identityFile.ts';
+import { endRescue } from './rescue.ts';
+import { type Recovered as RecoveredSegments, SegmentedLog } from './segments/segments.ts';
+
+export interface RecoveryInput {
+  readonly nodeId: NodeId;
+  readonly voters: readonly NodeId[];
+  readonly disk: Disk;
+  readonly random: RandomSource;
+  readonly log: LogLines;
+  readonly failpoints: Failpoints;
+  readonly segmentBytes: number;
+  readonly tailBytes: number;
+  readonly keyMemory: KeyMemory;
+  /** Whether the segments are kept in memory (`--memory`). */
+  readonly memory: boolean;
+}
+
+const firstBoots = 2 ** 40;
+/** Log the progress every this many segments. Those without a summary are read in full, which can take minutes. */
+const logProgressEvery = 50;
+
+export type StartOutcome =
+  | { readonly kind: 'recovered'; readonly queue: WriteQueue; readonly recovered: Recovered }
+  | { readonly kind: 'failed'; readonly reason: string };
+
+export function recoverNode(input: RecoveryInput, done: (outcome: StartOutcome) => void): void {
+  const fail = (reason: string): void => done({ kind: 'failed', reason });
+  const file = new IdentityFile(input.disk);
+  file.read((outcome) => {
+    if (outcome.kind === 'failed') return fail(`the identity cannot be read: ${outcome.error.message}`);
+    if (outcome.kind === 'lost')
+      return fail(
+        `IDENTITY_LOST: ${outcome.why}. This node must not vote as itself again: restore its folder from the same ` +
+          'disk, or stop all nodes and start a new cluster in empty folders',
+      );
+    if (outcome.kind === 'found') {
+      const wrong = foreign(outcome.identity, input);
+      if (wrong) return fail(wrong);
+      return recoverLog(input, file, { ...outcome.identity, membership: input.voters }, done);
+    }
+    const identity: Identity = {
+      clusterId: null,
+      nodeId: input.nodeId,
+      incarnation: drawId(() => input.random.next()),
+      roster: null,
+      membership: input.voters,
+      promised: 0,
+      promisedTo: null,
+      // Start at a random boot number: an earlier disk may have used this id, and its write tags must not repeat (R10a, R31).
+      boot: Math.floor(input.random.next() * firstBoots),
+      damaged: false,
+    };
+    file.save(identity, (saved) =>
+      saved.kind === 'saved' ? recoverLog(input, file, identity, done) : fail(words('the identity', saved.error)),
+    );
+  });
+}
+
+const words = (what: string, error: DiskError): string => `${what} cannot be written: ${error.message}`;
+
+function foreign(identity: Identity, { nodeId }: RecoveryInput): string | null {
+  if (identity.nodeId !== nodeId)
+    return `this folder belongs to node ${identity.nodeId}, not to ${nodeId}: give each node its own DATA_DIR`;
+  return null;
+}
+
+/**
+ * Returns an error if a voter's address is neither in PEERS nor in the log. This applies only to the cluster's founders. A node
+ * that joined later learns the addresses from its peers (directory.ts).
+ */
+function unreachable({ nodeId, voters }: RecoveryInput, identity: Identity, log: RecoveredLog): string | null {
+  if (hasJoined(identity)) return null;
+  const { newest } = new Configurations(log.beginning?.index ? null : identity.roster, log.configurations);
+  const missing = newest.voters.filter(({ id, address }) => address === '' && id !== nodeId && !voters.includes(id));
+  if (missing.length === 0) return null;
+  return (
+    `CONFIG_MISMATCH: this folder belongs to a cluster with the voters ${newest.ids.join(', ')}, but PEERS lacks ` +
+    `${missing.map(({ id }) => id).join(', ')}: add them, or use an empty DATA_DIR for a new cluster`
+  );
+}
+
+function recoverLog(
+  input: RecoveryInput,
+  file: IdentityFile,
+  identity: Identity,
+  done: (outcome: StartOutcome) => void,
+): void {
+  const fail = (reason: string): void => done({ kind: 'failed', reason });
+  const { segmentBytes, tailBytes, log } = input;
+  const seed = seedOf(identity);
+  const stamp = stampOf(seed, input.keyMemory);
+  const segments = new SegmentedLog(input.disk, {
+    segmentBytes,
+    cacheBytes: tailBytes,
+    ...(!input.memory && { stamp }),
+  });
+  let keys = new KeyTable(input.keyMemory, seed);
+  const violations: Violation[] = [];
+  let segmentsRead = 0;
+  /** The key table reflects only the committed log, so these key digests wait until their batches are known to be committed. */
+  const keyed: BatchMarks[] = [];
+  const commitKeys = (commit: Index): void => {
+    let count = 0;
+    for (const marks of keyed) {
+      if (marks.endIndex > commit) break;
+      if (marks.told || marks.endIndex > keys.floor.index) keys.add(marks);
+      count++;
+    }
+    keyed.splice(0, count);
+  };
+  segments.recover(
+    {
+      onBatch: (batch, previousLamport) => {
+        if (batch.baseLamport <= previousLamport) violations.push({ batch: batch.copy(), previousLamport });
+        if (batch.hasKeys || batch.type === 'keys') keyed.push(keys.marksOf(batch));
+      },
+      onReplaced: (after) => {
+        while ((violations.at(-1)?.batch.endIndex ?? 0) > after) violations.pop();
+        while ((keyed.at(-1)?.endIndex ?? 0) > after) keyed.pop();
+      },
+      onCommit: commitKeys,
+      onSegment: (segment, last) => {
+        if (++segmentsRead % logProgressEvery === 0)
+          log.write('info', 'log_reading', `reading the log: file ${segment} of ${last}`, { segment, last });
+      },
+      onKeys: (packed) => keys.addPacked(packed),
+      onFloor: (floor, marks) => {
+        keys = new KeyTable(input.keyMemory, seed, floor, marks);
+      },
+      onStart: (first) => {
+        keys.knownFrom = first;
+      },
+      onBeginning: () => {
+        keys = new KeyTable(input.keyMemory, seed);
+        violations.length = 0;
+        keyed.length = 0;
+      },
+    },
+    (read) => {
+      if (read.kind === 'failed') return fail(`the log cannot be read: ${read.error.message}`);
+      endRescue(segments, identity, read, log, (outcome) => {
+        if (outcome.kind === 'failed') return fail(words('the rescue', outcome.error));
+        open(outcome);
+      });
+    },
+  );
+  const open = (outcome: RecoveredSegments): void => {
+    const wrong = unreachable(input, identity, outcome.log);
+    if (wrong) return fail(wrong);
+    commitKeys(outcome.commit);
+    const lost = outcome.fresh && identity.clusterId !== null;
+    logVerdict(log, outcome, lost && input.memory);
+    const { rescue, ...kept } = identity;
+    const saved: Identity = {
+      ...kept,
+      boot: identity.boot + 1,
+      promised: Math.max(identity.promised, outcome.last.epoch),
+      promisedTo: outcome.last.epoch > identity.promised ? null : identity.promisedTo,
+      damaged: identity.damaged || outcome.verdict.kind === 'damaged' || lost,
+    };
+    const finish = (): void =>
+      done({
+        kind: 'recovered',
+        queue: new WriteQueue(segments, file, saved, outcome.commit),
+        recovered: { identity: saved, log: outcome.log, keys, violations, memoryLost: lost && input.memory },
+      });
+    file.save(saved, (save) => {
+      if (save.kind === 'failed') return fail(words('the identity', save.error));
+      if (outcome.verdict.kind !== 'damaged') return finish();
+      input.failpoints.reach('damage.recorded');
+      segments.quarantine((put) =>
+        put.kind === 'written' ? finish() : fail(words('the part of the log before the damage', put.error)),
+      );
+    });
+  };
+}
+
+/** The seed of the key hash. Clients do not know it, and it differs from node to node. */
+const seedOf = ({ incarnation }: Identity): HashSeed => [
+  Number.parseInt(incarnation.slice(0, 8), 16) | 0,
+  Number.parseInt(incarnation.slice(8, 16), 16) | 0,
+];
+
+/** A fingerprint of what segment summaries depend on besides the log: the key hash seed and the size of the key table. */
+const stampOf = (seed: HashSeed, { volumes, marks }: KeyMemory): number =>
+  crc32(Buffer.from([...seed, volumes, marks].join()));
+
+function logVerdict(log: LogLines, { verdict, last, commit }: RecoveredSegments, memoryLost: boolean): void {
+  const facts = { last_index: last.index, commit_index: commit };
+  if (memoryLost)
+    log.write(
+      'warn',
+      'log_lost',
+      'the log was kept in memory and is gone: this node will copy it from the leader',
+      facts,
+    );
+  else if (verdict.kind === 'clean') log.write('info', 'log_recovered', 'the log is intact', facts);
+  else if (verdict.kind === 'torn')
+    log.write('info', 'log_recovered', 'dropped the last write, which was interrupted before it was acknowledged', {
+      ...facts,
+      segment: verdict.at.segment,
+      offset: verdict.at.offset,
+    });
+  else
+    log.write('error', 'log_damaged', `the log is damaged: ${verdict.why}. Everything after the damage is set aside`, {
+      ...facts,
+      segment: verdict.at.segment,
+      offset: verdict.at.offset,
+    });
+}

@@ -1,0 +1,191 @@
+/**
+ * The log store owns this node's disk. It recovers the log and the identity, spawns the writer, and reports when the disk is full
+ * (R-D1 to R-D4). The election actor decides what that means for writes, because it also knows about the peers' disks.
+ *
+ *   recovering --> ready: open <--> full --store.close--> closing --> closed
+ *       |
+ *       v
+ *     failed
+ *
+ * - A disk failure stops the node (R-D2).
+ * - A full disk is not a failure: writes are refused, but reads continue.
+ */
+import { assign, enqueueActions, fromCallback, setup } from 'xstate';
+import type { NodeEvent, Recovered, StoreEvent } from '../runtime/events.ts';
+import type { WriteQueue } from './writeQueue.ts';
+import { Scrubber } from './scrubber.ts';
+import type { SegmentedLog } from './segments/segments.ts';
+import { type RecoveryInput, recoverNode } from './startup.ts';
+import type { Clock, LogLines } from '../ports.ts';
+import type { KeyTable } from '../protocol/dedup/keyTable.ts';
+import { tell } from '../runtime/system.ts';
+import { Wake } from '../runtime/wake.ts';
+import { writer } from './writer.ts';
+
+export interface StoreInput extends RecoveryInput {
+  readonly clock: Clock;
+}
+
+type Events =
+  | StoreEvent
+  | { readonly type: 'recovery.done'; readonly queue: WriteQueue; readonly recovered: Recovered }
+  | { readonly type: 'recovery.failed'; readonly reason: string }
+  | { readonly type: 'space.due' }
+  | { readonly type: 'space.known'; readonly usedRatio: number; readonly freeBytes: number };
+
+export interface StoreContext extends StoreInput {
+  readonly nearlyFull: boolean;
+  readonly closing: (() => void) | null;
+  readonly space: Wake;
+}
+
+export interface ScrubberInput {
+  readonly segments: SegmentedLog;
+  readonly keys: KeyTable;
+  readonly clock: Clock;
+  readonly log: LogLines;
+}
+
+const spaceEveryMs = 2000;
+const nearlyFullAt = 0.9;
+const spaceAgainAt = 0.88;
+
+export const store = setup({
+  types: { input: {} as StoreInput, context: {} as StoreContext, events: {} as Events },
+  actors: {
+    recovery: fromCallback<StoreEvent, StoreInput>(({ input, sendBack }) => {
+      recoverNode(input, (outcome) =>
+        sendBack(
+          outcome.kind === 'recovered'
+            ? { type: 'recovery.done', queue: outcome.queue, recovered: outcome.recovered }
+            : { type: 'recovery.failed', reason: outcome.reason },
+        ),
+      );
+    }),
+    writer,
+    keeper: fromCallback<StoreEvent, ScrubberInput>(({ input: { segments, keys, clock, log } }) => {
+      const keeper = new Scrubber(segments, keys, clock, log);
+      return () => keeper.stop();
+    }),
+  },
+  guards: {
+    getsFull: ({ context, event }) =>
+      event.type === 'space.known' && !context.nearlyFull && event.usedRatio >= nearlyFullAt,
+    getsRoom: ({ context, event }) =>
+      event.type === 'space.known' && context.nearlyFull && event.usedRatio < spaceAgainAt,
+  },
+  actions: {
+    spawnWriter: enqueueActions(({ context: { clock, failpoints, log }, enqueue }, queue: WriteQueue) => {
+      enqueue.spawnChild('writer', { id: 'writer', systemId: 'writer', input: { queue, clock, failpoints, log } });
+    }),
+    announceRecovered: ({ self, system }, recovered: Recovered) =>
+      tell({ self, system }, 'node', { type: 'store.recovered', recovered }),
+    announceFailed: ({ self, system }, reason: string) =>
+      tell({ self, system }, 'node', { type: 'store.failed', reason } satisfies NodeEvent),
+    announceFull: ({ context, self, system }) => {
+      context.log.write('error', 'disk_full', 'the disk is full: writes are refused until there is room');
+      tell({ self, system }, 'election', { type: 'disk.filled' });
+    },
+    announceRoom: ({ context, self, system }) => {
+      context.log.write('info', 'disk_has_room', 'the disk has room again: writes are accepted');
+      tell({ self, system }, 'election', { type: 'disk.freed' });
+    },
+    askSpace: ({ context, self }) => {
+      context.space.by(context.clock.now() + spaceEveryMs);
+      context.disk.space((outcome) => {
+        if (!outcome.ok || outcome.value.totalBytes === 0) return;
+        const { freeBytes, totalBytes } = outcome.value;
+        self.send({ type: 'space.known', usedRatio: 1 - freeBytes / totalBytes, freeBytes });
+      });
+    },
+    noteSpace: ({ event, self, system }) => {
+      if (event.type !== 'space.known') return;
+      const { usedRatio, freeBytes } = event;
+      tell({ self, system }, 'metrics', { type: 'disk.measured', usedRatio });
+      tell({ self, system }, 'writer', { type: 'space.measured', freeBytes });
+    },
+    noteNearlyFull: assign({ nearlyFull: true }),
+    noteEnoughRoom: assign({ nearlyFull: false }),
+    warnNearlyFull: ({ context, event }) => {
+      if (event.type !== 'space.known') return;
+      const percent = Math.floor(event.usedRatio * 100);
+      context.log.write(
+        'warn',
+        'disk_nearly_full',
+        `the disk is ${percent} % full; writes will be refused once there is no room for the log's next segment`,
+        {
+          used_percent: percent,
+        },
+      );
+    },
+    noteClosing: assign((_, closing: () => void) => ({ closing })),
+    finishWriting: ({ self, system }) => tell({ self, system }, 'writer', { type: 'writer.finish' }),
+    close: ({ context }) => {
+      context.space.cancel();
+      context.closing?.();
+    },
+    fail: (_, reason: string) => {
+      throw new Error(reason); // The node's parent exits the process.
+    },
+  },
+}).createMachine({
+  id: 'store',
+  context: ({ input, self }) => ({
+    ...input,
+    nearlyFull: false,
+    closing: null,
+    space: new Wake(input.clock, () => self.send({ type: 'space.due' })),
+  }),
+  initial: 'recovering',
+  on: {
+    'disk.failed': { actions: { type: 'fail', params: ({ event }) => event.reason } },
+    'store.close': { target: '.closed', actions: { type: 'noteClosing', params: ({ event }) => event.closed } },
+  },
+  states: {
+    recovering: {
+      invoke: { id: 'recovery', src: 'recovery', input: ({ context }) => context },
+      on: {
+        'recovery.done': {
+          target: 'ready',
+          actions: [
+            { type: 'spawnWriter', params: ({ event }) => event.queue },
+            { type: 'announceRecovered', params: ({ event }) => event.recovered },
+            'askSpace',
+          ],
+        },
+        'recovery.failed': {
+          target: 'failed',
+          actions: { type: 'announceFailed', params: ({ event }) => event.reason },
+        },
+      },
+    },
+    ready: {
+      invoke: {
+        id: 'keeper',
+        src: 'keeper',
+        input: ({ context: { clock, log }, event }) => {
+          const { queue, recovered } = event as Extract<Events, { type: 'recovery.done' }>;
+          return { segments: queue.segments, keys: recovered.keys, clock, log };
+        },
+      },
+      initial: 'open',
+      on: {
+        'store.close': { target: 'closing', actions: { type: 'noteClosing', params: ({ event }) => event.closed } },
+        'space.due': { actions: 'askSpace' },
+        'space.known': [
+          { guard: 'getsFull', actions: ['noteSpace', 'noteNearlyFull', 'warnNearlyFull'] },
+          { guard: 'getsRoom', actions: ['noteSpace', 'noteEnoughRoom'] },
+          { actions: 'noteSpace' },
+        ],
+      },
+      states: {
+        open: { on: { 'disk.filled': { target: 'full', actions: 'announceFull' } } },
+        full: { on: { 'disk.freed': { target: 'open', actions: 'announceRoom' } } },
+      },
+    },
+    // `disk.filled` is ignored here, because it no longer matters.
+    closing: { entry: 'finishWriting', on: { 'writer.finished': 'closed' } },
+    failed: {},
+    closed: { entry: 'close' },
+  },
+});

@@ -1,0 +1,113 @@
+/**
+ * The write queue: the pending disk writes, and the two destinations that they go to (the segments and the identity file).
+ *
+ * - Everything is written in the order in which it was queued. Consecutive batches share one write (group commit).
+ * - Once a promise is queued, no batch of an older epoch may follow it (R3). Batches queued before the promise are flushed, not
+ *   dropped. That is equivalent to the PREPARE arriving one fsync later, so the PROMISE can simply report the end of the log.
+ * - The identity records a newer format before the first entry that agrees on it or needs it. An older release, which would
+ *   truncate the log at that entry, then refuses to start on this data directory (R41).
+ */
+import type { Incarnation, Roster } from '../protocol/membership/configuration.ts';
+import type { Epoch, Index } from '../protocol/epoch.ts';
+import type { Identity } from '../protocol/formats/identityRecord.ts';
+import { invariant } from '../protocol/logicalLog.ts';
+import { frameBytes } from '../protocol/formats/record.ts';
+import type { IdentityFile } from './identityFile.ts';
+import type { LogItem, SegmentedLog } from './segments/segments.ts';
+
+type QueuedWrite =
+  | { readonly kind: 'batch'; readonly ticket: number; readonly item: LogItem }
+  | { readonly kind: 'promise'; readonly epoch: Epoch; readonly to: Incarnation | null; readonly orderedAt: number }
+  | { readonly kind: 'roster'; readonly clusterId: string; readonly roster: Roster }
+  | { readonly kind: 'damage' }
+  | { readonly kind: 'format'; readonly format: number }
+  | { readonly kind: 'heal' };
+export type IdentityUpdate = Exclude<QueuedWrite, { kind: 'batch' }>;
+
+/** The format needed to delete the first segment. Older releases would take such a log for a damaged one. */
+export const beginningFormat = 3;
+const maxGroupBytes = 4 * 1024 * 1024;
+
+export class WriteQueue {
+  readonly segments: SegmentedLog;
+  readonly identityFile: IdentityFile;
+  identity: Identity;
+  /** `commit` is the latest known commit index. `markedCommit` is the latest one recorded in a frame or marker on disk. */
+  commit: Index;
+  markedCommit: Index;
+  readonly #queue: QueuedWrite[] = [];
+  #promised: Epoch;
+  #format: number;
+
+  constructor(segments: SegmentedLog, identityFile: IdentityFile, identity: Identity, commit: Index) {
+    this.segments = segments;
+    this.identityFile = identityFile;
+    this.identity = identity;
+    this.commit = commit;
+    this.markedCommit = commit;
+    this.#promised = identity.promised;
+    this.#format = identity.format ?? 1;
+  }
+
+  get next(): QueuedWrite['kind'] | null {
+    return this.#queue[0]?.kind ?? null;
+  }
+  get length(): number {
+    return this.#queue.length;
+  }
+
+  addBatch(ticket: number, epoch: Epoch, item: LogItem): void {
+    invariant(epoch >= this.#promised, 'R3', `a batch of epoch ${epoch} after a promise to ${this.#promised}`);
+    const format = item.begins ? Math.max(beginningFormat, item.batch.format) : item.batch.format;
+    if (format > this.#format) {
+      this.#format = format;
+      this.#queue.push({ kind: 'format', format });
+    }
+    this.#queue.push({ kind: 'batch', ticket, item });
+  }
+  addSave(order: IdentityUpdate): void {
+    if (order.kind === 'promise') this.#promised = Math.max(this.#promised, order.epoch);
+    this.#queue.push(order);
+  }
+
+  /** Raises the identity's format. Returns whether it changed and must be saved (R41). */
+  agreeOn(format: number): boolean {
+    if (format <= (this.identity.format ?? 1)) return false;
+    this.identity = { ...this.identity, format };
+    return true;
+  }
+
+  /** The batches at the front of the queue, as many as fit into one write. They stay queued until `done`. */
+  group(): { readonly items: readonly LogItem[]; readonly ticket: number } {
+    const items: LogItem[] = [];
+    let bytes = 0;
+    let ticket = 0;
+    for (const order of this.#queue) {
+      if (order.kind !== 'batch') break;
+      bytes += frameBytes(order.item.batch.bytes.length);
+      if (items.length > 0 && bytes > Math.min(maxGroupBytes, this.segments.maxGroupBytes)) break;
+      items.push(order.item);
+      ticket = order.ticket;
+    }
+    return { items, ticket };
+  }
+  firstSave(): IdentityUpdate {
+    const order = this.#queue[0];
+    invariant(order !== undefined && order.kind !== 'batch', 'write queue', 'nothing to save');
+    return order;
+  }
+
+  /** The highest of the promises at the front of the queue. Saving it covers the others too. */
+  newestPromise(): { readonly epoch: Epoch; readonly to: Incarnation | null } {
+    let newest: { readonly epoch: Epoch; readonly to: Incarnation | null } = { epoch: 0, to: null };
+    for (const order of this.#queue) {
+      if (order.kind !== 'promise') break;
+      if (order.epoch > newest.epoch) newest = order;
+    }
+    return newest;
+  }
+
+  done(count: number): void {
+    this.#queue.splice(0, count);
+  }
+}
