@@ -2,7 +2,7 @@
  * `POST /kill` and `POST /chaos/…`.
  *
  * These routes exist only if chaos is enabled, and only for callers on this machine. Other callers get 404. Pages from other
- * sites have already been refused by door/guards.ts.
+ * sites have already been refused by auth/guards.ts.
  */
 import type { Context } from 'koa';
 import type { NodeId } from '../actors/protocol/epoch.ts';
@@ -10,10 +10,10 @@ import type { NodeStatus } from '../actors/status.ts';
 import { abandon, refuse, sendJson } from './answer/answer.ts';
 import { Refusal } from './answer/errors.ts';
 import { type ChaosOrder, orderOf } from './chaos.ts';
-import { hasBody } from './door/body.ts';
-import { writeAuditLog } from './door/deeds.ts';
-import { isLocal } from './door/guards.ts';
-import { objectIn } from './door/objectBody.ts';
+import { hasBody } from './request/body.ts';
+import { writeAuditLog } from './auth/auditLog.ts';
+import { isLocal } from './auth/guards.ts';
+import { objectIn } from './request/objectBody.ts';
 import type { Edge } from './edge.ts';
 
 type Needs = Pick<Edge, 'node' | 'log' | 'access' | 'kill' | 'chaos' | 'limits' | 'bodyRoom'>;

@@ -2,13 +2,13 @@
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
 import type { Chaos } from './chaos.ts';
-import type { Access } from './door/access.ts';
-import type { BodyBudget } from './door/body.ts';
-import type { Validity } from './door/certificate.ts';
-import type { Turns } from './door/turns.ts';
-import type { WebSockets } from './door/upgrades.ts';
-import type { EventLoop } from './figures/eventLoop.ts';
-import type { HttpMetrics } from './figures/httpMetrics.ts';
+import type { Access } from './auth/access.ts';
+import type { BodyBudget } from './request/body.ts';
+import type { Validity } from './connections/certificate.ts';
+import type { Turns } from './connections/turns.ts';
+import type { WebSockets } from './connections/upgrades.ts';
+import type { EventLoop } from './metrics/eventLoop.ts';
+import type { HttpMetrics } from './metrics/httpMetrics.ts';
 import type { IncidentHistory } from './incidents/diary.ts';
 import type { Feed } from './live/feed.ts';
 import type { Inspector } from './live/inspector.ts';
@@ -19,7 +19,7 @@ export interface HttpLimits {
   readonly maxConnections: number;
   /** Connections beyond `maxConnections` that still get an error response. Any more are closed without one. */
   readonly maxSurplus: number;
-  /** Requests in progress. Above this, admission control stops reading from connections for a while (door/intake.ts). */
+  /** Requests in progress. Above this, admission control stops reading from connections for a while (connections/admissionControl.ts). */
   readonly maxWaiting: number;
   /** How long admission control may hold a connection before rejecting it. */
   readonly holdMs: number;

@@ -19,19 +19,19 @@ import { type ErrorCode, Refusal } from './answer/errors.ts';
 import { createHandlers } from './app.ts';
 import type { Chaos } from './chaos.ts';
 import { version } from './docs/openapi/document.ts';
-import { isEventSource } from './door/accept.ts';
-import { Access, type AccessOptions, type NamedToken } from './door/access.ts';
-import { BodyBudget } from './door/body.ts';
-import type { Certificate } from './door/certificate.ts';
-import { answerDue, ClientResponse, Connections } from './door/connections.ts';
-import { AdmissionControl, isHealth } from './door/intake.ts';
-import { PlainPosts } from './door/plainPosts.ts';
-import { Listener, plainSocketOf } from './door/tls.ts';
-import { Turns } from './door/turns.ts';
-import { ClientRequest, createWebSockets, serveUpgrades } from './door/upgrades.ts';
+import { isEventSource } from './request/accept.ts';
+import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
+import { BodyBudget } from './request/body.ts';
+import type { Certificate } from './connections/certificate.ts';
+import { answerDue, ClientResponse, Connections } from './connections/connections.ts';
+import { AdmissionControl, isHealth } from './connections/admissionControl.ts';
+import { PlainPosts } from './connections/plainPosts.ts';
+import { Listener, plainSocketOf } from './connections/tls.ts';
+import { Turns } from './connections/turns.ts';
+import { ClientRequest, createWebSockets, serveUpgrades } from './connections/upgrades.ts';
 import { defaultLimits, type Edge, type HttpLimits } from './edge.ts';
-import { EventLoop } from './figures/eventLoop.ts';
-import { HttpMetrics } from './figures/httpMetrics.ts';
+import { EventLoop } from './metrics/eventLoop.ts';
+import { HttpMetrics } from './metrics/httpMetrics.ts';
 import { IncidentHistory } from './incidents/diary.ts';
 import { Feed } from './live/feed.ts';
 import { type Inspect, Inspector } from './live/inspector.ts';
@@ -140,7 +140,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     ServerResponse: ClientResponse,
     maxHeaderSize: limits.maxHeaderBytes,
     headersTimeout: limits.headersTimeoutMs,
-    // There is no overall timeout: a large body may take as long as it keeps making progress (door/body.ts).
+    // There is no overall timeout: a large body may take as long as it keeps making progress (request/body.ts).
     requestTimeout: 0,
     connectionsCheckingInterval: Math.min(1000, limits.headersTimeoutMs),
     keepAliveTimeout: limits.keepAliveMs,

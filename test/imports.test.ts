@@ -42,7 +42,7 @@ const shown = [
 /** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
 const atBothEnds = [
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
-  ...['http/figures/clusterSteps.ts', 'http/figures/clusterView.ts'],
+  ...['http/cluster/clusterSteps.ts', 'http/cluster/clusterView.ts'],
   ...['judge', 'reigns', 'causes', 'waits', 'troubles', 'changes', 'words'].map((name) => `http/incidents/${name}.ts`),
 ];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];

@@ -1,4 +1,4 @@
-/** Signs the page in. If the node requires a token for all calls, the user enters it once (http/door/access.ts). */
+/** Signs the page in. If the node requires a token for all calls, the user enters it once (http/auth/access.ts). */
 
 import { signal } from '@preact/signals';
 import { basePath } from './basePath.ts';

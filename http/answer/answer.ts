@@ -3,8 +3,8 @@
  * sees `respond = false` and stays out of the way. Routes that are not on a hot path still use Koa.
  */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { isEventSource } from '../door/accept.ts';
-import { discardRest } from '../door/body.ts';
+import { isEventSource } from '../request/accept.ts';
+import { discardRest } from '../request/body.ts';
 import type { Refusal } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { Context } from 'koa';
-import { discardRest } from '../door/body.ts';
+import { discardRest } from '../request/body.ts';
 
 export interface FixedAnswer {
   readonly type: string;

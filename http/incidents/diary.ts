@@ -10,7 +10,7 @@
  */
 import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { pauseMs } from '../figures/eventLoop.ts';
+import { pauseMs } from '../metrics/eventLoop.ts';
 import { ClientWaits } from './clientWaits.ts';
 import { type Happened, happenedIn, LogTap } from './happened.ts';
 import { EventHistory } from './happenings.ts';

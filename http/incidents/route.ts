@@ -2,7 +2,7 @@
 import type { Context } from 'koa';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
-import { parametersOf } from '../door/query.ts';
+import { parametersOf } from '../request/query.ts';
 import type { Edge } from '../edge.ts';
 import { judge } from './judge.ts';
 import { pastIn, historyRequest } from './recalled.ts';

@@ -16,7 +16,7 @@ import { refuse, send } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
 import { fixedAnswer, sendFixed } from '../answer/fixedAnswer.ts';
 import { html } from '../docs/markup.ts';
-import { negotiate } from '../door/accept.ts';
+import { negotiate } from '../request/accept.ts';
 import { FileCache } from './fileShelf.ts';
 
 /** dist/ui, next to the compiled sources. */

@@ -5,9 +5,9 @@
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
-import { isLocal } from '../door/guards.ts';
-import { watch } from '../door/liveness.ts';
-import { acceptWebSocket, opensReads, type ServerSocket } from '../door/upgrades.ts';
+import { isLocal } from '../auth/guards.ts';
+import { watch } from '../connections/liveness.ts';
+import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { brokenBy, outletOf } from './route.ts';
 

@@ -2,8 +2,8 @@
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
-import { watch } from '../door/liveness.ts';
-import { acceptWebSocket, opensReads, type ServerSocket } from '../door/upgrades.ts';
+import { watch } from '../connections/liveness.ts';
+import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { parseWant } from './want.ts';
 

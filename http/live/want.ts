@@ -18,7 +18,7 @@ export const paceOf = (everyMs: number): number => (everyMs === 0 ? 0 : (paces.f
 
 const members = new Set(['type', 'everyMs', 'trace', 'actors', 'oneOf', 'messages']);
 
-/** Returns the subscription, or the reason why it is invalid. The reason is truncated to fit a close frame (door/upgrades.ts). */
+/** Returns the subscription, or the reason why it is invalid. The reason is truncated to fit a close frame (connections/upgrades.ts). */
 export function parseWant(text: string): Want | string {
   let said: unknown;
   try {

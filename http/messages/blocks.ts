@@ -1,7 +1,7 @@
 /** A block is the part of the log that is read for a client at once. It is encoded piece by piece, as the client consumes it. */
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import type { Turns } from '../door/turns.ts';
+import type { Turns } from '../connections/turns.ts';
 import { encodePieces, type Form, type Piece, type Range } from './encode.ts';
 import type { LongReads } from './longReads.ts';
 

@@ -2,7 +2,7 @@
  * Limits how many long reads of the log run at once. They share the thread pool with log writes and with reads for peers.
  * Processing a result occupies the event loop, so the next read is started through the turn scheduler.
  */
-import type { Turns } from '../door/turns.ts';
+import type { Turns } from '../connections/turns.ts';
 
 /** Node has four threads for file I/O, and this leaves one of them free. */
 const readsMax = 3;

@@ -9,7 +9,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, ReadPoint } from '../../actors/facade.ts';
 import { Refusal } from '../answer/errors.ts';
-import { integerOf, parseInteger, type Query } from '../door/query.ts';
+import { integerOf, parseInteger, type Query } from '../request/query.ts';
 import type { Range } from './encode.ts';
 import { idAhead, idBeforeLast } from './ids.ts';
 

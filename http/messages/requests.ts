@@ -2,15 +2,15 @@
  * Parses request bodies into messages. Pure.
  *
  * - A message is valid UTF-8 of at most `maxMessageBytes`, stored byte for byte. A JSON string is kept whole, and any other
- *   text loses only a leading byte order mark (door/text.ts).
+ *   text loses only a leading byte order mark (request/text.ts).
  * - An error names the element or line, and also the position if the JSON text is no longer than 1 MiB.
  * - No body can block the process for long: one that is cheap to send but slow to parse is refused without parsing.
  */
 import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { type ErrorFields, Refusal } from '../answer/errors.ts';
-import { ampersandAdvice, nameIn, parseForm } from '../door/query.ts';
-import { loneSurrogate, utf8Of } from '../door/text.ts';
+import { ampersandAdvice, nameIn, parseForm } from '../request/query.ts';
+import { loneSurrogate, utf8Of } from '../request/text.ts';
 import { hasMorePunctuationThan, jsonFaultAt } from './json.ts';
 
 export const maxMessageBytes = 1024 * 1024;

@@ -6,8 +6,8 @@ import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { abandon, refuse, sendMessages } from '../answer/answer.ts';
 import { Refusal, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import { type BodyBounds, hasBody, readBody } from '../door/body.ts';
-import { parametersOf, parseInteger, type Query, timeoutOf } from '../door/query.ts';
+import { type BodyBounds, hasBody, readBody } from '../request/body.ts';
+import { parametersOf, parseInteger, type Query, timeoutOf } from '../request/query.ts';
 import type { Edge } from '../edge.ts';
 import { checkForReplacedLog, lamportTimeOf, nextToken } from './lamportTime.ts';
 import {

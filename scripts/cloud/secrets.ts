@@ -1,6 +1,6 @@
 /** Provides the values of secrets just as they are stored in Secret Manager. They are generated, read from a file or typed in. */
 import { randomBytes } from 'node:crypto';
-import { tokensIn } from '../../http/door/tokenFile.ts';
+import { tokensIn } from '../../http/auth/tokenFile.ts';
 import type { Options } from './options.ts';
 import type { Secrets } from './run.ts';
 import { Stop, type World } from './world.ts';

@@ -7,9 +7,9 @@
 import type { VoterChoice } from '../../actors/protocol/membership/changes.ts';
 import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { isNodeId } from '../../actors/protocol/epoch.ts';
-import { listed } from '../../http/figures/clusterAdvice.ts';
-import { formatOfChanges } from '../../http/figures/clusterSteps.ts';
-import type { ClusterView, MemberView } from '../../http/figures/clusterView.ts';
+import { listed } from '../../http/cluster/clusterAdvice.ts';
+import { formatOfChanges } from '../../http/cluster/clusterSteps.ts';
+import type { ClusterView, MemberView } from '../../http/cluster/clusterView.ts';
 import { called } from './called.ts';
 
 /** Parses a list such as `8001,8002 8004`. Returns an error message if it is invalid. */

@@ -1,6 +1,6 @@
 /** `distributed-log keep`: sets the retention limits. */
-import { formatOfLimits, keepCommand, keepLess, reasonFor } from '../../http/figures/clusterSteps.ts';
-import type { ClusterView } from '../../http/figures/clusterView.ts';
+import { formatOfLimits, keepCommand, keepLess, reasonFor } from '../../http/cluster/clusterSteps.ts';
+import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { called } from './called.ts';
 import { clientCommand } from './clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, confirmState, oldestAt, unchanged } from './clusterCalls.ts';

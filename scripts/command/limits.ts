@@ -1,5 +1,5 @@
 /** Formats retention limits. */
-import type { ClusterView } from '../../http/figures/clusterView.ts';
+import type { ClusterView } from '../../http/cluster/clusterView.ts';
 
 export type Limits = ClusterView['keep'];
 

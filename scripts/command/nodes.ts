@@ -1,7 +1,7 @@
 /** Asks each node for its `/health`, and turns the answers into advice for the operator. */
-import { absentVoters, adviceForAbsent, named } from '../../http/figures/clusterAdvice.ts';
-import { hasMajority, reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
-import type { ClusterView } from '../../http/figures/clusterView.ts';
+import { absentVoters, adviceForAbsent, named } from '../../http/cluster/clusterAdvice.ts';
+import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterSteps.ts';
+import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { called } from './called.ts';
 import { Ending } from './ending.ts';
 import { callNode } from './nodeCall.ts';

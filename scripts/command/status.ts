@@ -1,5 +1,5 @@
 /** `distributed-log status`: shows the state of each node, and what to do about problems. */
-import type { RescueView } from '../../http/figures/clusterView.ts';
+import type { RescueView } from '../../http/cluster/clusterView.ts';
 import { clientCommand } from './clientCommand.ts';
 import { clusterSeenBy, type Seen } from './clusterCalls.ts';
 import { Ending } from './ending.ts';

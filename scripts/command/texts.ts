@@ -1,5 +1,5 @@
 /** Turns lines into messages. Plain text follows the rules of docs/append.mjs, and NDJSON those of `POST /messages`. */
-import { loneSurrogate } from '../../http/door/text.ts';
+import { loneSurrogate } from '../../http/request/text.ts';
 import { maxMessageBytes } from '../../http/messages/requests.ts';
 import { InputFault, type Line } from './lines.ts';
 

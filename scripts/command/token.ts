@@ -4,8 +4,8 @@
  * The token itself is printed once, to standard output, and is never stored.
  */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
-import { rights } from '../../http/door/rights.ts';
-import { makeToken, nameAccepted, namePattern, rightsIn, tokensIn } from '../../http/door/tokenFile.ts';
+import { rights } from '../../http/auth/rights.ts';
+import { makeToken, nameAccepted, namePattern, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
 import { messageOf } from '../node/messageOf.ts';
 import { textOf } from '../node/textFile.ts';
 import { Arguments } from './arguments.ts';

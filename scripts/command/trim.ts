@@ -1,5 +1,5 @@
 /** `distributed-log trim ID`: deletes the messages before an id. */
-import { formatOfLimits } from '../../http/figures/clusterSteps.ts';
+import { formatOfLimits } from '../../http/cluster/clusterSteps.ts';
 import { clientCommand, type CommandContext } from './clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, OutcomeUnknown, unchanged } from './clusterCalls.ts';
 import { confirm } from './question.ts';

@@ -1,5 +1,5 @@
 /** `distributed-log upgrade`: switches the cluster to the newest log format. */
-import { listed } from '../../http/figures/clusterAdvice.ts';
+import { listed } from '../../http/cluster/clusterAdvice.ts';
 import { clientCommand } from './clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, unchanged } from './clusterCalls.ts';
 import { meaningOfUpgrade } from './electorate.ts';

@@ -4,9 +4,9 @@
  * The change is not requested until the new voters have nearly caught up. Until then, Ctrl-C leaves the cluster unchanged.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { listed } from '../../http/figures/clusterAdvice.ts';
-import { formatOfChanges } from '../../http/figures/clusterSteps.ts';
-import type { ClusterView } from '../../http/figures/clusterView.ts';
+import { listed } from '../../http/cluster/clusterAdvice.ts';
+import { formatOfChanges } from '../../http/cluster/clusterSteps.ts';
+import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { clientCommand, type CommandContext } from './clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, confirmState, type ChangeResult, unchanged } from './clusterCalls.ts';
 import { faultOfVoters, idsIn, type Plan, planOf } from './electorate.ts';

@@ -10,7 +10,7 @@
  * A configuration is only returned if every value is in range and the values are consistent with each other.
  */
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
-import type { TokenFor } from '../../http/door/rights.ts';
+import type { TokenFor } from '../../http/auth/rights.ts';
 import { defaultLimits } from '../../http/edge.ts';
 import {
   type ConfigFault,

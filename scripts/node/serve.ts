@@ -27,7 +27,7 @@ import { NodeChaos } from './chaos.ts';
 import { type Config, loopbackSecret } from './config.ts';
 import { CuttableLinks } from './cuttableLinks.ts';
 import { HistoryInFolder } from './diaryFile.ts';
-import { clearTextWarning, CredentialFiles } from './doorFiles.ts';
+import { clearTextWarning, CredentialFiles } from './credentialFiles.ts';
 import type { Logger } from './logger.ts';
 import { messageOf } from './messageOf.ts';
 import { roomForClients } from './openFiles.ts';

@@ -7,7 +7,7 @@
 import type { Configuration, Voter } from '../../actors/protocol/membership/configuration.ts';
 import { comparePositions, type Position } from '../../actors/protocol/epoch.ts';
 import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
-import { listed } from '../../http/figures/clusterAdvice.ts';
+import { listed } from '../../http/cluster/clusterAdvice.ts';
 import type { Answer } from './voters.ts';
 
 export interface Survivor {

@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { WebSocketServer } from 'ws';
-import { takePlainFrames } from '../../http/door/plainFrames.ts';
-import { readQuickly } from '../../http/door/quickReads.ts';
-import { ServerSocket } from '../../http/door/upgrades.ts';
+import { takePlainFrames } from '../../http/connections/plainFrames.ts';
+import { readQuickly } from '../../http/connections/quickReads.ts';
+import { ServerSocket } from '../../http/connections/upgrades.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 
 export type Send = (bytes: Buffer) => void;

@@ -1,7 +1,7 @@
 /** The deploy plan: its order, what it keeps secret, and that destroy reverses it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeToken } from '../../http/door/tokenFile.ts';
+import { makeToken } from '../../http/auth/tokenFile.ts';
 import { planOf, removals } from '../../scripts/cloud/plan.ts';
 import { repositoryOf } from '../../scripts/cloud/planProject.ts';
 import { differencesOf, fixesOf, isAsWanted, shellLine } from '../../scripts/cloud/step.ts';

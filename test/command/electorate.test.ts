@@ -1,8 +1,8 @@
 /** How a list of voters is planned, and which command is suggested next. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { keepLess, stepsFor } from '../../http/figures/clusterSteps.ts';
-import type { ClusterView, MemberView } from '../../http/figures/clusterView.ts';
+import { keepLess, stepsFor } from '../../http/cluster/clusterSteps.ts';
+import type { ClusterView, MemberView } from '../../http/cluster/clusterView.ts';
 import { faultOfVoters, idsIn, planOf } from '../../scripts/command/electorate.ts';
 
 /** Builds a view from entries such as `8001 votes`, `8003 votes down` and `8003 copies`. Each gets its own disk. */

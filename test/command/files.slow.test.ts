@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeToken, tokensIn } from '../../http/door/tokenFile.ts';
+import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { anHttpWorld, type HttpWorld, inWorld } from '../support/httpWorld.ts';
 import { run } from './running.ts';
 

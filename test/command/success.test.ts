@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterNode } from '../../actors/status.ts';
-import { makeToken, tokensIn } from '../../http/door/tokenFile.ts';
+import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { anHttpWorld, type HttpWorld, inWorld } from '../support/httpWorld.ts';
 import { freePort } from '../support/ports.ts';
 import { type Ran, Running, run } from './running.ts';

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Access } from '../../http/door/access.ts';
-import { tokensIn } from '../../http/door/tokenFile.ts';
+import { Access } from '../../http/auth/access.ts';
+import { tokensIn } from '../../http/auth/tokenFile.ts';
 import { type Ran, run } from './running.ts';
 
 const Token = suite('distributed-log token');

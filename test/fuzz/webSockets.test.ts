@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { truncateReason } from '../../http/door/upgrades.ts';
+import { truncateReason } from '../../http/connections/upgrades.ts';
 import type { HttpOptions } from '../../http/server.ts';
 import { anHttpWorld, type HttpWorld, RawClient } from '../support/httpWorld.ts';
 import { frameOf, handshake } from '../support/streamClient.ts';

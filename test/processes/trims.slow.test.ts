@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterView } from '../../http/figures/clusterView.ts';
+import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { run } from '../command/running.ts';
 import { pause, type RealNode, printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterView, MemberView } from '../../http/figures/clusterView.ts';
+import type { ClusterView, MemberView } from '../../http/cluster/clusterView.ts';
 import { run } from '../command/running.ts';
 import { longestGap } from '../history/checkers.ts';
 import { messagesIn } from '../history/messages.ts';

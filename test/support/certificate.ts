@@ -1,6 +1,6 @@
 /** Self-signed certificates for tests. A client that is given one as `ca` trusts only that certificate. */
 import { generateKeyPairSync, sign } from 'node:crypto';
-import type { Certificate } from '../../http/door/certificate.ts';
+import type { Certificate } from '../../http/connections/certificate.ts';
 
 /** DER (X.690 §8.1): tag, length, content. */
 function der(tag: number, ...parts: readonly Buffer[]): Buffer {

@@ -2,8 +2,8 @@
 import { computed } from '@preact/signals';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
-import { hasMajority, reasonFor, stepsFor } from '../../http/figures/clusterSteps.ts';
-import { viewOf } from '../../http/figures/clusterView.ts';
+import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterSteps.ts';
+import { viewOf } from '../../http/cluster/clusterView.ts';
 import { members, own, state, useSubscription } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import { format, language, wordsOf, words as wordsOfAll } from '../preferences.ts';

@@ -1,7 +1,7 @@
 /** Error responses, derived from the table in ../../answer/errors.ts: which operation can return which codes, by status. */
 import { type ErrorCode, errors, Refusal } from '../../answer/errors.ts';
-import { isOpen } from '../../door/access.ts';
-import { type Right, rights, rightsFor } from '../../door/rights.ts';
+import { isOpen } from '../../auth/access.ts';
+import { type Right, rights, rightsFor } from '../../auth/rights.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import type { Operation } from './vocabulary.ts';
 

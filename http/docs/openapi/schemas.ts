@@ -4,7 +4,7 @@ import { maxVoters, newestFormat } from '../../../actors/protocol/membership/con
 import { maxMessagesInWrite } from '../../../actors/protocol/formats/write.ts';
 import type { ClusterNode, NodeStatus, Role } from '../../../actors/status.ts';
 import { type ErrorCode, errors } from '../../answer/errors.ts';
-import { troubleCodes } from '../../figures/troubles.ts';
+import { troubleCodes } from '../../cluster/troubles.ts';
 import type { Relation } from '../../messages/reads.ts';
 import { maxMessageBytes } from '../../messages/requests.ts';
 import { incidentSchemas } from './incidentSchemas.ts';

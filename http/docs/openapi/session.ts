@@ -1,5 +1,5 @@
 /** The operations that let a browser exchange an API token for a session cookie. */
-import { rights } from '../../door/rights.ts';
+import { rights } from '../../auth/rights.ts';
 import type { Schema } from './jsonSchema.ts';
 import { type Answer, json, type Operation } from './vocabulary.ts';
 

@@ -3,7 +3,7 @@
  * the table in docs/configuration.md from them.
  */
 import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
-import type { TokenFor } from '../../../http/door/rights.ts';
+import type { TokenFor } from '../../../http/auth/rights.ts';
 import { defaultLimits } from '../../../http/edge.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';

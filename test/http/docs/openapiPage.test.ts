@@ -14,7 +14,7 @@ import { operationsOf } from '../../../http/docs/openapi/operations.ts';
 import { schemas } from '../../../http/docs/openapi/schemas.ts';
 import { form, languages } from '../../../http/docs/openapi/vocabulary.ts';
 import { pageOf } from '../../../http/docs/page.ts';
-import { languageOf } from '../../../http/door/language.ts';
+import { languageOf } from '../../../http/request/language.ts';
 import { inWorld } from '../../support/httpWorld.ts';
 import { needs } from '../../support/needs.ts';
 import { call } from '../../support/realCluster.ts';

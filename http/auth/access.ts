@@ -1,0 +1,168 @@
+/**
+ * Authentication: identifies the caller by a bearer token, or by the session cookie that a browser gets in exchange for one.
+ *
+ * - Tokens are looked up by their digest, so timing reveals nothing about a token. Tokens never appear in logs or responses.
+ * - The cookie holds an expiry time and a signature derived from the token, which cannot be recovered from it. Every node can
+ *   therefore verify it without storing sessions, and changing the token invalidates all its cookies.
+ * - Scripts cannot read the cookie (HttpOnly), and other sites cannot send it (SameSite=Strict, and the origin check in
+ *   guards.ts).
+ * - Other people may be able to read the digests in the token file, so cookies of named tokens are signed with a node secret too.
+ */
+import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import type { IncomingMessage } from 'node:http';
+import { Refusal } from '../answer/errors.ts';
+import { type Right, rights, type TokenFor } from './rights.ts';
+import { isEncrypted } from '../connections/tls.ts';
+import { opensWrites } from '../connections/upgrades.ts';
+
+/** One line of the token file. */
+export interface NamedToken {
+  readonly name: string;
+  readonly may: readonly Right[];
+  /** SHA-256 of the token, as hex. */
+  readonly digest: string;
+}
+
+export interface Caller {
+  readonly name: string;
+  readonly may: readonly Right[];
+}
+
+export interface AccessOptions {
+  /** The token that has all rights. */
+  readonly apiToken?: string | undefined;
+  /** The named tokens, or undefined if there is no token file. */
+  readonly tokens?: readonly NamedToken[] | undefined;
+  /** Which calls need a token. Default: writes only. */
+  readonly tokenFor?: TokenFor | undefined;
+  /** Signs the cookies of named tokens. Unless all nodes share it, a browser must sign in at each node. */
+  readonly sessionSecret?: string | undefined;
+}
+
+const cookieName = 'dlog_session';
+const cookieSeconds = 7 * 24 * 3600;
+/** The expiry time and the signature, followed by the token's name if it is a named token. */
+const cookiePattern = /^(\d{1,12})\.([\w-]{43})(?:\.([\w.@-]{1,64}))?$/;
+/** Size of the cache of valid Authorization headers, which saves computing a digest for every request. */
+const headerCacheMax = 256;
+
+/** Paths that a load balancer, or a page that has not signed in yet, must reach. They reveal nothing from the log. */
+const openPaths: ReadonlySet<string> = new Set(['/', '/health', '/health/live', '/session', '/dashboard']);
+export const isOpen = (url: string): boolean => {
+  const path = url.split('?', 1)[0] as string;
+  return openPaths.has(path) || path.startsWith('/dashboard/');
+};
+
+export const isWrite = (req: IncomingMessage): boolean =>
+  (req.method !== 'GET' && req.method !== 'HEAD' && req.method !== 'OPTIONS') || opensWrites(req);
+
+/** A slow hash would gain nothing: named tokens are 256 random bits, and the digest of API_TOKEN is only kept in memory. */
+const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
+
+export class Access {
+  readonly tokenFor: TokenFor;
+  readonly #owner: Caller = { name: 'API_TOKEN', may: rights };
+  readonly #ownKey: Buffer | undefined;
+  readonly #sessionSecret: string | Buffer;
+  readonly #nowMs: () => number;
+  #named: readonly NamedToken[] | undefined;
+  #byDigest: ReadonlyMap<string, Caller> = new Map();
+  readonly #known = new Map<string, Caller>();
+
+  constructor({ apiToken, tokens, tokenFor, sessionSecret }: AccessOptions, nowMs: () => number = Date.now) {
+    this.#ownKey = apiToken === undefined ? undefined : digest(apiToken);
+    this.#sessionSecret = sessionSecret ?? randomBytes(32);
+    this.tokenFor = tokenFor ?? 'writes';
+    this.#nowMs = nowMs;
+    this.#use(tokens);
+  }
+
+  /** Replaces the named tokens. A token that is no longer listed stops working at once, and so do its cookies. */
+  replace(tokens: readonly NamedToken[]): void {
+    this.#use(tokens);
+  }
+  #use(tokens: readonly NamedToken[] | undefined): void {
+    this.#named = tokens;
+    this.#known.clear();
+    const callers = new Map<string, Caller>((tokens ?? []).map((token) => [token.digest, token]));
+    if (this.#ownKey) callers.set(this.#ownKey.toString('hex'), this.#owner);
+    this.#byDigest = callers;
+  }
+
+  /** False if no token is configured, in which case every caller may do everything. */
+  get isNeeded(): boolean {
+    return this.#ownKey !== undefined || this.#named !== undefined;
+  }
+
+  /** Returns undefined if the request may proceed. It needs one of the rights in `enough`; by default any valid token will do. */
+  refusalOf(req: IncomingMessage, enough?: readonly Right[]): Refusal | undefined {
+    if (!this.#asks(req)) return undefined;
+    const caller = this.callerOf(req);
+    if (caller === undefined) return new Refusal('TOKEN_REQUIRED');
+    if (enough === undefined || enough.some((right) => caller.may.includes(right))) return undefined;
+    return new Refusal(
+      'RIGHT_MISSING',
+      `this needs ${enough.join(' or ')}; ${caller.name} only has ${caller.may.join(', ')}`,
+    );
+  }
+
+  #asks(req: IncomingMessage): boolean {
+    if (!this.isNeeded) return false;
+    return isWrite(req) || (this.tokenFor === 'all' && req.method !== 'OPTIONS' && !isOpen(req.url ?? ''));
+  }
+
+  /** Identifies the caller by the Authorization header or by the session cookie. */
+  callerOf(req: IncomingMessage): Caller | undefined {
+    return this.bearerOf(req) ?? this.#signedIn(req);
+  }
+
+  /** Looks the token up by its digest, so that timing reveals nothing about it. */
+  bearerOf({ headers: { authorization } }: IncomingMessage): Caller | undefined {
+    if (authorization === undefined || this.#byDigest.size === 0) return undefined;
+    const known = this.#known.get(authorization);
+    if (known) return known;
+    if (authorization.slice(0, 7).toLowerCase() !== 'bearer ') return undefined;
+    const caller = this.#byDigest.get(digest(authorization.slice(7).trim()).toString('hex'));
+    if (caller === undefined) return undefined;
+    if (this.#known.size >= headerCacheMax) this.#known.clear();
+    this.#known.set(authorization, caller);
+    return caller;
+  }
+
+  #signedIn({ headers: { cookie } }: IncomingMessage): Caller | undefined {
+    if (cookie === undefined) return undefined;
+    for (const part of cookie.split(';')) {
+      const [key, value = ''] = part.trim().split('=', 2);
+      const [, expiry = '', signature = '', name] = (key === cookieName && cookiePattern.exec(value)) || [];
+      if (signature === '' || Number(expiry) * 1000 <= this.#nowMs()) continue;
+      const isSigned = (by: Caller): boolean => timingSafeEqual(digest(signature), digest(this.#sign(by, expiry)));
+      const callers = name === undefined ? this.#owners : (this.#named ?? []).filter((token) => token.name === name);
+      const caller = callers.find(isSigned);
+      if (caller) return caller;
+    }
+    return undefined;
+  }
+
+  get #owners(): readonly Caller[] {
+    return this.#ownKey === undefined ? [] : [this.#owner];
+  }
+
+  /** The cookie's signature. Named tokens use the session secret as the key, because their digests are not secret. */
+  #sign(caller: Caller, expiry: string): string {
+    const signed = (key: string | Buffer, text: string): string =>
+      createHmac('sha256', key).update(`${text} until ${expiry}`).digest('base64url');
+    if (caller === this.#owner) return signed(this.#ownKey ?? '', 'dashboard');
+    return signed(this.#sessionSecret, `dashboard of ${(caller as NamedToken).digest}`);
+  }
+
+  /** The value of `Set-Cookie`: a session that lasts a week or, without a caller, one that has expired. */
+  cookie(req: IncomingMessage, caller?: Caller): string {
+    const seconds = caller ? cookieSeconds : 0;
+    const expiry = `${Math.floor(this.#nowMs() / 1000) + seconds}`;
+    // A proxy that terminates TLS sets this header. A client that forges it only loses its own cookie.
+    const isSecure = isEncrypted(req) || req.headers['x-forwarded-proto'] === 'https';
+    const name = caller === undefined || caller === this.#owner ? '' : `.${caller.name}`;
+    const value = caller ? `${expiry}.${this.#sign(caller, expiry)}${name}` : '';
+    return `${cookieName}=${value}; Path=/; Max-Age=${seconds}; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * The audit log: one line for each call that changes the cluster or injects a fault, with the caller, its address, the request
+ * and the outcome.
+ *
+ * The line is written when the outcome is known. A call that may kill this process is also logged beforehand. No line contains a
+ * token or a message.
+ */
+import type { Context } from 'koa';
+import type { LogLines } from '../../actors/ports.ts';
+import type { Access } from './access.ts';
+import { pathOf } from '../answer/failureLog.ts';
+
+const maxForwardedLength = 200;
+
+export function writeAuditLog(
+  { log, access }: { readonly log: LogLines; readonly access: Access },
+  ctx: Context,
+  outcome = outcomeOf(ctx),
+): void {
+  const { req, state } = ctx;
+  const by = access.callerOf(req)?.name ?? null;
+  const address = req.socket.remoteAddress ?? null;
+  // This header is not verified: the client may have set it itself.
+  const forwarded = req.headers['x-forwarded-for'];
+  const what = [req.method, pathOf(ctx), state.asked].filter((part) => part !== undefined).join(' ');
+  log.write('info', 'deed', `${by ?? 'an anonymous client'} at ${address}: ${what}: ${outcome}`, {
+    by,
+    address,
+    ...(forwarded !== undefined && { forwarded_for: String(forwarded).slice(0, maxForwardedLength) }),
+    what,
+    outcome,
+  });
+}
+
+/**
+ * The outcome is unknown if no response was sent, for example because the client disconnected. The call may have taken effect.
+ */
+function outcomeOf({ state, res }: Context): string {
+  const { refusal } = state;
+  if (refusal) return refusal.detail === undefined ? refusal.code : `${refusal.code}, ${refusal.detail}`;
+  return res.headersSent ? 'done' : 'unknown';
+}

@@ -1,0 +1,137 @@
+/**
+ * Checks that run before any route and look only at the request line and headers.
+ *
+ * - Cross-site request forgery: a page from another site cannot write, because browsers send `Origin` or `Sec-Fetch-Site` with
+ *   every such request. It cannot open a WebSocket either, since browsers would let it read from one.
+ * - DNS rebinding: a request that arrives on loopback must be addressed to an IP address, to localhost, or to the host of an
+ *   allowed origin. A request with two Host headers is malformed (RFC 9112 §3.2), since a proxy may have used the other one.
+ * - Authentication: if a token is configured, every write needs one. If tokens are required for all calls, so does every call
+ *   that reveals anything from the log (access.ts). The token's rights are checked once the route is known (rights.ts).
+ */
+import type { IncomingMessage } from 'node:http';
+import { isIP } from 'node:net';
+import { Refusal } from '../answer/errors.ts';
+import type { Answer } from '../answer/exchange.ts';
+import { type Access, isWrite } from './access.ts';
+import { opensReads } from '../connections/upgrades.ts';
+
+export interface GuardOptions {
+  readonly access: Access;
+  readonly allowedOrigins: readonly string[];
+  readonly maxUrlBytes: number;
+  readonly maxHeaderCount: number;
+}
+
+export type Guard = (req: IncomingMessage, res: Pick<Answer, 'setHeader'>) => Refusal | undefined;
+
+export const isLoopback = (address: string | undefined): boolean =>
+  address !== undefined && (address === '::1' || address.startsWith('127.') || address.startsWith('::ffff:127.'));
+
+const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto', 'x-real-ip', 'via'];
+
+/**
+ * Whether the caller is on this machine. A proxy on this machine also connects from loopback, so any sign of one rules the
+ * caller out. HTTP/1.0 is such a sign: nginx adds no header by default, but it speaks HTTP/1.0 before version 1.29.7.
+ * A proxy that leaves no sign cannot be detected (docs/proxy.md).
+ */
+export const isLocal = ({ req }: { readonly req: IncomingMessage }): boolean =>
+  isLoopback(req.socket.remoteAddress) &&
+  req.httpVersion === '1.1' &&
+  proxyHeaders.every((name) => req.headers[name] === undefined);
+
+/** Strips the port from `host`, and the brackets from `[::1]`. */
+function hostName(host: string): string {
+  if (host.startsWith('[')) return host.slice(1, host.indexOf(']'));
+  const colon = host.indexOf(':');
+  return colon < 0 ? host : host.slice(0, colon);
+}
+
+const hostOf = (origin: string): string => origin.slice(origin.indexOf('://') + 3);
+
+export function createGuard(options: GuardOptions): Guard {
+  const origins = new Set(options.allowedOrigins.map((origin) => origin.toLowerCase()));
+  const names = new Set(['localhost', ...[...origins].map((origin) => hostName(hostOf(origin)))]);
+  /** A cache of the hosts that passed the check. There are rarely more than two. */
+  const known = new Set<string>();
+
+  const isOurs = (host: string): boolean => {
+    if (known.has(host)) return true;
+    const name = hostName(host.toLowerCase());
+    if (isIP(name) === 0 && !names.has(name) && !name.endsWith('.localhost')) return false;
+    if (known.size < 64) known.add(host);
+    return true;
+  };
+
+  /** Whether the request comes from this server's own pages, from an allowed origin, or from a client that is not a browser. */
+  const isAllowedOrigin = ({ headers }: IncomingMessage): boolean => {
+    const { origin } = headers;
+    if (origin === undefined) return headers['sec-fetch-site'] !== 'cross-site';
+    const lower = origin.toLowerCase();
+    if (origins.has(lower)) return true;
+    return lower.includes('://') && hostOf(lower) === headers.host?.toLowerCase();
+  };
+
+  return (req, res) => {
+    const { headers, url = '' } = req;
+    if (url.length > options.maxUrlBytes) return new Refusal('URL_TOO_LONG', `at most ${options.maxUrlBytes} bytes`);
+    // A URL in absolute form includes the host. It is parsed only when the router needs it, which could throw.
+    if (!url.startsWith('/') && url !== '*' && !URL.canParse(url)) return new Refusal('MALFORMED_URL');
+    if (req.rawHeaders.length > 2 * options.maxHeaderCount) {
+      return new Refusal('HEADERS_TOO_LARGE', `at most ${options.maxHeaderCount} headers`);
+    }
+    if (headers.expect !== undefined && headers.expect.toLowerCase() !== '100-continue') {
+      return new Refusal('HEADER_INVALID', 'Expect must be 100-continue or absent');
+    }
+    if (namesTwoHosts(req)) return new Refusal('MALFORMED_REQUEST', 'Host was sent twice');
+    if (headers.host !== undefined && !isOurs(headers.host) && isLoopback(req.socket.localAddress)) {
+      return new Refusal(
+        'FOREIGN_HOST',
+        `${JSON.stringify(headers.host.slice(0, 100))} is not an allowed host name for this server`,
+      );
+    }
+    if (headers.origin !== undefined && origins.has(headers.origin.toLowerCase())) allowPage(res, headers.origin);
+    if ((isWrite(req) || opensReads(req)) && !isAllowedOrigin(req))
+      return new Refusal('FOREIGN_ORIGIN', headers.origin?.slice(0, 100));
+    return options.access.refusalOf(req) ?? refusePrecondition(req);
+  };
+}
+
+/**
+ * A caller that sends a precondition relies on it, so a write must not go ahead without evaluating it (RFC 9110 §13.1).
+ * The only one that a node evaluates is If-Match on PATCH /cluster. If-Modified-Since and If-Range apply to reads alone.
+ */
+function refusePrecondition(req: IncomingMessage): Refusal | undefined {
+  if (!isWrite(req)) return undefined;
+  const { headers, method } = req;
+  if (headers['if-match'] !== undefined && method !== 'PATCH') return unsupported('If-Match');
+  if (headers['if-none-match'] !== undefined) return unsupported('If-None-Match');
+  if (headers['if-unmodified-since'] !== undefined) return unsupported('If-Unmodified-Since');
+  return undefined;
+}
+
+const unsupported = (header: string): Refusal =>
+  new Refusal('HEADER_INVALID', `${header} is not supported on this endpoint, so nothing was written`, {
+    hint: 'Remove the header; only PATCH /cluster takes a condition, in If-Match. To retry an append safely, send an Idempotency-Key.',
+  });
+
+function namesTwoHosts({ rawHeaders }: IncomingMessage): boolean {
+  let hosts = 0;
+  for (let i = 0; i < rawHeaders.length; i += 2) {
+    const name = rawHeaders[i] as string;
+    if (name.length === 4 && name.toLowerCase() === 'host') hosts++;
+  }
+  return hosts > 1;
+}
+
+/** CORS: lets a page from an allowed origin read the response, and makes its preflight request succeed. */
+function allowPage(res: Pick<Answer, 'setHeader'>, origin: string): void {
+  res.setHeader('Access-Control-Allow-Origin', origin);
+  res.setHeader('Access-Control-Allow-Methods', 'GET, HEAD, PATCH, POST');
+  res.setHeader(
+    'Access-Control-Allow-Headers',
+    'Authorization, Content-Type, Idempotency-Key, If-Match, Key-Since, Lamport-Time, Last-Event-ID, Log-Id',
+  );
+  res.setHeader('Access-Control-Expose-Headers', 'ETag, Lamport-Time, Log-Id, Last-Id, Retry-After');
+  res.setHeader('Access-Control-Max-Age', '600');
+  res.setHeader('Vary', 'Origin');
+}

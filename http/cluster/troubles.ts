@@ -1,0 +1,262 @@
+/**
+ * The problems that /health reports. Each has a code, the nodes it affects, and a hint about what to do.
+ *
+ * To detect a new problem, add a function to `kinds`. That list is ordered by severity, because an unhealthy node uses the
+ * first problem's hint as its top-level hint.
+ */
+import type { NodeStatus, RefusedPeer } from '../../actors/status.ts';
+import { describeValidity, expiresSoon, isValidAt } from '../connections/certificate.ts';
+import type { Edge } from '../edge.ts';
+import { absentVoters, adviceForAbsent, named } from './clusterAdvice.ts';
+import { formatOfLimits, hasMajority, reasonFor, stepsFor } from './clusterSteps.ts';
+import { type ClusterView, viewOf } from './clusterView.ts';
+
+export type HealthNeeds = Pick<Edge, 'node' | 'limits' | 'openConnections' | 'wrongSecretWith' | 'certificateValidity'>;
+
+export const troubleCodes = [
+  'TWO_PROCESSES',
+  'LEFT_BEHIND',
+  'NO_MAJORITY',
+  'IDENTITY_LOST',
+  'NOT_A_VOTER',
+  'CONFIG_MISMATCH',
+  'DAMAGED',
+  'WRONG_SECRET',
+  'OLD_RELEASE',
+  'NOT_FORMED',
+  'NOT_CALLED',
+  'DISK_FULL',
+  'VOTER_DOWN',
+  'DISK_NEARLY_FULL',
+  'DISK_TOO_SMALL',
+  'FEW_CONNECTIONS_LEFT',
+  'CERTIFICATE_INVALID',
+  'CERTIFICATE_EXPIRING',
+] as const;
+export interface HealthTrouble {
+  readonly code: (typeof troubleCodes)[number];
+  /** Node ids in ascending order. Absent if the problem affects only the reporting node. */
+  readonly nodes?: readonly number[];
+  readonly hint: string;
+}
+type Kind = (status: NodeStatus, edge: HealthNeeds) => HealthTrouble | readonly HealthTrouble[] | null;
+
+/** Reports each duplicate node separately, because the hint names both of its addresses. */
+const twoProcesses: Kind = ({ doubles }) =>
+  doubles.map(({ node, first, second }) => ({
+    code: 'TWO_PROCESSES',
+    nodes: [node],
+    hint: `Two processes are running as node ${node}: the first at ${first}, the second at ${second}. The second is ignored. Stop one of them. If you stop the first, restart the second: it can vote once it has caught up.`,
+  }));
+
+const refusedFor = ({ refused }: NodeStatus, cause: RefusedPeer['cause']): readonly number[] =>
+  refused.filter((peer) => peer.cause === cause).map(({ id }) => id);
+
+/** A node that a rescue left behind replicates nothing, and its view of the membership is out of date. */
+const isLeftBehind = (status: NodeStatus): boolean =>
+  status.leaderId === null && status.refused.some(({ cause }) => cause === 'rescuedThere' || cause === 'rescuedTwice');
+
+/** The old folder may hold messages that the rescue lost, so no hint says to delete it. */
+const leftBehind: Kind = (status) => {
+  const rescued = named(refusedFor(status, 'rescuedThere'));
+  const hints = {
+    rescuedThere: () =>
+      status.leaderId === null
+        ? `The cluster was rescued without this node, which is now refused by ${rescued} and no longer replicates. Stop this node, move its data folder aside, and start it with an empty one.`
+        : `The log was rescued at ${rescued}, but this cluster still has a majority, so two logs are now accepting writes. Back up both, and decide which one to keep. Start the nodes of the other with empty data folders.`,
+    rescuedHere: (nodes: string) =>
+      `The cluster was rescued without ${nodes}, and refuses every data folder from before the rescue. Stop ${nodes}, move the data aside, and start again with an empty folder.`,
+    rescuedTwice: (nodes: string) =>
+      `This node and ${nodes} come from different rescues, and refuse each other. The cluster that was rescued last is the one to keep (see "rescue" in /health). Stop the other nodes, move their data folders aside, and start them with empty ones.`,
+  };
+  return (['rescuedThere', 'rescuedHere', 'rescuedTwice'] as const).flatMap((cause) => {
+    const nodes = refusedFor(status, cause);
+    if (nodes.length === 0) return [];
+    return { code: 'LEFT_BEHIND', ...(cause !== 'rescuedThere' && { nodes }), hint: hints[cause](named(nodes)) };
+  });
+};
+
+/** The cluster view with refused voters counted as up. They are running, and another problem explains what they need. */
+function viewWithRefused(status: NodeStatus, edge: HealthNeeds): ClusterView {
+  const view = viewOf(edge.node.cluster());
+  const running = [...withOtherSecret(status, edge), ...refusedFor(status, 'release')];
+  return { ...view, nodes: view.nodes.map((node) => (running.includes(node.id) ? { ...node, is_up: true } : node)) };
+}
+
+const noMajority: Kind = (status, edge) => {
+  if (status.leaderId !== null || status.identityTrouble === 'TWO_PROCESSES' || isLeftBehind(status)) return null;
+  const view = viewWithRefused(status, edge);
+  const nodes = absentVoters(view);
+  if (nodes.length === 0 || hasMajority(view)) return null;
+  return { code: 'NO_MAJORITY', nodes, hint: adviceForAbsent(view) };
+};
+
+/** How long a node that has just started waits for its peers to connect before it reports them as down. */
+const connectingSeconds = 10;
+const voterDown: Kind = (status, edge) => {
+  if (status.uptimeSeconds < connectingSeconds || status.identityTrouble !== null || isLeftBehind(status)) return null;
+  const view = viewWithRefused(status, edge);
+  const nodes = absentVoters(view);
+  if (nodes.length === 0 || !hasMajority(view)) return null;
+  const steps = stepsFor(view).some(({ kind }) => kind === 'replace') ? ` ${commandsFor(status.nodeId, view)}` : '';
+  return { code: 'VOTER_DOWN', nodes, hint: adviceForAbsent(view) + steps };
+};
+
+/** A learner replicates the log from the leader, and only a leader can make it a voter (R25). */
+const notVoting: Kind = (status, { node }) => {
+  const { identityTrouble: code, nodeId, leaderId } = status;
+  if ((code !== 'IDENTITY_LOST' && code !== 'NOT_A_VOTER') || isLeftBehind(status)) return null;
+  const cause =
+    code === 'IDENTITY_LOST'
+      ? 'The cluster knows this node with another data folder, so it does not vote. If you still have the original folder, start the node with it.'
+      : 'This node is not one of the voters, which may be intentional.';
+  const next =
+    leaderId === null
+      ? 'It cannot replicate the log until it reaches a leader.'
+      : `It replicates the log as a learner. ${commandsFor(nodeId, viewOf(node.cluster()))}`;
+  return { code, hint: `${cause} ${next}` };
+};
+
+/** Both sides report a mismatch, because neither knows which of them is wrong. */
+const mismatch: Kind = (status) => {
+  if (status.identityTrouble !== 'CONFIG_MISMATCH') return null;
+  const strangers = refusedFor(status, 'otherCluster');
+  const nodes = strangers.length > 0 ? strangers : refusedFor(status, 'otherPeers');
+  const hint =
+    strangers.length > 0
+      ? `This node and ${named(nodes)} have data folders of different clusters. Stop the node that is in the wrong place, and correct its DATA_DIR or PEERS.`
+      : `This node and ${named(nodes)} have different lists in PEERS. Give every node the same list, and restart the ones you changed.`;
+  return { code: 'CONFIG_MISMATCH', ...(nodes.length > 0 && { nodes }), hint };
+};
+
+const damaged: Kind = (status) => {
+  const { identityTrouble, damageFound, memoryLost, leaderId } = status;
+  if (isLeftBehind(status)) return null;
+  if (damageFound) {
+    const hint =
+      'The log on this disk is damaged. Restart this node: it will fetch the damaged part from the other nodes.';
+    return { code: 'DAMAGED', hint };
+  }
+  if (identityTrouble !== 'DAMAGED') return null;
+  const [cause, lastResort] = memoryLost
+    ? [
+        'This node keeps its log in memory, and lost it in a restart.',
+        'If a majority has lost the log, stop all nodes, then start them again: they will create an empty log.',
+      ]
+    : [
+        'The log on this disk is damaged; keep a copy of the folder.',
+        'If a majority is damaged, stop all nodes, copy all folders, and run distributed-log rescue FOLDER on the one with the most messages.',
+      ];
+  const withoutLeader = leaderId === null ? ` There is no leader: start the nodes that are down. ${lastResort}` : '';
+  return {
+    code: 'DAMAGED',
+    hint: `${cause} The node can vote again once it has fetched the log from a leader.${withoutLeader}`,
+  };
+};
+
+/** Returns the commands that make a learner a voter. */
+function commandsFor(self: number, view: ClusterView): string {
+  const steps = stepsFor(view);
+  if (steps.some(({ command }) => command.startsWith('voters')))
+    return steps.map((step) => `${reasonFor(step)}: distributed-log ${step.command}.`).join(' ');
+  const isVoter = view.nodes.some(({ id, role }) => id === self && role !== 'copies');
+  return `To make it a voter: distributed-log voters LIST${isVoter ? ` --new-disk ${self}` : ''}, where LIST is the full list of voters.`;
+}
+
+/** Returns the peers that had a different secret and have not connected since. */
+function withOtherSecret({ peers }: NodeStatus, { wrongSecretWith }: HealthNeeds): readonly number[] {
+  const unlinked = new Set(peers.filter(({ link }) => link !== 'up').map(({ id }) => id));
+  return wrongSecretWith().filter((id) => unlinked.has(id));
+}
+const wrongSecret: Kind = (status, edge) => {
+  const nodes = withOtherSecret(status, edge);
+  const hint = `This node and ${named(nodes)} have different values of CLUSTER_SECRET. Give every node the same one, and restart the ones you changed.`;
+  return nodes.length === 0 ? null : { code: 'WRONG_SECRET', nodes, hint };
+};
+
+const oldRelease: Kind = (status) => {
+  const nodes = refusedFor(status, 'release');
+  const hint = `This node refuses ${named(nodes)}, whose release is too old for this cluster. Upgrade ${named(nodes)} to the release that this node runs.`;
+  return nodes.length === 0 ? null : { code: 'OLD_RELEASE', nodes, hint };
+};
+
+/** Forming a cluster takes all of its voters. After that, a majority is enough. */
+const notFormed: Kind = ({ serving, clusterId, voters }) => {
+  const hint = `This node is not part of a cluster yet. The cluster forms once all of ${voters.join(', ')} are connected. Start any that are not running.`;
+  return serving && clusterId === null ? { code: 'NOT_FORMED', hint } : null;
+};
+
+/** The node with the lowest id never dials, so it cannot find out that it is at the wrong address or is a duplicate. */
+const notCalled: Kind = ({ nodeId, clusterId, peers, leaderId, refused }) => {
+  const isAlone = peers.length > 0 && refused.length === 0 && peers.every(({ link }) => link === 'down');
+  const hint = `No other node is connecting to this one. Start any that are not running, and check that their PEERS list this node's address for node ${nodeId}.`;
+  return clusterId !== null && leaderId === null && isAlone ? { code: 'NOT_CALLED', hint } : null;
+};
+
+const nearlyFull = 0.9;
+function lessLog({ node }: HealthNeeds): string {
+  const upgrade = node.cluster().format.agreed < formatOfLimits ? ' Both need distributed-log upgrade first.' : '';
+  return `To remove old messages: distributed-log trim ID. To set retention limits: distributed-log keep --days N --gb N.${upgrade}`;
+}
+/** Includes the peers' disks, because no node accepts writes while a majority is out of space. */
+const fullDisks: Kind = ({ nodeId, diskFull, peers }, edge) => {
+  const others = peers.flatMap((peer) => (peer.diskFull ? [peer.id] : []));
+  const nodes = [...(diskFull ? [nodeId] : []), ...others].sort((a, b) => a - b);
+  const hint = `There is no space left on the disk of ${named(nodes)}. ${lessLog(edge)} You can also free up space, or move the data folder to a larger disk. Writes resume automatically.`;
+  return nodes.length === 0 ? null : { code: 'DISK_FULL', nodes, hint };
+};
+
+/** Warns while there is still time to act. */
+const nearlyFullDisk: Kind = ({ diskFull, diskUsed }, edge) => {
+  if (diskFull || diskUsed === null || diskUsed < nearlyFull) return null;
+  const percent = Math.floor(diskUsed * 100);
+  const hint = `The disk of this node is ${percent} % full, and the node stops accepting writes when it runs out of space. ${lessLog(edge)}`;
+  return { code: 'DISK_NEARLY_FULL', hint };
+};
+
+/** Reports voters whose disks would fill up before retention removes anything. */
+const smallDisks: Kind = (_, { node }) =>
+  stepsFor(viewOf(node.cluster())).flatMap((step) => {
+    if (step.kind !== 'keepLess') return [];
+    const hint = `${reasonFor(step)}: distributed-log ${step.command}. Or move the data folder to a larger disk.`;
+    return [{ code: 'DISK_TOO_SMALL', nodes: step.nodes, hint }];
+  });
+
+/** Warns before the node runs out of connections. */
+const fewConnections: Kind = (_, { openConnections, limits: { maxConnections } }) => {
+  const open = openConnections();
+  const hint = `Clients are using ${open} of ${maxConnections} connections, and new ones are refused at the limit. Close idle connections, or raise MAX_CONNECTIONS and the open file limit (ulimit -n).`;
+  return open < 0.9 * maxConnections ? null : { code: 'FEW_CONNECTIONS_LEFT', hint };
+};
+
+const certificate: Kind = ({ nodeId }, { certificateValidity }) => {
+  const [validity, now] = [certificateValidity(), Date.now()];
+  if (validity === null) return null;
+  const state = `The HTTPS certificate of node ${nodeId} ${describeValidity(validity, now)}`;
+  const step = 'Put a new one into the files TLS_CERT and TLS_KEY; the node reloads them within seconds.';
+  if (!isValidAt(validity, now))
+    return { code: 'CERTIFICATE_INVALID', hint: `${state}, so clients refuse to connect. ${step}` };
+  return expiresSoon(validity, now) ? { code: 'CERTIFICATE_EXPIRING', hint: `${state}. ${step}` } : null;
+};
+
+const kinds: readonly Kind[] = [
+  twoProcesses,
+  leftBehind,
+  noMajority,
+  notVoting,
+  mismatch,
+  damaged,
+  wrongSecret,
+  oldRelease,
+  notFormed,
+  notCalled,
+  certificate,
+  fullDisks,
+  voterDown,
+  nearlyFullDisk,
+  smallDisks,
+  fewConnections,
+];
+
+export const troublesOf = (status: NodeStatus, edge: HealthNeeds): readonly HealthTrouble[] =>
+  kinds.flatMap((kind) => kind(status, edge) ?? []);

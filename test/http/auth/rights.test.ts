@@ -1,0 +1,210 @@
+/** Named tokens: what each may do, what a refusal says, and how a token is revoked. */
+import { once } from 'node:events';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { WebSocket } from 'ws';
+import type { NamedToken } from '../../../http/auth/access.ts';
+import { type Right, rights } from '../../../http/auth/rights.ts';
+import { makeToken, rightsIn, tokensIn } from '../../../http/auth/tokenFile.ts';
+import { call, type HttpAnswer } from '../../support/httpCall.ts';
+import { type HttpWorld, inWorld, RawClient } from '../../support/httpWorld.ts';
+
+const made = new Map(rights.map((right) => [right, makeToken(`may-${right}`, [right])]));
+const tokens = tokensIn([...made.values()].map(({ line }) => line).join('\n'));
+const bearer = (right: Right): { readonly Authorization: string } => ({
+  Authorization: `Bearer ${made.get(right)?.token}`,
+});
+const without = (right: Right): readonly NamedToken[] => tokens.filter(({ may }) => !may.includes(right));
+const closed = { tokens, tokenFor: 'all', kill: () => {} } as const;
+
+const Rights = suite('token rights');
+
+/** Each call, with the initials of the rights that allow it: `metrics`, `read`, `write` and `admin`. */
+const table = [
+  ['GET /messages', 'r'],
+  ['HEAD /messages', 'r'],
+  ['GET /MESSAGES/', 'r'],
+  ['GET /messages/1', 'r'],
+  ['GET /messages/1/relation/2', 'r'],
+  ['GET /live', 'r'],
+  ['GET /inspect', 'r'],
+  ['GET /leader', 'ra'],
+  ['GET /cluster', 'ra'],
+  ['GET /state', 'ra'],
+  ['GET /openapi.json', 'ra'],
+  ['GET /metrics', 'mrwa'],
+  ['GET /health', 'mrwa'],
+  ['GET /health/live', 'mrwa'],
+  ['GET /append', 'w'],
+  ['POST /', 'w'],
+  ['POST /?message=a', 'w'],
+  ['POST /messages', 'w'],
+  ['PATCH /cluster', 'a'],
+  ['POST /metrics/reset', 'a'],
+  ['POST /chaos/heal', 'a'],
+  ['POST /kill', 'a'],
+  ['POST /session', 'mrwa'],
+  ['GET /nothing', 'mrwa'],
+] as const;
+
+Rights(
+  'allow the calls that they cover, and no others',
+  inWorld(async ({ port, node }) => {
+    node.fill(['one', 'two']);
+    for (const [asked, who] of table) {
+      const [method = '', path = ''] = asked.split(' ');
+      assert.is(
+        (await call(port, path, { method })).status === 401,
+        !/health|session$/.test(path) || method === 'POST',
+      );
+      for (const right of rights) {
+        const { status, body } = await call(port, path, { method, headers: bearer(right) });
+        assert.is(status !== 403 && status !== 401, who.includes(right.slice(0, 1)), `${asked} by ${right}: ${status}`);
+        if (status === 403 && method !== 'HEAD') assert.match(String(body), '"code":"RIGHT_MISSING"');
+      }
+    }
+  }, closed),
+);
+
+Rights(
+  'that are missing are named in the error',
+  inWorld(async ({ port }) => {
+    const { status, json } = await call(port, '/', { headers: bearer('read'), body: '{"message":"a"}' });
+    assert.equal([status, json.detail], [403, 'this needs write; may-read only has read']);
+    assert.match(String(json.hint), 'distributed-log token');
+    const cluster = await call(port, '/cluster', { headers: bearer('write') });
+    assert.is(cluster.json.detail, 'this needs read or admin; may-write only has write');
+  }, closed),
+);
+
+Rights(
+  'are not required for reads if tokens are configured for writes only',
+  inWorld(
+    async ({ port }) => {
+      for (const headers of [{}, bearer('write')]) assert.is((await call(port, '/messages', { headers })).status, 200);
+      assert.is((await call(port, '/?message=a', { method: 'POST', headers: bearer('read') })).status, 403);
+      assert.is((await call(port, '/?message=a', { method: 'POST', headers: bearer('write') })).status, 200);
+    },
+    { ...closed, tokenFor: 'writes' },
+  ),
+);
+
+Rights(
+  'are all granted to the API token, even alongside named tokens',
+  inWorld(
+    async ({ port }) => {
+      const headers = { Authorization: 'Bearer of-old' };
+      for (const [method, path] of [
+        ['GET', '/messages'],
+        ['POST', '/?message=a'],
+        ['POST', '/metrics/reset'],
+      ] as const)
+        assert.is((await call(port, path, { method, headers })).status, 200);
+    },
+    { ...closed, apiToken: 'of-old' },
+  ),
+);
+Rights.run();
+
+const Ends = suite('revoking a token');
+
+const signIn = async ({ port }: HttpWorld, right: Right): Promise<HttpAnswer & { readonly cookie: string }> => {
+  const answer = await call(port, '/session', { method: 'POST', headers: bearer(right) });
+  return Object.assign(answer, { cookie: String(answer.headers['set-cookie']).split(';')[0] ?? '' });
+};
+
+Ends(
+  "invalidates its cookies, which have only the token's rights",
+  inWorld(
+    async (world) => {
+      const { port, http } = world;
+      const Cookie = (await signIn(world, 'read')).cookie;
+      const statusOf = async (path: string, method = 'GET'): Promise<number> =>
+        (await call(port, path, { method, headers: { Cookie } })).status;
+      assert.equal([await statusOf('/messages'), await statusOf('/?message=a', 'POST')], [200, 403]);
+      const session = await call(port, '/session', { headers: { Cookie } });
+      assert.equal(session.json, { token_for: 'all', signed_in: true, name: 'may-read', may: ['read'] });
+      // The cookie works at another node only if that has the same secret, so the token file alone is not enough to forge one.
+      const at = (sessionSecret: string): (() => Promise<void>) =>
+        inWorld(
+          async (other) => {
+            const { status } = await call(other.port, '/messages', { headers: { Cookie } });
+            assert.is(status, sessionSecret === 'of the nodes' ? 200 : 401);
+          },
+          { ...closed, sessionSecret },
+        );
+      await at('of the nodes')();
+      await at('of others')();
+      http.useTokens(without('read'));
+      assert.is(await statusOf('/messages'), 401);
+    },
+    { ...closed, sessionSecret: 'of the nodes' },
+  ),
+);
+
+Ends(
+  'closes its live tails and WebSockets, and no others',
+  inWorld(async ({ port, http }) => {
+    const open = async (path: string, right: Right): Promise<WebSocket> => {
+      const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`, { headers: bearer(right) });
+      socket.on('error', () => {});
+      await once(socket, 'open');
+      return socket;
+    };
+    const tail = new RawClient(port).say(
+      `GET /messages HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\nAuthorization: ${bearer('read').Authorization}\r\n\r\n`,
+    );
+    await tail.hears(/200 OK/);
+    const viewer = await open('/live', 'read');
+    const writer = await open('/append', 'write');
+    const viewerEnds = once(viewer, 'close');
+    assert.is(http.useTokens(without('read')), 2);
+    await tail.ends();
+    await viewerEnds;
+    writer.send('still here');
+    assert.match(String((await once(writer, 'message'))[0]), '"n":1');
+    // A token can also lose a right without being removed.
+    const writerEnds = once(writer, 'close');
+    assert.is(http.useTokens(tokens.map((token) => ({ ...token, may: ['metrics'] }))), 1);
+    await writerEnds;
+  }, closed),
+);
+Ends.run();
+
+const File = suite('the token file');
+
+const digest = `sha256:${'0f'.repeat(32)}`;
+const another = `sha256:${'1F'.repeat(32)}`;
+
+File('tolerates comments, CRLF and extra white space', () => {
+  const text = `# who\r\n\r\n  anna\tread, write   ${digest} # until May\r\nci@build.example metrics ${another}`;
+  assert.equal(tokensIn(text), [
+    { name: 'anna', may: ['read', 'write'], digest: '0f'.repeat(32) },
+    { name: 'ci@build.example', may: ['metrics'], digest: '1f'.repeat(32) },
+  ]);
+  assert.equal(tokensIn('\n# nobody yet\n'), []);
+});
+
+File('reports each invalid line by number, without repeating its content', () => {
+  const secret = 'dlog_somebody-put-the-token-here';
+  const lines = ['anna read', `anna fly ${digest}`, `anna read ${digest}`, `bob read ${digest}`, `anna read ${secret}`];
+  try {
+    tokensIn([...lines, `/ read ${another}`].join('\n'));
+    assert.unreachable();
+  } catch (error) {
+    const { message } = error as Error;
+    assert.equal(message.match(/line \d/g), ['line 1', 'line 2', 'line 4', 'line 5', 'line 6']);
+    assert.not.match(message, secret);
+    assert.not.match(message, '0f0f');
+  }
+});
+
+File('stores only the digest of a new token', () => {
+  const { token, line } = makeToken('anna', ['read']);
+  assert.match(token, /^dlog_[\w-]{43}$/);
+  assert.not.match(line, token.slice(5));
+  assert.is(tokensIn(line)[0]?.name, 'anna');
+  assert.equal(rightsIn('write,read'), ['read', 'write']);
+  for (const none of ['', 'all', 'read,']) assert.is(rightsIn(none)?.length, none === 'read,' ? 1 : undefined);
+});
+File.run();
