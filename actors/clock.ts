@@ -9,11 +9,12 @@
  *   take the maximum.
  * - While tracing is off, it costs one boolean check per frame.
  */
-import type { ClockEvent } from './runtime/events.ts';
+
 import type { Trace } from './observer/trace.ts';
-import { deliver } from './runtime/post.ts';
 import type { Lamport } from './protocol/epoch.ts';
 import type { FrameKind } from './protocol/formats/frames.ts';
+import type { ClockEvent } from './runtime/events.ts';
+import { deliver } from './runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell, tellWire } from './runtime/system.ts';
 
 /** Caps the time that we accept from a peer, so that no peer can exhaust the safe integers (PROTOCOL §9). */

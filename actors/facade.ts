@@ -5,11 +5,11 @@
  * Calls never reject. Errors are returned as values, and only a bug throws.
  */
 import type { ChartView, SeenView, Wanted } from './observation.ts';
+import type { Lamport, NodeId } from './protocol/epoch.ts';
 import type { Batch } from './protocol/formats/batch.ts';
+import type { OrderAnswer } from './protocol/formats/frames.ts';
 import type { Order } from './protocol/membership/changes.ts';
 import type { Ids } from './protocol/membership/configurations.ts';
-import type { Lamport, NodeId } from './protocol/epoch.ts';
-import type { OrderAnswer } from './protocol/formats/frames.ts';
 import type { ClusterStatus, NodeStatus } from './status.ts';
 
 // -------------------------------------------------------------------------------------------------------- writing

@@ -33,18 +33,12 @@
  */
 import { type ActorRefFrom, assign, createActor, enqueueActions, setup } from 'xstate';
 import { clock } from './clock.ts';
-import { council } from './membership/adminRequests.ts';
-import { addressAt, directory } from './peers/directory.ts';
-import { doubles } from './peers/duplicateNodes.ts';
 import { election } from './election/election.ts';
-import type { ConnectionKey, NodeEvent, Recovered } from './runtime/events.ts';
 import type { NodeFacade } from './facade.ts';
-import { formation } from './membership/formation.ts';
 import { gateway } from './ingress/gateway.ts';
 import { ingress } from './ingress/ingress.ts';
-import { handlersFor, link } from './peers/link.ts';
-import { StateReader } from './observer/stateReader.ts';
-import { metrics } from './observer/metrics.ts';
+import { council } from './membership/adminRequests.ts';
+import { formation } from './membership/formation.ts';
 import { makeFacade } from './nodeFacade.ts';
 import {
   directoryInput,
@@ -61,19 +55,25 @@ import {
   type Settings,
   sessionsInput,
 } from './nodeInputs.ts';
-import { makeRecord } from './observer/record.ts';
+import { metrics } from './observer/metrics.ts';
 import { observer } from './observer/observer.ts';
-import { pipeline } from './replication/pipeline.ts';
+import { makeRecord } from './observer/record.ts';
+import { StateReader } from './observer/stateReader.ts';
+import { addressAt, directory } from './peers/directory.ts';
+import { doubles } from './peers/duplicateNodes.ts';
+import { handlersFor, link } from './peers/link.ts';
+import { wire } from './peers/wire.ts';
 import type { Connection } from './ports.ts';
-import type { NodeId } from './protocol/epoch.ts';
-import { hasJoined } from './protocol/formats/identityRecord.ts';
 import type { KeyMemory } from './protocol/dedup/keyTable.ts';
 import { defaultTiming } from './protocol/election/timing.ts';
-import { replicator } from './replication/replicator.ts';
+import type { NodeId } from './protocol/epoch.ts';
+import { hasJoined } from './protocol/formats/identityRecord.ts';
 import { sessions } from './reads/reads.ts';
-import { store } from './store/store.ts';
+import { pipeline } from './replication/pipeline.ts';
+import { replicator } from './replication/replicator.ts';
+import type { ConnectionKey, NodeEvent, Recovered } from './runtime/events.ts';
 import { deliverInOrder, tell, tellLink } from './runtime/system.ts';
-import { wire } from './peers/wire.ts';
+import { store } from './store/store.ts';
 
 export interface Node {
   readonly facade: NodeFacade;
@@ -314,7 +314,8 @@ export const nodeMachine = setup({
   },
 });
 
-const describeError = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));
+const describeError = (error: unknown): string =>
+  error instanceof Error ? (error.stack ?? error.message) : String(error);
 
 export function createNode(options: NodeOptions): Node {
   const record = makeRecord(options.nodeId, options.ports, () => look.standing);

@@ -1,11 +1,11 @@
 /** Implements the facade of a running node: each call becomes an event, and the reply resolves the call's promise. */
 import type { AnyStateMachine } from 'xstate';
-import { chartsOf } from './observer/chart.ts';
-import type { Viewer } from './runtime/events.ts';
 import type { Appended, AppendRequest, NodeFacade, ReadPoint, RequestError } from './facade.ts';
+import { chartsOf } from './observer/chart.ts';
 import type { StateReader } from './observer/stateReader.ts';
 import { isRun, maxKeyBytes } from './protocol/dedup/keys.ts';
 import { maxMessagesInWrite } from './protocol/formats/write.ts';
+import type { Viewer } from './runtime/events.ts';
 import { type Scope, tell } from './runtime/system.ts';
 
 /** Rejects a write that could not be decoded from the log again. The HTTP layer checks first, to give clients a proper error. */

@@ -10,7 +10,7 @@
 import { InvalidAnswer, LogError } from './errors.ts';
 import { Lines } from './lines.ts';
 import type { SessionPosition } from './memory.ts';
-import { checkedMessage, type WireMessage, Received, parseLines } from './message.ts';
+import { checkedMessage, parseLines, Received, type WireMessage } from './message.ts';
 import type { Answer, Nodes } from './nodes.ts';
 import { FlattenedIterator } from './oneByOne.ts';
 import { Attempts } from './tries.ts';

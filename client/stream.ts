@@ -14,7 +14,7 @@ import type { Nodes } from './nodes.ts';
 import { Attempts } from './tries.ts';
 import type { Codec, Position, StreamOptions, Tally } from './types.ts';
 import { onAbort } from './waiting.ts';
-import { withBomIfAmbiguous, refusalOf, write } from './write.ts';
+import { refusalOf, withBomIfAmbiguous, write } from './write.ts';
 import type { Busy } from './writer.ts';
 
 const maxFrames = 10_000;

@@ -54,7 +54,8 @@ function requestOf(texts: readonly string[], jsons: readonly string[]): Call & {
 }
 
 /** Prepends a byte order mark if the node might otherwise mistake the text for another encoding. The mark is not stored. */
-export const withBomIfAmbiguous = (text: string): string => (/[^\t-\ufefe]/.test(text.slice(0, 4)) ? `\ufeff${text}` : text);
+export const withBomIfAmbiguous = (text: string): string =>
+  /[^\t-\ufefe]/.test(text.slice(0, 4)) ? `\ufeff${text}` : text;
 
 /** The answer must give a position for each of the `count` messages that were sent. */
 function positionsIn(answer: unknown, count: number): readonly Position[] {

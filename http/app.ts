@@ -8,18 +8,16 @@ import Koa, { type Context } from 'koa';
 import { refuse } from './answer/answer.ts';
 import { Refusal } from './answer/errors.ts';
 import { type Answer, DirectExchange, type Exchange } from './answer/exchange.ts';
-import { cut, heal, killNode, pause, revive } from './chaosRoutes.ts';
-import { getCluster, patchCluster } from './cluster/clusterRoutes.ts';
-import { Docs } from './docs/page.ts';
-import { discardRest } from './request/body.ts';
 import { FailureLog, pathOf } from './answer/failureLog.ts';
 import { createGuard } from './auth/guards.ts';
 import { rightsFor } from './auth/rights.ts';
 import { routeRights } from './auth/routeRights.ts';
 import { endSession, getSession, postSession } from './auth/session.ts';
-import type { Edge } from './edge.ts';
-import { getMetrics, resetMetrics } from './metrics/metrics.ts';
+import { cut, heal, killNode, pause, revive } from './chaosRoutes.ts';
+import { getCluster, patchCluster } from './cluster/clusterRoutes.ts';
 import { getHealth, getLamportTime, getLeader, getLive, getState } from './cluster/status.ts';
+import { Docs } from './docs/page.ts';
+import type { Edge } from './edge.ts';
 import type { ClientWaits } from './incidents/clientWaits.ts';
 import type { IncidentHistory } from './incidents/diary.ts';
 import { getIncidents } from './incidents/route.ts';
@@ -29,6 +27,8 @@ import { openLive } from './live/route.ts';
 import { openAppend } from './messages/appendRoute.ts';
 import { getMessage, getMessages, getRelation } from './messages/reads.ts';
 import { postMessage, postMessages } from './messages/writes.ts';
+import { getMetrics, resetMetrics } from './metrics/metrics.ts';
+import { discardRest } from './request/body.ts';
 
 type Handler = (edge: Edge, ctx: Context) => Promise<void> | void;
 
@@ -122,7 +122,11 @@ export function createApp(edge: Edge, care = createRequestWrapper(edge)): Koa {
 }
 
 /** Wraps the handling of one request. `routeOf` gives its metrics label, which is only known after routing. */
-type RequestWrapper = (exchange: Exchange, answer: (exchange: Exchange) => Promise<void>, routeOf: () => string) => Promise<void>;
+type RequestWrapper = (
+  exchange: Exchange,
+  answer: (exchange: Exchange) => Promise<void>,
+  routeOf: () => string,
+) => Promise<void>;
 
 function createRequestWrapper(edge: Edge): RequestWrapper {
   const { limits, metrics, eventLoop, diary } = edge;

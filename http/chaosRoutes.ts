@@ -9,12 +9,12 @@ import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { NodeStatus } from '../actors/status.ts';
 import { abandon, refuse, sendJson } from './answer/answer.ts';
 import { Refusal } from './answer/errors.ts';
-import { type ChaosOrder, orderOf } from './chaos.ts';
-import { hasBody } from './request/body.ts';
 import { writeAuditLog } from './auth/auditLog.ts';
 import { isLocal } from './auth/guards.ts';
-import { objectIn } from './request/objectBody.ts';
+import { type ChaosOrder, orderOf } from './chaos.ts';
 import type { Edge } from './edge.ts';
+import { hasBody } from './request/body.ts';
+import { objectIn } from './request/objectBody.ts';
 
 type Needs = Pick<Edge, 'node' | 'log' | 'access' | 'kill' | 'chaos' | 'limits' | 'bodyRoom'>;
 

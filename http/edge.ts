@@ -1,19 +1,19 @@
 /** What the HTTP routes share: the node, the options and the metrics. Each route picks only the members that it needs. */
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
-import type { Chaos } from './chaos.ts';
 import type { Access } from './auth/access.ts';
-import type { BodyBudget } from './request/body.ts';
+import type { Chaos } from './chaos.ts';
 import type { Validity } from './connections/certificate.ts';
 import type { Turns } from './connections/turns.ts';
 import type { WebSockets } from './connections/upgrades.ts';
-import type { EventLoop } from './metrics/eventLoop.ts';
-import type { HttpMetrics } from './metrics/httpMetrics.ts';
 import type { IncidentHistory } from './incidents/diary.ts';
 import type { Feed } from './live/feed.ts';
 import type { Inspector } from './live/inspector.ts';
 import type { LongReads } from './messages/longReads.ts';
 import type { TailBlocks } from './messages/tailBlocks.ts';
+import type { EventLoop } from './metrics/eventLoop.ts';
+import type { HttpMetrics } from './metrics/httpMetrics.ts';
+import type { BodyBudget } from './request/body.ts';
 
 export interface HttpLimits {
   readonly maxConnections: number;

@@ -14,24 +14,20 @@ import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } 
 import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
-import { retryEventOf, eventStreamType, jsonType } from './answer/answer.ts';
+import { eventStreamType, jsonType, retryEventOf } from './answer/answer.ts';
 import { type ErrorCode, Refusal } from './answer/errors.ts';
 import { createHandlers } from './app.ts';
-import type { Chaos } from './chaos.ts';
-import { version } from './docs/openapi/document.ts';
-import { isEventSource } from './request/accept.ts';
 import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
-import { BodyBudget } from './request/body.ts';
+import type { Chaos } from './chaos.ts';
+import { AdmissionControl, isHealth } from './connections/admissionControl.ts';
 import type { Certificate } from './connections/certificate.ts';
 import { answerDue, ClientResponse, Connections } from './connections/connections.ts';
-import { AdmissionControl, isHealth } from './connections/admissionControl.ts';
 import { PlainPosts } from './connections/plainPosts.ts';
 import { Listener, plainSocketOf } from './connections/tls.ts';
 import { Turns } from './connections/turns.ts';
 import { ClientRequest, createWebSockets, serveUpgrades } from './connections/upgrades.ts';
+import { version } from './docs/openapi/document.ts';
 import { defaultLimits, type Edge, type HttpLimits } from './edge.ts';
-import { EventLoop } from './metrics/eventLoop.ts';
-import { HttpMetrics } from './metrics/httpMetrics.ts';
 import { IncidentHistory } from './incidents/diary.ts';
 import { Feed } from './live/feed.ts';
 import { type Inspect, Inspector } from './live/inspector.ts';
@@ -39,6 +35,10 @@ import { maxWantBytes } from './live/want.ts';
 import { LongReads } from './messages/longReads.ts';
 import { maxBatchBodyBytes } from './messages/requests.ts';
 import { TailBlocks } from './messages/tailBlocks.ts';
+import { EventLoop } from './metrics/eventLoop.ts';
+import { HttpMetrics } from './metrics/httpMetrics.ts';
+import { isEventSource } from './request/accept.ts';
+import { BodyBudget } from './request/body.ts';
 
 /** How often shutdown checks for connections that have closed or become idle. */
 const sweepMs = 10;
@@ -90,7 +90,8 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const limits: HttpLimits = { ...defaultLimits, ...options.limits };
   const connections = new Connections();
   const chaos = options.kill && options.chaos;
-  const diary = options.diary ?? new IncidentHistory({ nodeId: options.node.status().nodeId, release: version, file: null });
+  const diary =
+    options.diary ?? new IncidentHistory({ nodeId: options.node.status().nodeId, release: version, file: null });
   const access = new Access(options);
   const longTurns = new Turns();
   const longReads = new LongReads(longTurns);

@@ -18,11 +18,11 @@ import type { CloseReason } from '../actors/ports.ts';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import {
   answerChallenge,
-  verifyWelcome,
   nonceBytes,
   nonceOf,
   type ProcessName,
   type Self,
+  verifyWelcome,
   wrongSecret,
 } from './handshake.ts';
 import { describeClose, describeError, refuse } from './peerConnection.ts';

@@ -14,7 +14,7 @@ import { createServer as createTlsServer, TLSSocket, type Server as TlsServer } 
 import { type ServerOptions, type WebSocket, WebSocketServer } from 'ws';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import { wrongSecret } from './handshake.ts';
-import { identified, isTls, type Secret, clientHelloIn, tlsOptions, unknownKey } from './peerTls.ts';
+import { clientHelloIn, identified, isTls, type Secret, tlsOptions, unknownKey } from './peerTls.ts';
 import { WaitingRoom, type WaitingRoomOptions } from './waitingRoom.ts';
 
 export const peerPath = '/peer';

@@ -17,12 +17,12 @@ import {
   agreedVersion,
   encodeChallenge,
   highestVersion,
-  verifyAnswer,
   nonceBytes,
   nonceSpeakingTls,
   type ProcessName,
   type Self,
   speaksHeader,
+  verifyAnswer,
 } from './handshake.ts';
 import { closeTimeoutMs, PeerConnection, refuse } from './peerConnection.ts';
 import { PeerDial } from './peerDial.ts';

@@ -18,10 +18,17 @@
  * - The pipeline is halted while this node has promised an epoch that has no leader yet.
  */
 import { raise, setup } from 'xstate';
+import { Ballot, type Standing } from '../protocol/election/ballot.ts';
+import type { NodeId, Position } from '../protocol/epoch.ts';
+import type { HandoverToken, Hello } from '../protocol/formats/frames.ts';
+import type { Configuration, Roster } from '../protocol/membership/configuration.ts';
+import { tell } from '../runtime/system.ts';
+import { Wake } from '../runtime/wake.ts';
 import { withHeartbeatFastPath } from './heartbeat.ts';
 import {
   adopt,
   afterPromise,
+  announceDiskSpace,
   announceLeader,
   answerProbe,
   armHeartbeat,
@@ -51,15 +58,8 @@ import {
   resume,
   sendHandover,
   sendProbes,
-  announceDiskSpace,
 } from './steps.ts';
 import type { End } from './vacancy.ts';
-import { Ballot, type Standing } from '../protocol/election/ballot.ts';
-import type { Configuration, Roster } from '../protocol/membership/configuration.ts';
-import type { NodeId, Position } from '../protocol/epoch.ts';
-import type { HandoverToken, Hello } from '../protocol/formats/frames.ts';
-import { tell } from '../runtime/system.ts';
-import { Wake } from '../runtime/wake.ts';
 
 export type { ElectionContext, ElectionInput } from './steps.ts';
 

@@ -4,13 +4,13 @@
  */
 
 import type { ActorRef, AnyMachineSnapshot } from 'xstate';
-import type { ElectionEvent, FrameReceived } from '../runtime/events.ts';
 import type { Loss } from '../observation.ts';
-import type { Clock, RandomSource, Failpoints, LogLines } from '../ports.ts';
-import { send } from '../runtime/post.ts';
+import type { Clock, Failpoints, LogLines, RandomSource } from '../ports.ts';
 import type { Ballot, BallotInput, Standing } from '../protocol/election/ballot.ts';
 import { type Epoch, type NodeId, ownerOf } from '../protocol/epoch.ts';
 import type { HandoverToken } from '../protocol/formats/frames.ts';
+import type { ElectionEvent, FrameReceived } from '../runtime/events.ts';
+import { send } from '../runtime/post.ts';
 import { tell } from '../runtime/system.ts';
 import type { Wake } from '../runtime/wake.ts';
 import { type End, electionFields, sayEnd, sayLoss, type Vacancy } from './vacancy.ts';

@@ -4,8 +4,9 @@
  *
  * The backlog is bounded in bytes and in count, whatever the gateway says. Writes beyond that are refused as not done.
  */
-import type { Gate } from '../runtime/events.ts';
+
 import type { RequestError } from '../facade.ts';
+import type { Gate } from '../runtime/events.ts';
 import { notDone, shortRetryAfterMs } from './writeErrors.ts';
 
 export type Flow = 'low' | 'high' | 'full';

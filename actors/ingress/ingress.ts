@@ -13,25 +13,31 @@
  * - A run is split into single writes if the log format does not support runs, or if the leader has split it (R10e).
  */
 
+import type { Appended, AppendRequest, RequestError, RunRequest } from '../facade.ts';
+import type { Clock, WallClock } from '../ports.ts';
+import { formatOfRuns } from '../protocol/dedup/keys.ts';
+import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
+import {
+  type ForwardedWrite,
+  type ForwardNo,
+  type ForwardOk,
+  type ForwardResult,
+  triedAt,
+} from '../protocol/formats/frames.ts';
+import { defaultStream, type EncodedWrite, encodeWrite } from '../protocol/formats/write.ts';
 import type { ConnectionKey, IngressEvent } from '../runtime/events.ts';
-import type { Appended, AppendRequest, RunRequest, RequestError } from '../facade.ts';
+import { absurdToken } from '../runtime/lamportToken.ts';
+import { send } from '../runtime/post.ts';
+import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
+import { Wake } from '../runtime/wake.ts';
 import { Admission } from './admission.ts';
 import { Lane, type Route } from './lane.ts';
+import { Linger } from './linger.ts';
 import { SortedNumberMap } from './numbered.ts';
 import { numbersFor, type Pending, type PendingRun, partsOf } from './pending.ts';
-import { Linger } from './linger.ts';
 import { Sends } from './sends.ts';
 import { refused, stopped, stopping, tooLate } from './writeErrors.ts';
-import type { Clock, WallClock } from '../ports.ts';
-import { send } from '../runtime/post.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
-import { type ForwardedWrite, type ForwardNo, type ForwardOk, type ForwardResult, triedAt } from '../protocol/formats/frames.ts';
-import { formatOfRuns } from '../protocol/dedup/keys.ts';
-import { defaultStream, type EncodedWrite, encodeWrite } from '../protocol/formats/write.ts';
-import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
-import { absurdToken } from '../runtime/lamportToken.ts';
-import { Wake } from '../runtime/wake.ts';
 
 export interface IngressInput {
   readonly self: NodeId;

@@ -5,9 +5,10 @@
  *   leader appends the writes from one route in order, or not at all (R24).
  * - After a write fails, no later write is sent.
  */
-import type { ConnectionKey } from '../runtime/events.ts';
+
 import type { RequestError } from '../facade.ts';
 import type { Epoch, NodeId } from '../protocol/epoch.ts';
+import type { ConnectionKey } from '../runtime/events.ts';
 
 export interface Route {
   readonly epoch: Epoch;

@@ -1,8 +1,8 @@
 /** A client write that has not been answered yet, together with its unresolved send, if it has one. */
-import type { Appended, AppendRequest, RunOutcomes, RequestError } from '../facade.ts';
+import type { Appended, AppendRequest, RequestError, RunOutcomes } from '../facade.ts';
+import { bodyHashOf, type KeyRun, keyIn } from '../protocol/dedup/keys.ts';
 import type { Index, Lamport } from '../protocol/epoch.ts';
 import type { FirstTry } from '../protocol/formats/frames.ts';
-import { bodyHashOf, type KeyRun, keyIn } from '../protocol/dedup/keys.ts';
 import type { Lane, Route } from './lane.ts';
 
 export interface Send extends Route {

@@ -5,10 +5,11 @@
  * - A write has at most one unresolved send, and each send has a unique number `n`.
  * - The bytes in flight to another node are limited by a flow control window that adapts to the link (protocol/window.ts).
  */
-import type { ConnectionKey } from '../runtime/events.ts';
+
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
 import type { Greeted } from '../protocol/formats/frames.ts';
 import { gatheredBytes, Window } from '../protocol/window.ts';
+import type { ConnectionKey } from '../runtime/events.ts';
 import type { Route } from './lane.ts';
 import { SortedNumberMap } from './numbered.ts';
 import { numbersFor, type Pending, type Send } from './pending.ts';

@@ -7,7 +7,12 @@ import type { Pending } from './pending.ts';
 
 export const shortRetryAfterMs = 1000;
 
-const trouble = (code: TroubleCode, outcome: RequestError['outcome'], detail: string, retryAfterMs?: number): RequestError => ({
+const trouble = (
+  code: TroubleCode,
+  outcome: RequestError['outcome'],
+  detail: string,
+  retryAfterMs?: number,
+): RequestError => ({
   kind: 'trouble',
   code,
   outcome,

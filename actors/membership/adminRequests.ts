@@ -6,13 +6,14 @@
  * - Each request has a nonce that is unique across restarts, because a leader may still hold a request from an earlier boot.
  * - Each request is settled exactly once. If its deadline passes first, the outcome is unknown.
  */
-import type { AdminRequestsEvent } from '../runtime/events.ts';
+
 import type { OrderOutcome } from '../facade.ts';
 import type { Clock } from '../ports.ts';
-import { send } from '../runtime/post.ts';
-import type { Order } from '../protocol/membership/changes.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import type { OrderAnswer } from '../protocol/formats/frames.ts';
+import type { Order } from '../protocol/membership/changes.ts';
+import type { AdminRequestsEvent } from '../runtime/events.ts';
+import { send } from '../runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
 
@@ -55,7 +56,11 @@ export class AdminRequests {
     switch (event.type) {
       case 'order.given': {
         const nonce = ++this.#nonce;
-        this.#pending.set(nonce, { order: event.order, settle: event.settle, deadlineAt: clock.now() + requestTimeoutMs });
+        this.#pending.set(nonce, {
+          order: event.order,
+          settle: event.settle,
+          deadlineAt: clock.now() + requestTimeoutMs,
+        });
         this.#ask(nonce, event.order);
         return this.#wake.by(clock.now() + askAgainMs);
       }

@@ -17,16 +17,16 @@
  *   never learn of its loss, and no majority could vote. The claim is safe, because without a leader its log is still empty.
  */
 import { assign, enqueueActions, setup } from 'xstate';
-import type { ConnectionKey, FormationEvent } from '../runtime/events.ts';
-import type { Clock, RandomSource, LogLines } from '../ports.ts';
-import { send } from '../runtime/post.ts';
-import { type Configuration, newestFormat, type Roster } from '../protocol/membership/configuration.ts';
+import type { Clock, LogLines, RandomSource } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { type About, formatOf, type Hello, maxFrameBytes, protocolVersion } from '../protocol/formats/frames.ts';
 import { drawId, type Identity, sameMembers } from '../protocol/formats/identityRecord.ts';
+import { type Configuration, newestFormat, type Roster } from '../protocol/membership/configuration.ts';
 import { originalClusterId } from '../protocol/membership/rescue.ts';
-import type { RefusedPeer } from '../status.ts';
+import type { ConnectionKey, FormationEvent } from '../runtime/events.ts';
+import { send } from '../runtime/post.ts';
 import { tell, tellLink } from '../runtime/system.ts';
+import type { RefusedPeer } from '../status.ts';
 
 export type IdentityProblem = 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH';
 
@@ -315,7 +315,8 @@ export const formation = setup({
     })),
     logTrouble: ({ context }) => {
       const code = identityTrouble(context);
-      if (code && code !== context.told) context.log.write('error', code.toLowerCase(), problemMessages[code], { code });
+      if (code && code !== context.told)
+        context.log.write('error', code.toLowerCase(), problemMessages[code], { code });
     },
     clearDamageIfLostEverywhere: ({ context, self, system }) => {
       if (!isLostEverywhere(context)) return;

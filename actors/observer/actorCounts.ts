@@ -4,10 +4,11 @@
  * - It counts only while a watcher wants it, and starts from zero each time.
  * - It keeps only the names of events, never their payloads.
  */
-import { changeBetween, eventLabel } from './chart.ts';
+
 import type { ActorView } from '../observation.ts';
 import type { WallClock } from '../ports.ts';
 import type { Delivery, Tap } from '../runtime/system.ts';
+import { changeBetween, eventLabel } from './chart.ts';
 import { Repeated } from './repeated.ts';
 
 const maxLast = 8;

@@ -5,16 +5,17 @@
  *   really stored, and shares no code with what assigns the times. Its count of violations must stay 0.
  * - Everything is bounded: samples are kept in ring buffers, and messages produce at most ten info lines per second.
  */
-import type { CommitAdvanced, MetricsEvent, Violation } from '../runtime/events.ts';
+
 import type { Histogram, MetricsReading } from '../facade.ts';
-import { ChangeLines } from './changeLines.ts';
-import { SlowDisk } from './slowDisk.ts';
 import type { Clock, LogLines } from '../ports.ts';
+import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import type { Configuration } from '../protocol/membership/configuration.ts';
-import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
+import type { CommitAdvanced, MetricsEvent, Violation } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import { ChangeLines } from './changeLines.ts';
+import { SlowDisk } from './slowDisk.ts';
 
 export interface MetricsInput {
   readonly self: NodeId;

@@ -13,8 +13,6 @@
  *   `fullHistoryEveryMs` for watchers that missed a view.
  */
 
-import type { ObserverEvent, Viewer } from '../runtime/events.ts';
-import { StateReader, type LookSettings } from './stateReader.ts';
 import {
   type MetricsView,
   maxOneOf,
@@ -24,18 +22,20 @@ import {
   type Wanted,
   watchMs,
 } from '../observation.ts';
+import type { Past, Ports } from '../ports.ts';
+import type { NodeId } from '../protocol/epoch.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
+import type { ObserverEvent, Viewer } from '../runtime/events.ts';
+import { send } from '../runtime/post.ts';
+import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
+import { Wake } from '../runtime/wake.ts';
 import { actorViews } from './actorStats.ts';
 import { MessageSample } from './messageSample.ts';
 import { PeerViews } from './peerViews.ts';
 import { Recall } from './recall.ts';
 import type { NodeRecord } from './record.ts';
+import { type LookSettings, StateReader } from './stateReader.ts';
 import { type FittedView, fitted } from './viewText.ts';
-import type { Past, Ports } from '../ports.ts';
-import { send } from '../runtime/post.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
-import { Wake } from '../runtime/wake.ts';
 
 export interface ObserverInput extends LookSettings {
   readonly ports: Pick<Ports, 'clock' | 'wallClock'>;

@@ -8,14 +8,14 @@
  * - The caller (http/incidents/) defines the content. Here it is just a bounded number of bytes.
  */
 import type { PastOfPeer } from '../facade.ts';
-import type { StateReader } from './stateReader.ts';
 import type { Clock, Past, WallClock } from '../ports.ts';
-import { send } from '../runtime/post.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import type { FrameOf } from '../protocol/formats/frames.ts';
 import { maxPartBytes, maxPastBytes } from '../protocol/formats/watching.ts';
+import { send } from '../runtime/post.ts';
 import { type Scope, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import type { StateReader } from './stateReader.ts';
 
 export interface RecallInput {
   readonly clock: Clock;

@@ -2,7 +2,7 @@
 import type { Ports } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { ActorCounts } from './actorCounts.ts';
-import { type Standing, EventHistory } from './eventHistory.ts';
+import { EventHistory, type Standing } from './eventHistory.ts';
 import { Trace } from './trace.ts';
 
 export interface NodeRecord {

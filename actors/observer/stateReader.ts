@@ -3,31 +3,31 @@
  * exist until the log is recovered, so until then it reports a node that is starting.
  */
 import type { SnapshotFrom } from 'xstate';
-import { actorsBelow, type RunningActor } from './chart.ts';
 import type { LamportClock } from '../clock.ts';
-import type { DuplicateNodes } from '../peers/duplicateNodes.ts';
 import type { election } from '../election/election.ts';
 import type { MetricsReading, RequestError } from '../facade.ts';
-import { type formation, identityTrouble, refusedLately } from '../membership/formation.ts';
 import type { Ingress } from '../ingress/ingress.ts';
-import type { link } from '../peers/link.ts';
-import type { Metrics } from './metrics.ts';
+import { type formation, identityTrouble, refusedLately } from '../membership/formation.ts';
 import { type LinkView, maxLinks, type StatusView } from '../observation.ts';
-import type { Standing } from './eventHistory.ts';
-import { Leader } from '../replication/leader/leader.ts';
-import type { Pipeline } from '../replication/pipeline.ts';
+import type { DuplicateNodes } from '../peers/duplicateNodes.ts';
+import type { link } from '../peers/link.ts';
+import type { Wire } from '../peers/wire.ts';
 import type { Ports } from '../ports.ts';
-import { newestFormat, type Voter } from '../protocol/membership/configuration.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { formatOf } from '../protocol/formats/frames.ts';
 import type { LogicalLog } from '../protocol/logicalLog.ts';
+import { newestFormat, type Voter } from '../protocol/membership/configuration.ts';
 import { originalClusterId } from '../protocol/membership/rescue.ts';
-import type { replicator } from '../replication/replicator.ts';
 import type { Sessions } from '../reads/reads.ts';
+import { Leader } from '../replication/leader/leader.ts';
+import type { Pipeline } from '../replication/pipeline.ts';
+import type { replicator } from '../replication/replicator.ts';
 import type { ClusterNode, ClusterStatus, NodeStatus, PeerStatus, Role } from '../status.ts';
 import type { store } from '../store/store.ts';
-import type { Wire } from '../peers/wire.ts';
 import type { Writer } from '../store/writer.ts';
+import { actorsBelow, type RunningActor } from './chart.ts';
+import type { Standing } from './eventHistory.ts';
+import type { Metrics } from './metrics.ts';
 
 export interface LookSettings {
   readonly nodeId: NodeId;
@@ -72,7 +72,12 @@ const starting: RequestError = {
 /** A lagging voter serves what it has, but a learner that is still catching up would show a misleadingly empty log. */
 const copying: RequestError = { ...starting, detail: 'this node does not vote, and copies the log' };
 const leftBehind: RequestError = { ...starting, detail: 'the cluster was rescued without this node: see /health' };
-const stopped: RequestError = { kind: 'trouble', code: 'STOPPING', outcome: 'not_done', detail: 'this node is stopping' };
+const stopped: RequestError = {
+  kind: 'trouble',
+  code: 'STOPPING',
+  outcome: 'not_done',
+  detail: 'this node is stopping',
+};
 
 const noMetrics: MetricsReading = {
   uptimeSeconds: 0,
@@ -108,7 +113,10 @@ export class StateReader {
   readonly #settings: LookSettings;
   readonly #startedAt: number;
   #logId: string | null = null;
-  #servingSnapshots: { readonly node?: Charts['node'] | undefined; readonly formation?: Charts['formation'] | undefined } = {};
+  #servingSnapshots: {
+    readonly node?: Charts['node'] | undefined;
+    readonly formation?: Charts['formation'] | undefined;
+  } = {};
 
   constructor(system: unknown, settings: LookSettings) {
     this.#system = system as System;
@@ -156,7 +164,8 @@ export class StateReader {
   /** The id is cached once it is known, because committed entries are never replaced while a node runs. */
   get logId(): string | null {
     const firstEpoch = this.#logId === null ? this.inside('pipeline')?.core.firstEpoch : 0;
-    if (firstEpoch) this.#logId = `${originalClusterId(this.chart('formation')?.context.clusterId ?? '')}-${firstEpoch}`;
+    if (firstEpoch)
+      this.#logId = `${originalClusterId(this.chart('formation')?.context.clusterId ?? '')}-${firstEpoch}`;
     return this.#logId;
   }
   get #ballot() {

@@ -10,8 +10,8 @@
  */
 import { maxTraceEvents, type StoryView, type TraceEvent } from '../observation.ts';
 import type { WallClock } from '../ports.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
 import type { Lamport, NodeId } from '../protocol/epoch.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
 import type { Frame, FrameKind } from '../protocol/formats/frames.ts';
 import type { Standing } from './eventHistory.ts';
 import { HashSample } from './thinned.ts';

@@ -9,11 +9,12 @@
  * - For a connected peer, the address from its own handshake wins. For others we may know several addresses and try them in
  *   turn.
  */
-import type { DirectoryEvent } from '../runtime/events.ts';
-import { send } from '../runtime/post.ts';
-import type { Configuration, Incarnation, Roster } from '../protocol/membership/configuration.ts';
+
 import type { NodeId } from '../protocol/epoch.ts';
 import type { Voters } from '../protocol/formats/frames.ts';
+import type { Configuration, Incarnation, Roster } from '../protocol/membership/configuration.ts';
+import type { DirectoryEvent } from '../runtime/events.ts';
+import { send } from '../runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 
 /** The known addresses of each node as `host:port`, newest first. */

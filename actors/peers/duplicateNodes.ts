@@ -9,12 +9,13 @@
  * acknowledgements could contradict those of the first process. It stays out until it is restarted. Its disk is also marked as
  * damaged (R-D3), so that it then votes only after its log matches a leader's.
  */
-import type { DuplicateNodesEvent } from '../runtime/events.ts';
+
 import type { Clock, LogLines } from '../ports.ts';
-import { send } from '../runtime/post.ts';
 import type { NodeId } from '../protocol/epoch.ts';
-import type { DuplicateNode } from '../status.ts';
+import type { DuplicateNodesEvent } from '../runtime/events.ts';
+import { send } from '../runtime/post.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
+import type { DuplicateNode } from '../status.ts';
 
 export interface DuplicateNodesInput {
   readonly self: NodeId;

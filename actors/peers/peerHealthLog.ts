@@ -2,9 +2,10 @@
  * Logs a peer's health: when it stops answering pings, when it answers again, and when it is much slower than usual. These
  * lines are for operators only. The election has its own failure detector (protocol/election/ballot.ts).
  */
-import { Slowness } from '../runtime/slowness.ts';
+
 import type { Clock, LogLines } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
+import { Slowness } from '../runtime/slowness.ts';
 
 /** The number of unanswered pings after which a leader would be suspected. */
 const silentPings = 5;

@@ -11,15 +11,16 @@
  *   dead once more than `maxUnanswered` pings are unanswered. Earlier pings count too, so a node that returns after a power
  *   failure does not have to wait.
  */
-import type { FrameCounts, WireEvent } from '../runtime/events.ts';
-import { Outbox } from './outbox.ts';
-import { PeerHealthLog } from './peerHealthLog.ts';
+
 import type { Clock, Connection, LogLines } from '../ports.ts';
+import { RoundTrips } from '../protocol/election/timing.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../protocol/formats/frameCodec.ts';
 import { type Frame, type FrameKind, maxFrameBytes } from '../protocol/formats/frames.ts';
-import { RoundTrips } from '../protocol/election/timing.ts';
+import type { FrameCounts, WireEvent } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell, tellLink, tellWire } from '../runtime/system.ts';
+import { Outbox } from './outbox.ts';
+import { PeerHealthLog } from './peerHealthLog.ts';
 
 export interface WireInput {
   readonly peer: NodeId;

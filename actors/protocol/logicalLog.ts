@@ -7,10 +7,11 @@
  * - Indexes are contiguous. So are ids, except where a configuration declares a gap (R42).
  * - The log may start at any index (R34, R35). Everything before its start was committed, so every leader agrees on it.
  */
+
+import { type Epoch, type Index, type Lamport, type Position, samePosition, start } from './epoch.ts';
 import { type Batch, expectedFirstId } from './formats/batch.ts';
 import type { Roster } from './membership/configuration.ts';
 import { Configurations, type Ids } from './membership/configurations.ts';
-import { type Epoch, type Index, type Lamport, type Position, samePosition, start } from './epoch.ts';
 
 /** The entries from `firstIndex` up to the next run were created in `epoch`. */
 export interface EpochRun {

@@ -11,12 +11,12 @@
  *   may be replaced. So committing an entry of a later epoch also satisfies the read.
  */
 
-import type { BatchesListener, SessionsEvent } from '../runtime/events.ts';
 import type { ReadPoint, ReadRequest, RequestError } from '../facade.ts';
 import type { Clock } from '../ports.ts';
 import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
-import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
+import type { BatchesListener, SessionsEvent } from '../runtime/events.ts';
 import { absurdToken, notCaughtUp } from '../runtime/lamportToken.ts';
+import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
 
 export interface SessionsInput {

@@ -6,8 +6,9 @@
  * - The adopter replaces its own entries only after a point at which both logs agree.
  * - Adoption is complete when the *durable* log ends exactly at the position that the donor reported in its promise.
  */
-import type { FrameReceived } from '../runtime/events.ts';
+
 import { type Epoch, type NodeId, type Position, samePosition } from '../protocol/epoch.ts';
+import type { FrameReceived } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 import type { Core, PipelineRole } from './core.ts';
 

@@ -7,17 +7,22 @@
  */
 
 import type { Clock, Failpoints } from '../ports.ts';
-import { send } from '../runtime/post.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type { Candidate } from '../protocol/membership/changes.ts';
-import { type Configuration, type Incarnation, newestFormat, type Voter } from '../protocol/membership/configuration.ts';
-import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
-import { type About, type DiskSpace, type Frame, formatOf, type Hello } from '../protocol/formats/frames.ts';
-import type { Identity } from '../protocol/formats/identityRecord.ts';
 import { KeyAge } from '../protocol/dedup/keyAge.ts';
 import { KeyRateLimiter } from '../protocol/dedup/keyRoom.ts';
 import type { KeyTable } from '../protocol/dedup/keyTable.ts';
+import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
+import { type About, type DiskSpace, type Frame, formatOf, type Hello } from '../protocol/formats/frames.ts';
+import type { Identity } from '../protocol/formats/identityRecord.ts';
 import { invariant, type LogicalLog } from '../protocol/logicalLog.ts';
+import type { Candidate } from '../protocol/membership/changes.ts';
+import {
+  type Configuration,
+  type Incarnation,
+  newestFormat,
+  type Voter,
+} from '../protocol/membership/configuration.ts';
+import { send } from '../runtime/post.ts';
 import { type Scope, tell } from '../runtime/system.ts';
 
 /** How much trimmed log is spared for a follower that is catching up, as a share of the retained entries. */

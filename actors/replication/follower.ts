@@ -5,10 +5,11 @@
  *   supersedes is skipped.
  * - A damaged node marks its ACKs as a learner's, so they do not count towards a quorum (R-D3).
  */
-import type { FrameReceived } from '../runtime/events.ts';
-import type { Incarnation } from '../protocol/membership/configuration.ts';
+
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
 import type { Append, Ping } from '../protocol/formats/frames.ts';
+import type { Incarnation } from '../protocol/membership/configuration.ts';
+import type { FrameReceived } from '../runtime/events.ts';
 import { tell, tellLink } from '../runtime/system.ts';
 import type { Core, PipelineRole } from './core.ts';
 

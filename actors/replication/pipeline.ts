@@ -14,19 +14,19 @@
  * - A halted pipeline writes no entries (R3). Anything still in the writer's queue was accepted before the promise.
  */
 
+import type { Timing } from '../protocol/election/timing.ts';
+import type { NodeId } from '../protocol/epoch.ts';
+import type { Hello, Ping } from '../protocol/formats/frames.ts';
+import { LogicalLog } from '../protocol/logicalLog.ts';
+import type { Order } from '../protocol/membership/changes.ts';
 import type { FrameReceived, PipelineEvent, Recovered } from '../runtime/events.ts';
+import { send } from '../runtime/post.ts';
+import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Adopter } from './adopter.ts';
 import { Core, type CoreInput, type PipelineRole } from './core.ts';
 import { Donor } from './donor.ts';
 import { Follower } from './follower.ts';
 import { Leader } from './leader/leader.ts';
-import { send } from '../runtime/post.ts';
-import type { Order } from '../protocol/membership/changes.ts';
-import type { NodeId } from '../protocol/epoch.ts';
-import type { Hello, Ping } from '../protocol/formats/frames.ts';
-import { LogicalLog } from '../protocol/logicalLog.ts';
-import type { Timing } from '../protocol/election/timing.ts';
-import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 
 export interface PipelineInput extends CoreInput {
   readonly recovered: Recovered;

@@ -6,7 +6,7 @@
  *   halted -> adopting -> leading             this node was elected: it fetches the best log, then appends its own batches
  */
 import { setup } from 'xstate';
-import type { RoleEvent, ReplicatorEvent } from '../runtime/events.ts';
+import type { ReplicatorEvent, RoleEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
 
 export const replicator = setup({

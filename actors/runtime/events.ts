@@ -10,16 +10,16 @@ import type {
   PastOfPeer,
   ReadPoint,
   ReadRequest,
+  RequestError,
   RunOutcomes,
   RunRequest,
-  RequestError,
 } from '../facade.ts';
 import type { SeenView, Wanted } from '../observation.ts';
 import type { CloseReason, Connection } from '../ports.ts';
-import type { Batch } from '../protocol/formats/batch.ts';
-import type { Order } from '../protocol/membership/changes.ts';
-import type { Configuration, Incarnation, Roster } from '../protocol/membership/configuration.ts';
+import type { KeyTable } from '../protocol/dedup/keyTable.ts';
+import type { Timing } from '../protocol/election/timing.ts';
 import type { Epoch, Index, Lamport, NodeId, Position } from '../protocol/epoch.ts';
+import type { Batch } from '../protocol/formats/batch.ts';
 import type {
   DiskSpace,
   ForwardedWrite,
@@ -34,9 +34,9 @@ import type {
   Ping,
 } from '../protocol/formats/frames.ts';
 import type { Identity } from '../protocol/formats/identityRecord.ts';
-import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { RecoveredLog } from '../protocol/logicalLog.ts';
-import type { Timing } from '../protocol/election/timing.ts';
+import type { Order } from '../protocol/membership/changes.ts';
+import type { Configuration, Incarnation, Roster } from '../protocol/membership/configuration.ts';
 import type { DuplicateNode } from '../status.ts';
 
 /** Identifies a connection within one boot of this node. Newer connections have higher keys. */

@@ -4,8 +4,9 @@
  *
  *   actor --send--> clock --> wire:<peer> ~~~~> the peer's wire --> its clock --deliver--> its actor
  */
-import type { ClockEvent } from './events.ts';
+
 import type { Frame, FrameKind } from '../protocol/formats/frames.ts';
+import type { ClockEvent } from './events.ts';
 import { type Scope, tell } from './system.ts';
 
 export const send = (scope: Scope, peer: number, frame: Frame): void =>

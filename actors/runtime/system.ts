@@ -14,8 +14,8 @@
  * pinned to an exact version, and test/system.test.ts checks the ordering.
  */
 import type { ActorLogic, AnyActorRef, EventObject, Snapshot } from 'xstate';
-import type { LinkEvent, Mailboxes, WireEvent } from './events.ts';
 import type { NodeId } from '../protocol/epoch.ts';
+import type { LinkEvent, Mailboxes, WireEvent } from './events.ts';
 
 interface Relay {
   _relay(source: AnyActorRef | undefined, target: AnyActorRef, event: EventObject): void;

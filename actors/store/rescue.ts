@@ -1,13 +1,14 @@
 /** The disk side of a rescue (R42): saves the new identity, and appends the rescue's entry to the log at the next startup. */
-import type { Recovered as RecoveredNode } from '../runtime/events.ts';
-import type { RandomSource, LogLines } from '../ports.ts';
-import { Configurations } from '../protocol/membership/configurations.ts';
+
+import type { LogLines, RandomSource } from '../ports.ts';
 import { drawId, type Identity } from '../protocol/formats/identityRecord.ts';
 import { LogicalLog } from '../protocol/logicalLog.ts';
+import { Configurations } from '../protocol/membership/configurations.ts';
 import { entryOfRescue, leapFrom, rescued } from '../protocol/membership/rescue.ts';
-import type { WriteQueue } from './writeQueue.ts';
+import type { Recovered as RecoveredNode } from '../runtime/events.ts';
 import type { SaveOutcome } from './identityFile.ts';
-import type { Recovered, RecoverOutcome, SegmentedLog, RequestError } from './segments/segments.ts';
+import type { Recovered, RecoverOutcome, RequestError, SegmentedLog } from './segments/segments.ts';
+import type { WriteQueue } from './writeQueue.ts';
 
 /** Completes a pending rescue and calls back with the resulting log. Calls back immediately if no rescue is pending. */
 export function endRescue(

@@ -11,19 +11,19 @@
  */
 
 import { crc32 } from 'node:zlib';
-import type { Recovered, Violation } from '../runtime/events.ts';
-import type { RandomSource, Disk, DiskError, Failpoints, LogLines } from '../ports.ts';
-import { Configurations } from '../protocol/membership/configurations.ts';
-import type { Index, NodeId } from '../protocol/epoch.ts';
-import { drawId, hasJoined, type Identity } from '../protocol/formats/identityRecord.ts';
+import type { Disk, DiskError, Failpoints, LogLines, RandomSource } from '../ports.ts';
 import type { HashSeed } from '../protocol/dedup/keyHash.ts';
 import { type KeyMemory, KeyTable } from '../protocol/dedup/keyTable.ts';
-import type { RecoveredLog } from '../protocol/logicalLog.ts';
 import type { BatchMarks } from '../protocol/dedup/packedMarks.ts';
-import { WriteQueue } from './writeQueue.ts';
+import type { Index, NodeId } from '../protocol/epoch.ts';
+import { drawId, hasJoined, type Identity } from '../protocol/formats/identityRecord.ts';
+import type { RecoveredLog } from '../protocol/logicalLog.ts';
+import { Configurations } from '../protocol/membership/configurations.ts';
+import type { Recovered, Violation } from '../runtime/events.ts';
 import { IdentityFile } from './identityFile.ts';
 import { endRescue } from './rescue.ts';
 import { type Recovered as RecoveredSegments, SegmentedLog } from './segments/segments.ts';
+import { WriteQueue } from './writeQueue.ts';
 
 export interface RecoveryInput {
   readonly nodeId: NodeId;

@@ -11,15 +11,15 @@
  * - A full disk is not a failure: writes are refused, but reads continue.
  */
 import { assign, enqueueActions, fromCallback, setup } from 'xstate';
+import type { Clock, LogLines } from '../ports.ts';
+import type { KeyTable } from '../protocol/dedup/keyTable.ts';
 import type { NodeEvent, Recovered, StoreEvent } from '../runtime/events.ts';
-import type { WriteQueue } from './writeQueue.ts';
+import { tell } from '../runtime/system.ts';
+import { Wake } from '../runtime/wake.ts';
 import { Scrubber } from './scrubber.ts';
 import type { SegmentedLog } from './segments/segments.ts';
 import { type RecoveryInput, recoverNode } from './startup.ts';
-import type { Clock, LogLines } from '../ports.ts';
-import type { KeyTable } from '../protocol/dedup/keyTable.ts';
-import { tell } from '../runtime/system.ts';
-import { Wake } from '../runtime/wake.ts';
+import type { WriteQueue } from './writeQueue.ts';
 import { writer } from './writer.ts';
 
 export interface StoreInput extends RecoveryInput {

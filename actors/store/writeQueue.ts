@@ -7,11 +7,12 @@
  * - The identity records a newer format before the first entry that agrees on it or needs it. An older release, which would
  *   truncate the log at that entry, then refuses to start on this data directory (R41).
  */
-import type { Incarnation, Roster } from '../protocol/membership/configuration.ts';
+
 import type { Epoch, Index } from '../protocol/epoch.ts';
 import type { Identity } from '../protocol/formats/identityRecord.ts';
-import { invariant } from '../protocol/logicalLog.ts';
 import { frameBytes } from '../protocol/formats/record.ts';
+import { invariant } from '../protocol/logicalLog.ts';
+import type { Incarnation, Roster } from '../protocol/membership/configuration.ts';
 import type { IdentityFile } from './identityFile.ts';
 import type { LogItem, SegmentedLog } from './segments/segments.ts';
 

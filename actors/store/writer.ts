@@ -18,13 +18,14 @@
  *   so. It then trusts the start in the leader's pings, up to its own commit index (R35). That frees room to continue the log or
  *   to replace it.
  */
-import type { ReadReply, WriterEvent, WriterProgress } from '../runtime/events.ts';
-import { beginningFormat, type WriteQueue } from './writeQueue.ts';
-import type { ReadOutcome, WriteOutcome } from './segments/segments.ts';
+
 import type { Clock, Failpoints, LogLines } from '../ports.ts';
 import type { Index } from '../protocol/epoch.ts';
+import type { ReadReply, WriterEvent, WriterProgress } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell } from '../runtime/system.ts';
 import { Wake } from '../runtime/wake.ts';
+import type { ReadOutcome, WriteOutcome } from './segments/segments.ts';
+import { beginningFormat, type WriteQueue } from './writeQueue.ts';
 
 export interface WriterInput {
   readonly queue: WriteQueue;

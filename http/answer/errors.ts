@@ -271,4 +271,5 @@ export class Refusal {
   }
 }
 
-export const refusalOf = (trouble: RequestError): Refusal => new Refusal(trouble.code, trouble.detail, undefined, trouble);
+export const refusalOf = (trouble: RequestError): Refusal =>
+  new Refusal(trouble.code, trouble.detail, undefined, trouble);

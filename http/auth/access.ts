@@ -11,9 +11,9 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { Refusal } from '../answer/errors.ts';
-import { type Right, rights, type TokenFor } from './rights.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import { opensWrites } from '../connections/upgrades.ts';
+import { type Right, rights, type TokenFor } from './rights.ts';
 
 /** One line of the token file. */
 export interface NamedToken {

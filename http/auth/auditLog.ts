@@ -7,8 +7,8 @@
  */
 import type { Context } from 'koa';
 import type { LogLines } from '../../actors/ports.ts';
-import type { Access } from './access.ts';
 import { pathOf } from '../answer/failureLog.ts';
+import type { Access } from './access.ts';
 
 const maxForwardedLength = 200;
 

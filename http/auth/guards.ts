@@ -12,8 +12,8 @@ import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { Refusal } from '../answer/errors.ts';
 import type { Answer } from '../answer/exchange.ts';
-import { type Access, isWrite } from './access.ts';
 import { opensReads } from '../connections/upgrades.ts';
+import { type Access, isWrite } from './access.ts';
 
 export interface GuardOptions {
   readonly access: Access;

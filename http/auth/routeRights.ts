@@ -1,10 +1,10 @@
 /** Checks the rights of a valid token for each route. guards.ts has already refused callers without one. */
 import type { RouterMiddleware } from '@koa/router';
 import { refuse } from '../answer/answer.ts';
+import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { writeAuditLog } from './auditLog.ts';
 import { isAudited, rightsFor } from './rights.ts';
-import { ClientRequest } from '../connections/upgrades.ts';
 
 /** Returns the middleware that runs before the route's handler. It also writes the audit log. */
 export function routeRights(

@@ -10,9 +10,9 @@ import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { abandon, refuse, sendJson } from '../answer/answer.ts';
 import { Refusal, refusalOf } from '../answer/errors.ts';
 import { isLocal } from '../auth/guards.ts';
+import type { Edge } from '../edge.ts';
 import { objectIn } from '../request/objectBody.ts';
 import { parseInteger } from '../request/query.ts';
-import type { Edge } from '../edge.ts';
 import { leaderTooOld } from './clusterAdvice.ts';
 import { viewOf } from './clusterView.ts';
 

@@ -13,7 +13,11 @@ const maxShown = 1000;
 const mergeWindowMs = 2000;
 const trimsMs = 600_000;
 
-const lasts: Readonly<Record<string, number>> = { link_slow: mergeWindowMs, disk_slow: mergeWindowMs, trimmed: trimsMs };
+const lasts: Readonly<Record<string, number>> = {
+  link_slow: mergeWindowMs,
+  disk_slow: mergeWindowMs,
+  trimmed: trimsMs,
+};
 
 /** The piece of state that an event describes, if any. The newest event with the same key gives the current value. */
 function stateKeyOf({ kind, peer }: PastEvent): string | null {

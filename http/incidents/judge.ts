@@ -7,11 +7,11 @@
  * We never claim anything that an unreachable node could disprove when it returns. A cause without evidence is `unknown`.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { unknown, leaderlessCause } from './causes.ts';
+import { leaderlessCause, unknown } from './causes.ts';
 import { changesIn } from './changes.ts';
-import { isHeard, overlap, pastOf, leaderTermsIn, type Span } from './reigns.ts';
+import { isHeard, leaderTermsIn, overlap, pastOf, type Span } from './reigns.ts';
 import { problemsIn } from './troubles.ts';
-import type { Cause, Incident, IncidentsView, Judgement, NodePast, LeaderTerm, Slice } from './view.ts';
+import type { Cause, Incident, IncidentsView, Judgement, LeaderTerm, NodePast, Slice } from './view.ts';
 import { type Calls, type Known, waitsAt, whyWaited } from './waits.ts';
 
 type Vacancy = Extract<Incident, { kind: 'no_leader' }>;
@@ -45,7 +45,9 @@ function isSignificant(incident: Incident, all: readonly Incident[]): boolean {
   const { node } = { node: null, ...incident };
   switch (incident.kind) {
     case 'node_paused':
-      return incident.to - incident.from >= minIncidentMs || explains((one) => one.kind === 'paused' && one.node === node);
+      return (
+        incident.to - incident.from >= minIncidentMs || explains((one) => one.kind === 'paused' && one.node === node)
+      );
     case 'disk_slow':
       return incident.max_ms >= minIncidentMs || explains((one) => one.kind === 'disk_slow' && one.node === node);
     case 'link_slow': {

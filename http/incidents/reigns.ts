@@ -6,7 +6,7 @@
  * resumes. If the nodes that would know are unreachable, the period is left out.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
-import type { NodePast, PastEvent, LeaderTerm } from './view.ts';
+import type { LeaderTerm, NodePast, PastEvent } from './view.ts';
 
 export interface Span {
   readonly from: number;

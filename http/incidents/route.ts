@@ -2,10 +2,10 @@
 import type { Context } from 'koa';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
-import { parametersOf } from '../request/query.ts';
 import type { Edge } from '../edge.ts';
+import { parametersOf } from '../request/query.ts';
 import { judge } from './judge.ts';
-import { pastIn, historyRequest } from './recalled.ts';
+import { historyRequest, pastIn } from './recalled.ts';
 import { spanIn } from './span.ts';
 import type { IncidentsView, NodePast } from './view.ts';
 

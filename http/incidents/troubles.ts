@@ -117,7 +117,9 @@ function slowLinks(heard: readonly NodePast[], until: number): readonly Incident
   const found: Extract<Incident, { kind: 'link_slow' }>[] = [];
   for (const { id, from, to, pair, ms } of told.sort((a, b) => a.from - b.from)) {
     const [node = id, peer = id] = pair;
-    const place = found.findLastIndex((one) => one.node === node && one.peer === peer && from - one.to <= mergeWindowMs);
+    const place = found.findLastIndex(
+      (one) => one.node === node && one.peer === peer && from - one.to <= mergeWindowMs,
+    );
     const before = found[place];
     const seen_by = [...new Set([...(before?.seen_by ?? []), id])].sort((a, b) => a - b);
     const ends = Math.max(before?.to ?? to, to);

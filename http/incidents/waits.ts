@@ -7,7 +7,7 @@
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { cutsOf, lasting, unknown } from './causes.ts';
 import { overlap, pastOf, type Span, votersAt } from './reigns.ts';
-import type { Cause, Incident, NodePast, LeaderTerm, Slice, Waits } from './view.ts';
+import type { Cause, Incident, LeaderTerm, NodePast, Slice, Waits } from './view.ts';
 
 export type Calls = 'writes' | 'reads';
 

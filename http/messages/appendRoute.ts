@@ -5,10 +5,10 @@ import type { NodeFacade } from '../../actors/facade.ts';
 import { refuse } from '../answer/answer.ts';
 import { Refusal, refusalOf } from '../answer/errors.ts';
 import { watch } from '../connections/liveness.ts';
-import { integerOf, parametersOf, type Query, timeoutOf } from '../request/query.ts';
 import { readQuickly } from '../connections/quickReads.ts';
 import { acceptWebSocket, opensWrites } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { integerOf, parametersOf, type Query, timeoutOf } from '../request/query.ts';
 import { AppendStream, type AppendStreamNeeds, type StreamSettings } from './appendStream.ts';
 import { lamportTimeOf } from './lamportTime.ts';
 

@@ -10,15 +10,15 @@
  *   promise per frame. Messages that arrive in one turn are joined into writes, or into runs if the stream has a session.
  * - The exception is a stream's only pending frame. It has nothing to wait for, so it is submitted and acknowledged immediately.
  */
-import type { Appended, RunOutcomes, RequestError } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
+import type { Appended, RequestError, RunOutcomes } from '../../actors/facade.ts';
 import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
+import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { type ErrorCode, Refusal, refusalOf } from '../answer/errors.ts';
 import { takePlainFrames } from '../connections/plainFrames.ts';
-import { utf8Of } from '../request/text.ts';
 import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { utf8Of } from '../request/text.ts';
 import { checkForReplacedLog } from './lamportTime.ts';
 import { maxMessageBytes, parseBatch } from './requests.ts';
 
@@ -315,7 +315,8 @@ export class AppendStream {
 
   #endFor(n: number, trouble: RequestError): void {
     const end = (known: RequestError): void => this.#endNow({ n, refusal: this.#refusalOfFailed(known) });
-    if (trouble.code === 'LOG_NOT_CAUGHT_UP') void checkForReplacedLog(this.#edge.node, this.#lamportTime, trouble).then(end);
+    if (trouble.code === 'LOG_NOT_CAUGHT_UP')
+      void checkForReplacedLog(this.#edge.node, this.#lamportTime, trouble).then(end);
     else end(trouble);
   }
 

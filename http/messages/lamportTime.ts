@@ -39,7 +39,11 @@ export function otherLog(node: NodeFacade, why: string): Refusal {
 const judgementMs = 500;
 
 /** Turns LOG_NOT_CAUGHT_UP into LOG_REPLACED if a linearizable read shows that the log never reached `lamportTime`. */
-export async function checkForReplacedLog(node: NodeFacade, lamportTime: Lamport | undefined, trouble: RequestError): Promise<RequestError> {
+export async function checkForReplacedLog(
+  node: NodeFacade,
+  lamportTime: Lamport | undefined,
+  trouble: RequestError,
+): Promise<RequestError> {
   if (trouble.code !== 'LOG_NOT_CAUGHT_UP' || lamportTime === undefined) return trouble;
   const now = await node.readPoint({ linearizable: true, timeoutMs: judgementMs });
   if (now.kind === 'trouble' || now.lastLamport >= lamportTime) return trouble;

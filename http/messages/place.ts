@@ -64,4 +64,5 @@ export function tailPlaceOf(
 }
 
 /** The `id:` line of a position marker, which is an event without data. */
-export const positionMarkerOf = (id: number, logId: string | null): string => `id: ${id}${logId === null ? '' : `@${logId}`}\n`;
+export const positionMarkerOf = (id: number, logId: string | null): string =>
+  `id: ${id}${logId === null ? '' : `@${logId}`}\n`;

@@ -11,7 +11,7 @@ import { gapAfter, newestUpTo } from './ids.ts';
 import { checkForReplacedLog, lamportTimeOf, nextToken } from './lamportTime.ts';
 import { rangeOf, tailPlaceOf } from './place.ts';
 import { sendList } from './stream.ts';
-import { type TailNeeds, sendTail } from './tail.ts';
+import { sendTail, type TailNeeds } from './tail.ts';
 
 const listTypes = ['application/json', 'application/x-ndjson', 'text/event-stream'] as const;
 

@@ -1,14 +1,14 @@
 /** `POST /` and `POST /messages`. Each turns a request into one write, and the write's outcome into a response. */
 import type { IncomingMessage } from 'node:http';
 import type { Appended } from '../../actors/facade.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
+import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { abandon, refuse, sendMessages } from '../answer/answer.ts';
 import { Refusal, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import type { Edge } from '../edge.ts';
 import { type BodyBounds, hasBody, readBody } from '../request/body.ts';
 import { parametersOf, parseInteger, type Query, timeoutOf } from '../request/query.ts';
-import type { Edge } from '../edge.ts';
 import { checkForReplacedLog, lamportTimeOf, nextToken } from './lamportTime.ts';
 import {
   type BodyType,

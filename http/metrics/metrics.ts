@@ -4,15 +4,18 @@ import type { MetricsReading } from '../../actors/facade.ts';
 import type { ClusterStatus, NodeStatus, Role } from '../../actors/status.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
-import { negotiate } from '../request/accept.ts';
-import type { Validity } from '../connections/certificate.ts';
 import { isLocal } from '../auth/guards.ts';
+import { isLeader } from '../cluster/status.ts';
+import type { Validity } from '../connections/certificate.ts';
 import type { Edge } from '../edge.ts';
+import { negotiate } from '../request/accept.ts';
 import { processFamilies } from './processMetrics.ts';
 import { counter, exposition, type Family, gauge, type Sample } from './prometheus.ts';
-import { isLeader } from '../cluster/status.ts';
 
-type Needs = Pick<Edge, 'node' | 'metrics' | 'eventLoop' | 'tails' | 'streams' | 'feed' | 'openConnections' | 'certificateValidity'>;
+type Needs = Pick<
+  Edge,
+  'node' | 'metrics' | 'eventLoop' | 'tails' | 'streams' | 'feed' | 'openConnections' | 'certificateValidity'
+>;
 
 const types = ['application/json', 'text/plain', 'application/openmetrics-text'] as const;
 

@@ -13,7 +13,7 @@ import { balancerSteps } from './planBalancer.ts';
 import { redirectFile } from './planFront.ts';
 import { diskSteps, type Machines, machineSteps, networkSteps } from './planMachines.ts';
 import { policyFile } from './planPolicy.ts';
-import { clusterSecretSteps, prerequisiteSteps, identitySteps, tokenSteps } from './planProject.ts';
+import { clusterSecretSteps, identitySteps, prerequisiteSteps, tokenSteps } from './planProject.ts';
 import type { Step } from './step.ts';
 
 export interface Plan {

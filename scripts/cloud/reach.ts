@@ -3,7 +3,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { machineNamed, someMachines } from './discover.ts';
 import { type Place, ports } from './layout.ts';
-import { lastWordsOf, type ReportedStatus, parseReportedStatus } from './nodeWords.ts';
+import { lastWordsOf, parseReportedStatus, type ReportedStatus } from './nodeWords.ts';
 import type { Options } from './options.ts';
 import { shellLine } from './step.ts';
 import { Stop, type World } from './world.ts';

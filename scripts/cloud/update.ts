@@ -24,7 +24,11 @@ const waitMs = 15 * 60_000;
 const drainMs = 60_000;
 
 /** Queries all nodes in parallel, because ssh takes a few seconds. */
-export async function queryAllNodes(world: World, project: string, machines: readonly Machine[]): Promise<readonly Seen[]> {
+export async function queryAllNodes(
+  world: World,
+  project: string,
+  machines: readonly Machine[],
+): Promise<readonly Seen[]> {
   const running = machines.filter(({ status }) => status === 'RUNNING');
   if (running[0]) await ensureKey(world, project, running[0].place);
   const balancer = balancerHealth(world, project);

@@ -8,7 +8,7 @@
  */
 import { join } from 'node:path';
 import type { Environment } from '../node/config.ts';
-import { type Say, printText } from './say.ts';
+import { printText, type Say } from './say.ts';
 import { quoted } from './shell.ts';
 
 export interface ClusterOptions {

@@ -3,7 +3,7 @@ import { LogError } from '../../client/node.ts';
 import { quoted } from '../cluster/shell.ts';
 import { inSession, inWrites, type Job } from './appending.ts';
 import { called } from './called.ts';
-import { clientCommand, type CommandContext } from './clientCommand.ts';
+import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { Ending, exitCodes } from './ending.ts';
 import { isPipe, linesOf, nameOf } from './inputs.ts';
 import { firstIn } from './missing.ts';

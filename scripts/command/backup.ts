@@ -9,7 +9,7 @@ import { connect, type Log, LogError, type ReadOptions } from '../../client/node
 import { bookmarkPathOf, loadBookmark, saveBookmark } from './backupBookmark.ts';
 import { BackupFile } from './backupFile.ts';
 import { called } from './called.ts';
-import { clientCommand, withResumeHint, type CommandContext, wordsOf } from './clientCommand.ts';
+import { type CommandContext, clientCommand, withResumeHint, wordsOf } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { fileError } from './inputs.ts';
 import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from './missing.ts';
@@ -136,7 +136,10 @@ async function confirmByBookmark(file: BackupFile, log: Log<string>, options: Re
 }
 
 /** Returns a client for the one node that has committed the most messages. Throws if no node can be read. */
-async function connectToFullestNode({ target: { urls, timeoutMs, auth }, signal }: CommandContext): Promise<Log<string>> {
+async function connectToFullestNode({
+  target: { urls, timeoutMs, auth },
+  signal,
+}: CommandContext): Promise<Log<string>> {
   const logs = urls.map((url) => connect([url], { timeoutMs, ...(auth && { auth }) }));
   const answers = await Promise.allSettled(logs.map((log) => lastIdIn(log, { signal })));
   const lastIds = answers.map((answer) => (answer.status === 'fulfilled' ? answer.value : -1));

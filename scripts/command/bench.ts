@@ -1,6 +1,6 @@
 /** `distributed-log bench`: measures a cluster's latency and throughput as seen from this machine. */
 import { LogError, type Session } from '../../client/node.ts';
-import { clientCommand, type CommandContext } from './clientCommand.ts';
+import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { askNode, askNodes } from './nodes.ts';
 import { aligned } from './table.ts';
@@ -45,7 +45,11 @@ export const bench = clientCommand({
 /** Resolves with the number of messages that the call read or wrote. */
 type Call = (session: Session<string>) => Promise<number>;
 
-async function measured({ log, target, progress, signal }: CommandContext, clients: number, writes: number): Promise<Row[]> {
+async function measured(
+  { log, target, progress, signal }: CommandContext,
+  clients: number,
+  writes: number,
+): Promise<Row[]> {
   const rows: Row[] = [];
   const measure = async (what: string, call: Call, calls?: number): Promise<void> => {
     const times: number[] = [];

@@ -4,9 +4,9 @@
  * A lost disk and its empty replacement have the same node id. The replacement is chosen only if the user passes `--new-disk`.
  */
 
+import { isNodeId } from '../../actors/protocol/epoch.ts';
 import type { VoterChoice } from '../../actors/protocol/membership/changes.ts';
 import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
-import { isNodeId } from '../../actors/protocol/epoch.ts';
 import { listed } from '../../http/cluster/clusterAdvice.ts';
 import { formatOfChanges } from '../../http/cluster/clusterSteps.ts';
 import type { ClusterView, MemberView } from '../../http/cluster/clusterView.ts';

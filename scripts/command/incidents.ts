@@ -3,7 +3,7 @@ import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/inc
 import type { IncidentsView, NodePast } from '../../http/incidents/view.ts';
 import { duration, sentence } from '../../http/incidents/words.ts';
 import type { Arguments } from './arguments.ts';
-import { clientCommand, type CommandContext } from './clientCommand.ts';
+import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { callNode, lacksRoute } from './nodeCall.ts';
 import { askNodes, knowsLeader, withoutLeader } from './nodes.ts';

@@ -23,8 +23,7 @@ export class Output {
     // When it is redirected to a file, process.stdout ignores a short write, so a disk that fills up could go unnoticed.
     this.#stream =
       fd !== undefined && fstatSync(fd).isFile() ? createWriteStream('', { fd, autoClose: false }) : stream;
-    this.#fail = (error) =>
-      onEnd(error.code === 'EPIPE' ? new Ending('unheard') : fileError('standard output', error));
+    this.#fail = (error) => onEnd(error.code === 'EPIPE' ? new Ending('unheard') : fileError('standard output', error));
     neverWaitFor(stream);
     this.#stream.on('error', this.#fail);
   }

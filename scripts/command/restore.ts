@@ -8,7 +8,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { LogError, type Message } from '../../client/node.ts';
-import { clientCommand, withResumeHint, type CommandContext, resumeHint, wordsOf } from './clientCommand.ts';
+import { type CommandContext, clientCommand, resumeHint, withResumeHint, wordsOf } from './clientCommand.ts';
 import { changeCluster, clusterNow } from './clusterCalls.ts';
 import { Ending } from './ending.ts';
 import { isPipe, linesOf, nameOf } from './inputs.ts';
@@ -118,7 +118,8 @@ async function* piecesIn(parser: BackupParser, { path, signal }: RestoreJob): As
 
 type Messages = AsyncGenerator<Message<string>, undefined>;
 
-const messagesIn = ({ log, signal }: RestoreJob): Messages => readAcrossGaps(log.read.bind(log), { linearizable: true, signal });
+const messagesIn = ({ log, signal }: RestoreJob): Messages =>
+  readAcrossGaps(log.read.bind(log), { linearizable: true, signal });
 
 const notNew = (id: number): Ending =>
   new Ending('failed', `message ${id} in the cluster does not come from this backup: the cluster is not new`);

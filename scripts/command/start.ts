@@ -1,8 +1,8 @@
 /** `distributed-log start`: runs the same cluster as `npm start`, with its own data directory. */
 import { join } from 'node:path';
-import { runCluster, optionsOrExit } from '../cluster/main.ts';
+import { optionsOrExit, runCluster } from '../cluster/main.ts';
 import { argumentsOf, defaultOptions, helpOf, type Launcher, npmStart, optionNames, planOf } from '../cluster/plan.ts';
-import { printText, printJson } from '../cluster/say.ts';
+import { printJson, printText } from '../cluster/say.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
 

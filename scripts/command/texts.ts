@@ -1,6 +1,7 @@
 /** Turns lines into messages. Plain text follows the rules of docs/append.mjs, and NDJSON those of `POST /messages`. */
-import { loneSurrogate } from '../../http/request/text.ts';
+
 import { maxMessageBytes } from '../../http/messages/requests.ts';
+import { loneSurrogate } from '../../http/request/text.ts';
 import { InputFault, type Line } from './lines.ts';
 
 /** Returns the messages in the next lines. It may keep state, so each file needs its own. */

@@ -1,6 +1,6 @@
 /** `distributed-log trim ID`: deletes the messages before an id. */
 import { formatOfLimits } from '../../http/cluster/clusterSteps.ts';
-import { clientCommand, type CommandContext } from './clientCommand.ts';
+import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { changeCluster, checkReleases, clusterNow, OutcomeUnknown, unchanged } from './clusterCalls.ts';
 import { confirm } from './question.ts';
 

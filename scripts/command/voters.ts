@@ -7,8 +7,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { listed } from '../../http/cluster/clusterAdvice.ts';
 import { formatOfChanges } from '../../http/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
-import { clientCommand, type CommandContext } from './clientCommand.ts';
-import { changeCluster, checkReleases, clusterNow, confirmState, type ChangeResult, unchanged } from './clusterCalls.ts';
+import { type CommandContext, clientCommand } from './clientCommand.ts';
+import {
+  type ChangeResult,
+  changeCluster,
+  checkReleases,
+  clusterNow,
+  confirmState,
+  unchanged,
+} from './clusterCalls.ts';
 import { faultOfVoters, idsIn, type Plan, planOf } from './electorate.ts';
 import { Ending } from './ending.ts';
 import { confirm } from './question.ts';
@@ -69,7 +76,10 @@ async function change(
   await confirm(isSure, talk.signal);
   for (let tries = 1; ; tries++) {
     const url = await waitForCatchUp(plan, talk);
-    const told: ChangeResult = await changeCluster({ url, revision: view.revision, change: { voters: plan.voters } }, talk);
+    const told: ChangeResult = await changeCluster(
+      { url, revision: view.revision, change: { voters: plan.voters } },
+      talk,
+    );
     if (told.kind === 'done') return told.revision;
     const mayPass = told.code === 'CLUSTER_REFUSED' && plan.newcomers.length > 0 && tries < triesMax;
     if (!mayPass) throw unchanged(told.words);

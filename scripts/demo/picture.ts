@@ -6,7 +6,16 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import { type Cluster, leaderOf, nodeOf, pause, settled, pollUntil, startCluster, Unusable } from '../experiment/cluster.ts';
+import {
+  type Cluster,
+  leaderOf,
+  nodeOf,
+  pause,
+  pollUntil,
+  settled,
+  startCluster,
+  Unusable,
+} from '../experiment/cluster.ts';
 import { isMain } from '../main.ts';
 import { openBrowser } from './stage.ts';
 import { toolsFor } from './tools.ts';

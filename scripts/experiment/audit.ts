@@ -77,7 +77,9 @@ const readWithinMs = 30_000;
 /** Reads each node's messages after the id `after`. The reads are linearizable, so they include all acknowledged writes. */
 export async function logsOf(cluster: Cluster, after: number): Promise<Logs> {
   const logs = await Promise.all(
-    cluster.nodes.map(async (node) => [node.id, await pollUntil(() => node.messages(after), readWithinMs, 100)] as const),
+    cluster.nodes.map(
+      async (node) => [node.id, await pollUntil(() => node.messages(after), readWithinMs, 100)] as const,
+    ),
   );
   return new Map(logs);
 }

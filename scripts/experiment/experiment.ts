@@ -14,5 +14,7 @@ export interface Context {
   readonly say: Say;
 }
 
-export type Measured<Name extends ExperimentName> = Experiments[Name] & { readonly promises: readonly GuaranteeCheck[] };
+export type Measured<Name extends ExperimentName> = Experiments[Name] & {
+  readonly promises: readonly GuaranteeCheck[];
+};
 export type Measure<Name extends ExperimentName> = (context: Context) => Promise<Measured<Name>>;

@@ -3,7 +3,7 @@
  * agrees on a new leader, when a write is acknowledged again, and how long no write was acknowledged.
  */
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
-import { type Cluster, leaderOf, majorityOf, nodeOf, pause, settled, pollUntil, Unusable } from './cluster.ts';
+import { type Cluster, leaderOf, majorityOf, nodeOf, pause, pollUntil, settled, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { Load, spread } from './load.ts';
 import type { FailureRound, LeaderSpell, WriteSample } from './results.ts';

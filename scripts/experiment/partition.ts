@@ -3,7 +3,7 @@
  * minority must refuse writes, the majority must continue, and after healing nothing may be lost or duplicated.
  */
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
-import { type Cluster, majorityOf, nodeOf, pause, settled, pollUntil, Unusable } from './cluster.ts';
+import { type Cluster, majorityOf, nodeOf, pause, pollUntil, settled, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { Load } from './load.ts';
 import type { WriteSample } from './results.ts';

@@ -1,8 +1,8 @@
 /** Loads the certificate and the tokens of the HTTP server from their files, and reloads them when they change. */
 import type { LogLines } from '../../actors/ports.ts';
 import type { NamedToken } from '../../http/auth/access.ts';
-import { type Certificate, describeValidity, isValidAt, validityOf } from '../../http/connections/certificate.ts';
 import { tokensIn } from '../../http/auth/tokenFile.ts';
+import { type Certificate, describeValidity, isValidAt, validityOf } from '../../http/connections/certificate.ts';
 import type { HttpServer } from '../../http/server.ts';
 import { isLoopback } from './config/reader.ts';
 import type { Config } from './config.ts';

@@ -1,13 +1,13 @@
 /** Opens the data directory of a stopped node, and holds its lock until `close` is called or the process exits. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { IdentityFile, identityName } from '../../actors/store/identityFile.ts';
-import { beginRescue } from '../../actors/store/rescue.ts';
-import { recoverNode } from '../../actors/store/startup.ts';
 import type { Disk } from '../../actors/ports.ts';
 import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { leapFrom } from '../../actors/protocol/membership/rescue.ts';
+import { IdentityFile, identityName } from '../../actors/store/identityFile.ts';
+import { beginRescue } from '../../actors/store/rescue.ts';
+import { recoverNode } from '../../actors/store/startup.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
 import { lockFolder } from '../../storage/folderLock.ts';

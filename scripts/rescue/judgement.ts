@@ -4,9 +4,10 @@
  * A rescue gives up only what is permanently lost. If the surviving voters form a majority, or one of them has a newer log, it
  * is refused, and no option overrides that.
  */
-import type { Configuration, Voter } from '../../actors/protocol/membership/configuration.ts';
+
 import { comparePositions, type Position } from '../../actors/protocol/epoch.ts';
 import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
+import type { Configuration, Voter } from '../../actors/protocol/membership/configuration.ts';
 import { listed } from '../../http/cluster/clusterAdvice.ts';
 import type { Answer } from './voters.ts';
 

@@ -4,11 +4,11 @@
  * A voter that does not answer counts as lost. One that answers but cannot be queried does not, and it blocks the rescue.
  */
 import type { Connection } from '../../actors/ports.ts';
-import { newestFormat, type Voter } from '../../actors/protocol/membership/configuration.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
 import { type Hello, maxFrameBytes, protocolVersion } from '../../actors/protocol/formats/frames.ts';
 import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
+import { newestFormat, type Voter } from '../../actors/protocol/membership/configuration.ts';
 import type { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { release } from '../release.ts';
 

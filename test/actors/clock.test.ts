@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LamportClock, maxPeerLamport } from '../../actors/clock.ts';
-import type { WireEvent } from '../../actors/runtime/events.ts';
 import { Trace } from '../../actors/observer/trace.ts';
 import type { Frame } from '../../actors/protocol/formats/frames.ts';
+import type { WireEvent } from '../../actors/runtime/events.ts';
 import { aScope, type EventRecorder } from '../support/actorWorld.ts';
 import { SeededRandom } from '../support/dice.ts';
 import { aPing } from '../support/pipelineWorld.ts';

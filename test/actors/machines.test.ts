@@ -9,10 +9,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyStateMachine, setup } from 'xstate';
 import { election } from '../../actors/election/election.ts';
-import { formation } from '../../actors/membership/formation.ts';
 import { gateway } from '../../actors/ingress/gateway.ts';
-import { link } from '../../actors/peers/link.ts';
+import { formation } from '../../actors/membership/formation.ts';
 import { nodeMachine } from '../../actors/node.ts';
+import { link } from '../../actors/peers/link.ts';
 import { replicator } from '../../actors/replication/replicator.ts';
 import { store } from '../../actors/store/store.ts';
 

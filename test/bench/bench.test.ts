@@ -1,7 +1,7 @@
 /** Tests the pure parts of `npm run bench`: arguments, statistics, table and chart. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SampleStore, median, type Row } from './book.ts';
+import { median, type Row, SampleStore } from './book.ts';
 import { type Choice, parseBenchArgs, usage } from './commandLine.ts';
 import { Histogram } from './histogram.ts';
 import { keptTheLead, keyed, loads, rowsOf } from './keyed.ts';

@@ -14,7 +14,7 @@ import { SampleStore } from './book.ts';
 import { catchUp } from './catchUp.ts';
 import { changeover } from './changeover.ts';
 import { client } from './client.ts';
-import { type Choice, parseBenchArgs, usage, type BenchOptions } from './commandLine.ts';
+import { type BenchOptions, type Choice, parseBenchArgs, usage } from './commandLine.ts';
 import { follower } from './follower.ts';
 import { keep } from './keep.ts';
 import { keyed } from './keyed.ts';

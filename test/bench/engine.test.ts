@@ -8,7 +8,7 @@ import * as assert from 'uvu/assert';
 import { untilTrue } from '../support/waiting.ts';
 import { Engine } from './engine.ts';
 import { ours } from './ours.ts';
-import { type Client, numbersIn, type ClientCodec, type ClientCallbacks, textOf, type WritePath } from './systems.ts';
+import { type Client, type ClientCallbacks, type ClientCodec, numbersIn, textOf, type WritePath } from './systems.ts';
 import { bytesIn, cpuMs, cpuMsIn, peakResidentMiB, residentMiB } from './usage.ts';
 import { httpSpeaker, socketSpeaker, textFrame } from './wires.ts';
 

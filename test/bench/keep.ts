@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import { median, type Row } from './book.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, VerdictBuilder, onlyOurs, untilAcknowledged } from './own.ts';
+import { clusterOf, onlyOurs, untilAcknowledged, VerdictBuilder } from './own.ts';
 import { pause, perSecond, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 import type { Load } from './systems.ts';
 import { residentMiB } from './usage.ts';

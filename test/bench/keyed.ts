@@ -11,7 +11,7 @@ import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import type { Measured, Row, Verdict } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, VerdictBuilder, onlyOurs, untilAcknowledged, wayCalled } from './own.ts';
+import { clusterOf, onlyOurs, untilAcknowledged, VerdictBuilder, wayCalled } from './own.ts';
 import { pause, perSecond, type Run, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 import { cpuMs, peakResidentMiB } from './usage.ts';
 

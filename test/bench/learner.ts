@@ -10,7 +10,7 @@ import { rmSync } from 'node:fs';
 import { type RealNode, until } from '../support/realCluster.ts';
 import { median, type Row } from './book.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, VerdictBuilder, onlyOurs } from './own.ts';
+import { clusterOf, onlyOurs, VerdictBuilder } from './own.ts';
 import { pause, perSecond, type Scenario, type Stage, textBytes, words } from './stage.ts';
 import type { Load } from './systems.ts';
 

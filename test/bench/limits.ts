@@ -10,11 +10,11 @@ import { fileURLToPath } from 'node:url';
 import { ours } from './ours.ts';
 import { wayCalled } from './own.ts';
 import {
+  type ClientCodec,
   type CodecResult,
   numbersIn,
   type Running,
   type Shape,
-  type ClientCodec,
   type System,
   textOf,
   type WritePath,

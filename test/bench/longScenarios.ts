@@ -8,7 +8,7 @@ import type { RealCluster, RealNode } from '../support/realCluster.ts';
 import type { Row } from './book.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, VerdictBuilder, onlyOurs, untilAcknowledged, wayCalled } from './own.ts';
+import { clusterOf, onlyOurs, untilAcknowledged, VerdictBuilder, wayCalled } from './own.ts';
 import { measured, pause, perSecond, type Scenario, type Stage, textBytes, words } from './stage.ts';
 import type { Load } from './systems.ts';
 import { residentMiB } from './usage.ts';

@@ -2,7 +2,14 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
-import { productionDefaults, type ClusterOptions, call, RealCluster, type RealNode, until } from '../support/realCluster.ts';
+import {
+  type ClusterOptions,
+  call,
+  productionDefaults,
+  RealCluster,
+  type RealNode,
+  until,
+} from '../support/realCluster.ts';
 import { type Endpoint, numbersIn, type Running, type Shape, type System, textOf, type WritePath } from './systems.ts';
 import { httpSpeaker, post, socketSpeaker, tcpClient, textFrame } from './wires.ts';
 

@@ -6,7 +6,7 @@ import type { Browser } from 'playwright-core';
 import { median } from './book.ts';
 import { LoadProcess } from './load.ts';
 import { ours } from './ours.ts';
-import { clusterOf, VerdictBuilder, untilAcknowledged } from './own.ts';
+import { clusterOf, untilAcknowledged, VerdictBuilder } from './own.ts';
 import { pause, type Stage, textBytes, times, words } from './stage.ts';
 import { cpuMs } from './usage.ts';
 

@@ -5,7 +5,7 @@
  *
  * Colours come from a style sheet that also supports dark mode. Labels are real text.
  */
-import type { Measurement, Measured, Row } from './book.ts';
+import type { Measured, Measurement, Row } from './book.ts';
 import type { BenchResult } from './result.ts';
 import { figureWords, systemsIn } from './table.ts';
 

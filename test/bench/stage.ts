@@ -26,7 +26,8 @@ interface Described {
   unfit(system: System): string | null;
 }
 /** A scenario has one run or several. Each run gets a freshly started system in an empty folder. */
-export type Scenario = Described & ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
+export type Scenario = Described &
+  ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

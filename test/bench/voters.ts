@@ -7,7 +7,7 @@ import type { RealCluster } from '../support/realCluster.ts';
 import { median, type Row } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, VerdictBuilder, onlyOurs } from './own.ts';
+import { clusterOf, onlyOurs, VerdictBuilder } from './own.ts';
 import { pause, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 
 const usual = [3, 4, 5];

@@ -5,7 +5,7 @@
  * Everything that is sent in one event loop turn goes out in one write.
  */
 import { connect } from 'node:net';
-import type { Client, Endpoint, CodecResult, ClientCodec, ClientCallbacks } from './systems.ts';
+import type { Client, ClientCallbacks, ClientCodec, CodecResult, Endpoint } from './systems.ts';
 
 export function tcpClient(at: Endpoint, speaker: ClientCodec, told: ClientCallbacks): Client {
   const socket = connect({ host: at.host, port: at.port, noDelay: true });

@@ -13,8 +13,9 @@ const Balancer = suite('load balancer by gcloud');
 
 (hasGcloud() ? Balancer : Balancer.skip)('is created once, and removed', async () => {
   const isMeant = ({ title }: { title: string }): boolean =>
-    /internet|health check|group|policy|backend|^allow (?:any|only)|URL map|certificate|proxy|redirect|^port \d/.test(title) &&
-    !title.startsWith('firewall');
+    /internet|health check|group|policy|backend|^allow (?:any|only)|URL map|certificate|proxy|redirect|^port \d/.test(
+      title,
+    ) && !title.startsWith('firewall');
   const given = ['--allow-cidr', '203.0.113.0/24', '--domain', 'log.example.org'];
   const vm = 'projects/demo-project/zones/us-central1-a/instances/log-node-1';
   const { there, left, google } = await thereAndBack(given, isMeant, [vm]);

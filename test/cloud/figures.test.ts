@@ -6,7 +6,7 @@ import { placesOf, zonesByDefault } from '../../scripts/cloud/layout.ts';
 import { parseReportedStatus } from '../../scripts/cloud/nodeWords.ts';
 import { lagOf, leaderAmong, outputLines, type Seen, statusLines, table } from '../../scripts/cloud/outputs.ts';
 import { nextOf, obstacles, unfinished } from '../../scripts/cloud/rolling.ts';
-import { digest, exitOf, fine, FakeCloudWorld, project } from './cloudWorld.ts';
+import { digest, exitOf, FakeCloudWorld, fine, project } from './cloudWorld.ts';
 import { FakeCloudCluster, type FakeNodeReport, wordsOf } from './playedCluster.ts';
 
 const places = placesOf(zonesByDefault);

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { logFilter } from '../../scripts/cloud/logs.ts';
-import { exitOf, failure, fine, FakeCloudWorld } from './cloudWorld.ts';
+import { exitOf, FakeCloudWorld, failure, fine } from './cloudWorld.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;

@@ -8,7 +8,7 @@
 import type { ClusterView, MemberView } from '../../http/cluster/clusterView.ts';
 import { placesOf, zonesByDefault } from '../../scripts/cloud/layout.ts';
 import type { Outcome } from '../../scripts/cloud/world.ts';
-import { digest, failure, fine, missing, FakeCloudWorld } from './cloudWorld.ts';
+import { digest, FakeCloudWorld, failure, fine, missing } from './cloudWorld.ts';
 
 export interface FakeNodeReport {
   readonly boot?: string;

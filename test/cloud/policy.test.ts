@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { planOf } from '../../scripts/cloud/plan.ts';
 import { Runner } from '../../scripts/cloud/run.ts';
 import type { Outcome } from '../../scripts/cloud/world.ts';
-import { digest, failure, fine, missing, optionsOf, FakeCloudWorld } from './cloudWorld.ts';
+import { digest, FakeCloudWorld, failure, fine, missing, optionsOf } from './cloudWorld.ts';
 
 interface Rule {
   readonly priority: number;

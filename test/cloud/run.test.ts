@@ -5,7 +5,7 @@ import { adviceFor, isMissing } from '../../scripts/cloud/advice.ts';
 import { Runner } from '../../scripts/cloud/run.ts';
 import type { Step } from '../../scripts/cloud/step.ts';
 import { Stop } from '../../scripts/cloud/world.ts';
-import { digest, errors, exitOf, failure, fine, missing, FakeCloudWorld, project } from './cloudWorld.ts';
+import { digest, errors, exitOf, FakeCloudWorld, failure, fine, missing, project } from './cloudWorld.ts';
 
 const step = (title: string, more: Partial<Step> = {}): Step => ({
   title,

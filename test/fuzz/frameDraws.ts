@@ -1,8 +1,8 @@
 /** Generators for frames, batches and writes. They cover every kind, and the full range of every field. */
 import fc from 'fast-check';
-import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
+import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
+import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import {
   type Frame,
   type FrameKind,
@@ -11,9 +11,9 @@ import {
   refusals,
   unelectableReasons,
 } from '../../actors/protocol/formats/frames.ts';
-import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
 import { maxOneOf } from '../../actors/protocol/formats/watching.ts';
 import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../../actors/protocol/formats/write.ts';
+import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { record } from './property.ts';
 
 /** Non-negative integers, biased towards small values and boundaries. */

@@ -10,10 +10,18 @@ import {
   encodeChallenge,
   encodeWelcome,
   highestVersion,
-  verifyAnswer,
   proofOf,
+  verifyAnswer,
 } from '../../transport/handshake.ts';
-import { addressOf, withPeerTestbed, nonce, type RawPeerSocket, secret, type PeerTestbed, until } from '../support/peerTown.ts';
+import {
+  addressOf,
+  nonce,
+  type PeerTestbed,
+  type RawPeerSocket,
+  secret,
+  until,
+  withPeerTestbed,
+} from '../support/peerTown.ts';
 import { anyDamage, type Damage, damaged, holds, record } from './property.ts';
 
 const damages = fc.array(anyDamage, { minLength: 1, maxLength: 3 });
@@ -64,7 +72,12 @@ Listener(
   }),
 );
 
-async function say({ webSocket, socket }: RawPeerSocket, line: Line, challenge: Buffer, recorded: Buffer): Promise<void> {
+async function say(
+  { webSocket, socket }: RawPeerSocket,
+  line: Line,
+  challenge: Buffer,
+  recorded: Buffer,
+): Promise<void> {
   if (webSocket.readyState !== webSocket.OPEN) return;
   const answer = (id: number, theirSecret: string): Buffer => {
     const answered = answerChallenge({ id, secret: theirSecret, nonce }, 1, challenge);
@@ -176,9 +189,9 @@ async function play(socket: WebSocket, trick: Trick, heard: readonly Buffer[]): 
     case 'noise':
       return socket.send(trick.bytes);
     case 'raw':
-      return void (socket as unknown as { _socket: PeerTestbed['socket'] & { write(bytes: Uint8Array): void } })._socket.write(
-        trick.bytes,
-      );
+      return void (
+        socket as unknown as { _socket: PeerTestbed['socket'] & { write(bytes: Uint8Array): void } }
+      )._socket.write(trick.bytes);
     case 'listen':
       return new Promise((resolve) => setTimeout(resolve, 1));
   }

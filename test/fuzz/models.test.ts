@@ -2,12 +2,12 @@
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { type NodeId, start } from '../../actors/protocol/epoch.ts';
-import { type Ping, unelectableReasons } from '../../actors/protocol/formats/frames.ts';
 import { KeyTable } from '../../actors/protocol/dedup/keyTable.ts';
-import { InvariantViolation, LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { PeerTable } from '../../actors/protocol/election/peerTable.ts';
+import { type NodeId, start } from '../../actors/protocol/epoch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import { type Ping, unelectableReasons } from '../../actors/protocol/formats/frames.ts';
+import { InvariantViolation, LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import { Progress } from '../../actors/protocol/progress.ts';
 import { windowBytesMax } from '../../actors/protocol/window.ts';
 import { aBatch, aWrite, e, emptyLog, nothingBefore } from '../support/actorWorld.ts';

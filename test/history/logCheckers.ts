@@ -1,5 +1,5 @@
 /** Checks the final logs, the responses to appends, and the messages that reads returned. checkers.ts lists the H numbers. */
-import { type Facts, isDone, named, type Deviation } from './facts.ts';
+import { type Deviation, type Facts, isDone, named } from './facts.ts';
 import type { Append, List, ShownMessage } from './history.ts';
 
 const inWords = (message: ShownMessage): string =>

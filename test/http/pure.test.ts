@@ -3,11 +3,11 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { Refusal } from '../../http/answer/errors.ts';
-import { negotiate } from '../../http/request/accept.ts';
-import { parseForm, parseInteger, parseQuery } from '../../http/request/query.ts';
 import { encodePieces, jsonArray } from '../../http/messages/encode.ts';
 import { jsonFaultAt } from '../../http/messages/json.ts';
 import { bodyTypeOf, checkKey, parseBatch, parseMessage } from '../../http/messages/requests.ts';
+import { negotiate } from '../../http/request/accept.ts';
+import { parseForm, parseInteger, parseQuery } from '../../http/request/query.ts';
 import { MemoryFacade } from '../support/memoryFacade.ts';
 
 const Numbers = suite('http integers');

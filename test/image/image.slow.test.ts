@@ -272,58 +272,61 @@ function composeFolder({ folder }: IsolatedPodman): string {
   return own;
 }
 
-run('forms a three-node cluster with compose.yaml, transfers leadership, and keeps its data across down and up', async () => {
-  const own = await podmanWithImage();
-  const folder = composeFolder(own);
-  const compose = async (...args: readonly string[]): Promise<void> => {
-    const { code, stdout, stderr } = await own.inside(['podman-compose', ...args], folder);
-    assert.is(code, 0, `${stdout}${stderr}`);
-  };
-  const ports = [8001, 8002, 8003];
-  const ready = async (): Promise<void> => {
-    for (const port of ports) await live(own, port);
-  };
-  const led = (by: number): Promise<true> =>
-    until(
-      `${by} to lead`,
-      async () => ((await own.call(8001, '/leader')).text.trim() === `${by}` ? true : undefined),
-      60_000,
-      100,
-    );
+run(
+  'forms a three-node cluster with compose.yaml, transfers leadership, and keeps its data across down and up',
+  async () => {
+    const own = await podmanWithImage();
+    const folder = composeFolder(own);
+    const compose = async (...args: readonly string[]): Promise<void> => {
+      const { code, stdout, stderr } = await own.inside(['podman-compose', ...args], folder);
+      assert.is(code, 0, `${stdout}${stderr}`);
+    };
+    const ports = [8001, 8002, 8003];
+    const ready = async (): Promise<void> => {
+      for (const port of ports) await live(own, port);
+    };
+    const led = (by: number): Promise<true> =>
+      until(
+        `${by} to lead`,
+        async () => ((await own.call(8001, '/leader')).text.trim() === `${by}` ? true : undefined),
+        60_000,
+        100,
+      );
 
-  await compose('up', '--detach', '--no-build');
-  await ready();
-  await led(8003);
-  await write(own, 8001, 'one');
-  assert.equal(await messages(own, 8003), ['one']);
-  await healthy(own, 'three_node2_1');
+    await compose('up', '--detach', '--no-build');
+    await ready();
+    await led(8003);
+    await write(own, 8001, 'one');
+    assert.equal(await messages(own, 8003), ['one']);
+    await healthy(own, 'three_node2_1');
 
-  await led(8003);
-  await own.podman('stop', '--time=30', 'three_node3_1');
-  assert.is(await own.podman('inspect', '--format={{.State.ExitCode}}', 'three_node3_1'), '0');
-  // Other tests check that the transfer succeeds. Three nodes on one busy disk cannot guarantee its timing.
-  const told = await logged(own, 'three_node3_1');
-  const reign = told.slice(told.findLastIndex(({ event, leader }) => event === 'leader_elected' && leader === 8003));
-  const events = reign.map(({ event }) => event);
-  const stopping = events.indexOf('node_stopping');
-  assert.ok(stopping > 0, events.join());
-  // A node that has just stepped down because of a disk stall has no leadership to transfer.
-  if (!events.slice(0, stopping).includes('leader_stepped_down'))
-    assert.ok(events.indexOf('handover_started') > stopping, events.join());
-  assert.is(events.at(-1), 'node_stopped');
-  await led(8002);
-  await write(own, 8001, 'two');
+    await led(8003);
+    await own.podman('stop', '--time=30', 'three_node3_1');
+    assert.is(await own.podman('inspect', '--format={{.State.ExitCode}}', 'three_node3_1'), '0');
+    // Other tests check that the transfer succeeds. Three nodes on one busy disk cannot guarantee its timing.
+    const told = await logged(own, 'three_node3_1');
+    const reign = told.slice(told.findLastIndex(({ event, leader }) => event === 'leader_elected' && leader === 8003));
+    const events = reign.map(({ event }) => event);
+    const stopping = events.indexOf('node_stopping');
+    assert.ok(stopping > 0, events.join());
+    // A node that has just stepped down because of a disk stall has no leadership to transfer.
+    if (!events.slice(0, stopping).includes('leader_stepped_down'))
+      assert.ok(events.indexOf('handover_started') > stopping, events.join());
+    assert.is(events.at(-1), 'node_stopped');
+    await led(8002);
+    await write(own, 8001, 'two');
 
-  await compose('down', '--timeout', '30');
-  await compose('up', '--detach', '--no-build');
-  await ready();
-  await write(own, 8002, 'three');
-  for (const port of ports) assert.equal(await messages(own, port), ['one', 'two', 'three']);
+    await compose('down', '--timeout', '30');
+    await compose('up', '--detach', '--no-build');
+    await ready();
+    await write(own, 8002, 'three');
+    for (const port of ports) assert.equal(await messages(own, port), ['one', 'two', 'three']);
 
-  await reboot(own);
-  await ready();
-  await compose('down', '--timeout', '30');
-});
+    await reboot(own);
+    await ready();
+    await compose('down', '--timeout', '30');
+  },
+);
 
 run('is not started by compose.yaml without a secret, which says how to create one', async () => {
   const own = await podmanWithImage();

@@ -9,12 +9,13 @@
  * - If the production code throws `InvariantViolation`, or a Lamport time does not increase, that is recorded as the fault of the
  *   resulting log. The models report it as a violation.
  */
+
+import { type Epoch, ownerOf, type Position, roundOf } from '../../actors/protocol/epoch.ts';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { encodeWrite } from '../../actors/protocol/formats/write.ts';
+import { InvariantViolation, LogicalLog, logStart } from '../../actors/protocol/logicalLog.ts';
 import type { Configuration } from '../../actors/protocol/membership/configuration.ts';
 import type { Configurations } from '../../actors/protocol/membership/configurations.ts';
-import { type Epoch, ownerOf, type Position, roundOf } from '../../actors/protocol/epoch.ts';
-import { InvariantViolation, LogicalLog, logStart } from '../../actors/protocol/logicalLog.ts';
-import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 
 export type LogId = number;
 export const emptyLogId: LogId = 0;

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { freePort, captureOutput, run } from '../support/clusterScript.ts';
+import { captureOutput, freePort, run } from '../support/clusterScript.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const command = join(root, 'scripts', 'command.mjs');

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { freePort, captureOutput } from '../support/clusterScript.ts';
+import { captureOutput, freePort } from '../support/clusterScript.ts';
 import { call } from '../support/httpCall.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -48,7 +48,9 @@ Installed('installs from the tarball that npm run package builds, as instructed'
 
 Installed('starts three nodes, appends at one, reads at another, and stops them', async () => {
   const port = await freePort();
-  const told = captureOutput(spawn('npx', ['distributed-log', '--port', `${port}`], { cwd: folder, env, stdio: 'pipe' }));
+  const told = captureOutput(
+    spawn('npx', ['distributed-log', '--port', `${port}`], { cwd: folder, env, stdio: 'pipe' }),
+  );
   try {
     await told.says(/ready in .*leads/);
     const at = (node: number): string => `--urls=http://127.0.0.1:${node}`;

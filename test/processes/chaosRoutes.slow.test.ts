@@ -8,7 +8,7 @@ import { WebSocket } from 'ws';
 import type { ActiveFault } from '../../http/live/protocol.ts';
 import { aCluster, type ScriptProcess } from '../support/clusterScript.ts';
 import { LiveClient } from '../support/liveClient.ts';
-import { call, freePort, type HttpAnswer, NodeProcess, longTimeouts, untilTrue } from '../support/realCluster.ts';
+import { call, freePort, type HttpAnswer, longTimeouts, NodeProcess, untilTrue } from '../support/realCluster.ts';
 
 const Routes = suite('chaos routes');
 

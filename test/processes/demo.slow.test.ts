@@ -22,7 +22,10 @@ const script = fileURLToPath(new URL('../../scripts/demo/main.js', import.meta.u
 const withinMs = 180_000;
 
 /** Runs the demo with `folder` as its temporary directory, so that leftovers can be found. */
-async function played(args: readonly string[], body: (told: ScriptProcess, folder: string) => Promise<void>): Promise<void> {
+async function played(
+  args: readonly string[],
+  body: (told: ScriptProcess, folder: string) => Promise<void>,
+): Promise<void> {
   builtPage();
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
   const told = run(script, args, { TMPDIR: folder });

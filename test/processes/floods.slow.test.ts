@@ -90,28 +90,31 @@ async function impersonate(port: number, id: number, frames: readonly Buffer[]):
   assert.ok(heard >= 2, 'it was let in');
 }
 
-Strangers('with garbage from an authenticated caller gets it disconnected each time, and the leader stays', async () => {
-  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
-    const target = cluster.node(1);
-    await underLoad(cluster, async () => {
-      const nonsense = [
-        Buffer.alloc(40, 7),
-        Buffer.from([4, 0, 0, 0, 0]),
-        Buffer.alloc(100_000, 0xff),
-        Buffer.alloc(0),
-      ];
-      // Pose as follower 2, so that the leader's own connections are not affected.
-      for (let n = 0; n < 20; n++) await impersonate(target.peerPort, 2, [nonsense[n % nonsense.length] as Buffer]);
+Strangers(
+  'with garbage from an authenticated caller gets it disconnected each time, and the leader stays',
+  async () => {
+    await withRunningCluster({ env: longTimeouts }, async (cluster) => {
+      const target = cluster.node(1);
+      await underLoad(cluster, async () => {
+        const nonsense = [
+          Buffer.alloc(40, 7),
+          Buffer.from([4, 0, 0, 0, 0]),
+          Buffer.alloc(100_000, 0xff),
+          Buffer.alloc(0),
+        ];
+        // Pose as follower 2, so that the leader's own connections are not affected.
+        for (let n = 0; n < 20; n++) await impersonate(target.peerPort, 2, [nonsense[n % nonsense.length] as Buffer]);
+      });
+      await until('the true node 2 to be connected again', async () => {
+        const text = (await target.call('/metrics', { headers: { Accept: 'text/plain' } })).body.toString();
+        return /dlog_peer_up\{peer="2"\} 1/.test(text) ? true : undefined;
+      });
+      assert.is(
+        target.logLines().some(({ event }) => event === 'crashed' || event === 'node_failed'),
+        false,
+      );
     });
-    await until('the true node 2 to be connected again', async () => {
-      const text = (await target.call('/metrics', { headers: { Accept: 'text/plain' } })).body.toString();
-      return /dlog_peer_up\{peer="2"\} 1/.test(text) ? true : undefined;
-    });
-    assert.is(
-      target.logLines().some(({ event }) => event === 'crashed' || event === 'node_failed'),
-      false,
-    );
-  });
-});
+  },
+);
 
 for (const each of [Clients, Strangers]) each.run();

@@ -33,46 +33,52 @@ function unpackFolder(from: string, to: string): void {
   }
 }
 
-Formats('version 1, with several leaders, truncated entries and lagging nodes, is complete everywhere and writable', async () => {
-  const folder = join(formats, '1');
-  const whole = unpacked(join(folder, 'messages.ndjson'));
-  await withCluster({ nodes: 5 }, async (cluster) => {
-    const ids = [1, 4, 5];
-    for (const id of ids) unpackFolder(join(folder, `${id}`), cluster.node(id).dataDir);
-    cluster.start(...ids);
-    await cluster.ready(...ids);
-    for (const id of ids)
-      assert.ok((await cluster.node(id).messages()).equals(whole), `node ${id} shows other messages`);
+Formats(
+  'version 1, with several leaders, truncated entries and lagging nodes, is complete everywhere and writable',
+  async () => {
+    const folder = join(formats, '1');
+    const whole = unpacked(join(folder, 'messages.ndjson'));
+    await withCluster({ nodes: 5 }, async (cluster) => {
+      const ids = [1, 4, 5];
+      for (const id of ids) unpackFolder(join(folder, `${id}`), cluster.node(id).dataDir);
+      cluster.start(...ids);
+      await cluster.ready(...ids);
+      for (const id of ids)
+        assert.ok((await cluster.node(id).messages()).equals(whole), `node ${id} shows other messages`);
 
-    const count = whole.toString().trimEnd().split('\n').length;
-    assert.is((await cluster.node(1).post('of this release')).json.id, count + 1);
-  });
-});
+      const count = whole.toString().trimEnd().split('\n').length;
+      assert.is((await cluster.node(1).post('of this release')).json.id, count + 1);
+    });
+  },
+);
 
 for (const version of [2, 3, 4])
-  Formats(`version ${version} is complete, keeps a session's keys, and the session resumes in the newest format`, async () => {
-    const folder = join(formats, `${version}`);
-    await withCluster({ nodes: 1 }, async (cluster) => {
-      const node = cluster.node(1);
-      unpackFolder(join(folder, '1'), node.dataDir);
-      cluster.start();
-      await cluster.ready();
-      assert.ok((await node.messages()).equals(unpacked(join(folder, 'messages.ndjson'))));
-      assert.is((await node.call('/messages/450/relation/451')).json.relation, 'concurrent', 'each is a write');
-      assert.is((await node.call('/cluster', { method: 'PATCH', body: `{"format":${newestFormat}}` })).status, 200);
+  Formats(
+    `version ${version} is complete, keeps a session's keys, and the session resumes in the newest format`,
+    async () => {
+      const folder = join(formats, `${version}`);
+      await withCluster({ nodes: 1 }, async (cluster) => {
+        const node = cluster.node(1);
+        unpackFolder(join(folder, '1'), node.dataDir);
+        cluster.start();
+        await cluster.ready();
+        assert.ok((await node.messages()).equals(unpacked(join(folder, 'messages.ndjson'))));
+        assert.is((await node.call('/messages/450/relation/451')).json.relation, 'concurrent', 'each is a write');
+        assert.is((await node.call('/cluster', { method: 'PATCH', body: `{"format":${newestFormat}}` })).status, 200);
 
-      const log = connect(`http://127.0.0.1:${node.port}`);
-      await log.appendFrom(
-        Array.from({ length: 900 }, (_, i) => `line ${i + 1}`),
-        { session: 'kept' },
-      );
-      await log.close();
-      for (const n of [7, 450, 601, 900]) {
-        assert.is((await node.post(`line ${n}`, { key: `kept:${n}` })).json.id, n);
-        assert.is((await node.post('another', { key: `kept:${n}` })).json.code, 'KEY_REUSED');
-      }
-      assert.is((await node.post('the next')).json.id, 901);
-    });
-  });
+        const log = connect(`http://127.0.0.1:${node.port}`);
+        await log.appendFrom(
+          Array.from({ length: 900 }, (_, i) => `line ${i + 1}`),
+          { session: 'kept' },
+        );
+        await log.close();
+        for (const n of [7, 450, 601, 900]) {
+          assert.is((await node.post(`line ${n}`, { key: `kept:${n}` })).json.id, n);
+          assert.is((await node.post('another', { key: `kept:${n}` })).json.code, 'KEY_REUSED');
+        }
+        assert.is((await node.post('the next')).json.id, 901);
+      });
+    },
+  );
 
 Formats.run();

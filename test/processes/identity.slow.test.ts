@@ -3,9 +3,9 @@ import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type LogItem, SegmentedLog } from '../../actors/store/segments/segments.ts';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { encodeWrite } from '../../actors/protocol/formats/write.ts';
+import { type LogItem, SegmentedLog } from '../../actors/store/segments/segments.ts';
 import { fileDisk } from '../../storage/fileDisk.ts';
 import { messagesIn } from '../history/messages.ts';
 import { startLoad } from '../support/loadClient.ts';
@@ -13,8 +13,8 @@ import {
   call,
   freePort,
   type LogLine,
-  NodeProcess,
   longTimeouts,
+  NodeProcess,
   pause,
   untilTrue,
   withRunningCluster,

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { longestGap } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
-import { productionDefaults, printNote, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import { printNote, productionDefaults, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
 const Start = suite('cluster startup');
 const Failover = suite('kill -9 of the leader');

@@ -2,7 +2,13 @@
 import { request } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { productionDefaults, type RealCluster, type RealNode, printNote, withRunningCluster } from '../support/realCluster.ts';
+import {
+  printNote,
+  productionDefaults,
+  type RealCluster,
+  type RealNode,
+  withRunningCluster,
+} from '../support/realCluster.ts';
 
 const Million = suite('a million messages');
 

@@ -11,8 +11,8 @@ import { needs } from '../support/needs.ts';
 import {
   freePort,
   pause,
-  type RealCluster,
   printNote,
+  type RealCluster,
   until,
   untilTrue,
   withRunningCluster,

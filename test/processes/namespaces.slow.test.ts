@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { isDone } from '../history/checkers.ts';
 import { type Load, startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
-import { pause, type RealCluster, printNote, until, untilTrue } from '../support/realCluster.ts';
+import { pause, printNote, type RealCluster, until, untilTrue } from '../support/realCluster.ts';
 import { rootFaults } from '../torture/root/faults.ts';
 import { reasonAgainstNamespaces, reasonAgainstNarrowLinks, withNamespaces } from '../torture/root/namespaces.ts';
 import { packetFaults } from '../torture/root/packetFaults.ts';
@@ -27,36 +27,39 @@ async function endsWell(cluster: RealCluster, load: Load): Promise<void> {
   printNote(`${events.filter(isDone).length} messages acknowledged, none lost; ${JSON.stringify(load.counts)}`);
 }
 
-Packets('dropped to and from the leader cost it the leadership; it refuses writes, and rejoins afterwards', async () => {
-  await withNamespaces({}, async (cluster, network) => {
-    const load = loadOf(cluster, 'isolated');
-    await load.progress(300);
-    network.isolate(3);
-    const next = await cluster.leader(1, 2);
-    await untilTrue('the old leader to know', async () => (await cluster.node(3).health())?.status === 503);
-    const refused = await cluster.node(3).post('nobody-hears-this-0', { timeoutMs: 500 });
-    assert.is(refused.status, 503);
-    const seen = await cluster.node(3).call('/messages?consistency=linearizable&timeout=500');
-    assert.is(seen.status, 503);
-    await load.progress(300);
-    // Long enough for TCP's retransmissions to back off. The nodes must still notice when the network heals.
-    await pause(4_000);
-    network.heal();
-    await until('the old leader to take part', async () =>
-      (await cluster.node(3).health())?.status === 200 ? true : undefined,
-    );
-    printNote(`${next.id} led meanwhile`);
-    await cluster.ready();
-    await load.progress(200);
-    const events = await load.stop();
-    const faults = await cluster.faults(events);
-    assert.equal(
-      faults.filter((fault) => !fault.includes('nobody-hears-this')),
-      [],
-    );
-    if (refused.json.outcome === 'not_done') assert.equal(faults, []);
-  });
-});
+Packets(
+  'dropped to and from the leader cost it the leadership; it refuses writes, and rejoins afterwards',
+  async () => {
+    await withNamespaces({}, async (cluster, network) => {
+      const load = loadOf(cluster, 'isolated');
+      await load.progress(300);
+      network.isolate(3);
+      const next = await cluster.leader(1, 2);
+      await untilTrue('the old leader to know', async () => (await cluster.node(3).health())?.status === 503);
+      const refused = await cluster.node(3).post('nobody-hears-this-0', { timeoutMs: 500 });
+      assert.is(refused.status, 503);
+      const seen = await cluster.node(3).call('/messages?consistency=linearizable&timeout=500');
+      assert.is(seen.status, 503);
+      await load.progress(300);
+      // Long enough for TCP's retransmissions to back off. The nodes must still notice when the network heals.
+      await pause(4_000);
+      network.heal();
+      await until('the old leader to take part', async () =>
+        (await cluster.node(3).health())?.status === 200 ? true : undefined,
+      );
+      printNote(`${next.id} led meanwhile`);
+      await cluster.ready();
+      await load.progress(200);
+      const events = await load.stop();
+      const faults = await cluster.faults(events);
+      assert.equal(
+        faults.filter((fault) => !fault.includes('nobody-hears-this')),
+        [],
+      );
+      if (refused.json.outcome === 'not_done') assert.equal(faults, []);
+    });
+  },
+);
 
 Packets('dropped only towards the leader cost it the leadership', async () => {
   await withNamespaces({}, async (cluster, network) => {
@@ -165,24 +168,21 @@ Narrow('delayed and dropped by a slow link are retransmitted, so large messages 
   });
 });
 
-Packets(
-  'dropped during power cuts, disk faults and crashes lose no message',
-  async () => {
-    const reports: string[] = [];
-    const { violations, episodes, messages } = await torture({
-      seed: 'packets',
-      nodes: 3,
-      clients: 10,
-      faults: [...packetFaults, ...rootFaults],
-      length: { rounds: 1, orMs: 75_000 },
-      say: printNote,
-      atEnd: (cluster, wrong) => {
-        if (wrong.length > 0) reports.push(cluster.report());
-      },
-    });
-    assert.equal([...violations, ...reports], []);
-    printNote(`${episodes.length} episodes, ${messages} messages`);
-  },
-);
+Packets('dropped during power cuts, disk faults and crashes lose no message', async () => {
+  const reports: string[] = [];
+  const { violations, episodes, messages } = await torture({
+    seed: 'packets',
+    nodes: 3,
+    clients: 10,
+    faults: [...packetFaults, ...rootFaults],
+    length: { rounds: 1, orMs: 75_000 },
+    say: printNote,
+    atEnd: (cluster, wrong) => {
+      if (wrong.length > 0) reports.push(cluster.report());
+    },
+  });
+  assert.equal([...violations, ...reports], []);
+  printNote(`${episodes.length} episodes, ${messages} messages`);
+});
 
 Network.run();

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { openApiOf, templateOf } from '../../http/docs/openapi/document.ts';
 import { operationsOf } from '../../http/docs/openapi/operations.ts';
 import type { Example, Operation } from '../../http/docs/openapi/vocabulary.ts';
-import { OpenApiValidator, itemsOf, type OpenApi } from '../support/describedApi.ts';
+import { itemsOf, type OpenApi, OpenApiValidator } from '../support/describedApi.ts';
 import { type HttpAnswer, type RealNode, withRunningCluster } from '../support/realCluster.ts';
 import { StreamClient } from '../support/streamClient.ts';
 

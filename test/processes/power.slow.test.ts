@@ -8,7 +8,7 @@ import type { Append } from '../history/history.ts';
 import { SeededRandom } from '../support/dice.ts';
 import { type Load, startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
-import { pause, type RealCluster, printNote } from '../support/realCluster.ts';
+import { pause, printNote, type RealCluster } from '../support/realCluster.ts';
 import { type Disks, reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 import { reasonAgainstTracing, slowLateSyncs } from '../torture/root/tracing.ts';
 
@@ -96,39 +96,36 @@ Cut('while a segment is being created leaves a log that all nodes can read', asy
   });
 });
 
-Torn(
-  'may keep any part of the unsynced data: every node still votes, and nothing acknowledged is lost',
-  async () => {
-    await withDisks({ env: { NODE_OPTIONS: `--import=${lateSyncs}` } }, async (cluster, disks) => {
-      const events: Append[] = [];
-      const sum = { unsynced: 0, kept: 0 };
+Torn('may keep any part of the unsynced data: every node still votes, and nothing acknowledged is lost', async () => {
+  await withDisks({ env: { NODE_OPTIONS: `--import=${lateSyncs}` } }, async (cluster, disks) => {
+    const events: Append[] = [];
+    const sum = { unsynced: 0, kept: 0 };
+    await started(cluster);
+    for (let round = 0; round < 5; round++) {
+      const load = loadOf(cluster, `round${round}`, 3_000);
+      await load.progress(300);
+      // Delay fsyncs so that writes pile up behind them. Otherwise hardly any would be in flight at the cut.
+      const tracers = await Promise.all(cluster.nodes.map((node) => slowLateSyncs(node.process?.pid ?? 0, 900)));
+      await pause(random.between(950, 1_300));
+      await disks.cutPowerOfCaches(...cluster.ids);
+      await Promise.all(tracers.map((tracer) => tracer.detach()));
+      events.push(...(await load.stop()));
+      const { unsynced, kept } = await disks.restorePower(random, ...cluster.ids);
+      sum.unsynced += unsynced;
+      sum.kept += kept;
       await started(cluster);
-      for (let round = 0; round < 5; round++) {
-        const load = loadOf(cluster, `round${round}`, 3_000);
-        await load.progress(300);
-        // Delay fsyncs so that writes pile up behind them. Otherwise hardly any would be in flight at the cut.
-        const tracers = await Promise.all(cluster.nodes.map((node) => slowLateSyncs(node.process?.pid ?? 0, 900)));
-        await pause(random.between(950, 1_300));
-        await disks.cutPowerOfCaches(...cluster.ids);
-        await Promise.all(tracers.map((tracer) => tracer.detach()));
-        events.push(...(await load.stop()));
-        const { unsynced, kept } = await disks.restorePower(random, ...cluster.ids);
-        sum.unsynced += unsynced;
-        sum.kept += kept;
-        await started(cluster);
-        assert.equal(await cluster.faults(events), []);
-        for (const node of cluster.nodes) {
-          assert.equal(
-            node.logLines().filter(({ event }) => event === 'log_damaged'),
-            [],
-          );
-        }
+      assert.equal(await cluster.faults(events), []);
+      for (const node of cluster.nodes) {
+        assert.equal(
+          node.logLines().filter(({ event }) => event === 'log_damaged'),
+          [],
+        );
       }
-      assert.ok(sum.kept > 0 && sum.kept < sum.unsynced, JSON.stringify(sum));
-      printNote(`5 cuts; of ${sum.unsynced} sectors that were not synced ${sum.kept} got onto the disks`);
-    });
-  },
-);
+    }
+    assert.ok(sum.kept > 0 && sum.kept < sum.unsynced, JSON.stringify(sum));
+    printNote(`5 cuts; of ${sum.unsynced} sectors that were not synced ${sum.kept} got onto the disks`);
+  });
+});
 
 Cut('during recovery from the previous one loses nothing', async () => {
   await withDisks({}, async (cluster, disks) => {
@@ -152,7 +149,9 @@ Cut('during recovery from the previous one loses nothing', async () => {
     operations.push(...(await cutUnderLoad(cluster, disks, 'second', { writes: 500 })));
     await started(cluster);
     assert.equal(await cluster.faults(operations), []);
-    printNote(`11 cuts, 9 of them while starting; ${operations.filter(isDone).length} messages acknowledged, none lost`);
+    printNote(
+      `11 cuts, 9 of them while starting; ${operations.filter(isDone).length} messages acknowledged, none lost`,
+    );
   });
 });
 

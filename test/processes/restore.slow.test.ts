@@ -66,76 +66,73 @@ async function fillOdd(cluster: RealCluster): Promise<void> {
 
 const Restore = suite('backup and restore');
 
-Restore(
-  'copy every message to a new cluster once, in order and under its old id, despite crashes',
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'dlog-restore-'));
-    const file = (): Buffer => readFileSync(join(folder, 'messages.ndjson'));
-    try {
-      await withRunningCluster({}, async (cluster) => {
-        await fill(cluster, numbers(4_000));
-        await fillOdd(cluster);
-        const backup = async (heading: string, said: RegExp): Promise<void> => {
-          const ran = await run(typed(commands(heading), cluster), folder);
-          assert.is(ran.code, 0, ran.said);
-          assert.match(ran.said, said);
-        };
-        await backup('Backup and restore', /^4008 messages, .*: 4008 new\n$/);
-        assert.ok(file().equals(await cluster.node(3).messages()));
-        await fill(cluster, ['later', 'and later']);
-        await backup('Backup and restore', /^4010 messages, .*: 2 new\n$/);
-        assert.ok(file().equals(await cluster.node(3).messages()), 'what came since is added');
-        await backup('Without a majority', /after id 4010 may be missing/);
-      });
-      const contents = contentsOf(file());
-      assert.is(contents.length, odd.length + 4_002);
+Restore('copy every message to a new cluster once, in order and under its old id, despite crashes', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dlog-restore-'));
+  const file = (): Buffer => readFileSync(join(folder, 'messages.ndjson'));
+  try {
+    await withRunningCluster({}, async (cluster) => {
+      await fill(cluster, numbers(4_000));
+      await fillOdd(cluster);
+      const backup = async (heading: string, said: RegExp): Promise<void> => {
+        const ran = await run(typed(commands(heading), cluster), folder);
+        assert.is(ran.code, 0, ran.said);
+        assert.match(ran.said, said);
+      };
+      await backup('Backup and restore', /^4008 messages, .*: 4008 new\n$/);
+      assert.ok(file().equals(await cluster.node(3).messages()));
+      await fill(cluster, ['later', 'and later']);
+      await backup('Backup and restore', /^4010 messages, .*: 2 new\n$/);
+      assert.ok(file().equals(await cluster.node(3).messages()), 'what came since is added');
+      await backup('Without a majority', /after id 4010 may be missing/);
+    });
+    const contents = contentsOf(file());
+    assert.is(contents.length, odd.length + 4_002);
 
-      await withRunningCluster({}, async (cluster) => {
-        const restore = typed(commands('Restore'), cluster);
-        // The first attempt is killed halfway through.
-        const wrapper = [
-          join(root, 'docs/restore.mjs'),
-          ...cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`),
-        ];
-        const child = spawn(process.execPath, wrapper, { stdio: ['pipe', 'ignore', 'ignore'] });
-        child.stdin.on('error', () => {}); // It is killed before it has read everything.
-        const half = file();
-        child.stdin.write(half.subarray(0, half.length / 2));
-        await untilTrue(
-          'some of it',
-          async () => Number((await cluster.node(2).metrics()).messages_received) > 8,
-        ).finally(() => child.kill('SIGKILL'));
-        if (child.exitCode === null && child.signalCode === null) await once(child, 'close');
-        await cluster.kill(3);
-        assert.is(contentsOf(await cluster.node(1).messages()).length < contents.length, true, 'in the middle');
-        // The second attempt resumes, even though the first node in its list is down.
-        cluster.start(3);
-        await cluster.kill(1);
-        const { code, said } = await run(restore, folder);
-        assert.is(code, 0, said);
-        assert.match(said, /^The cluster already has messages up to id \d+\n4010 messages restored\n$/);
-        cluster.start(1);
-        await cluster.ready();
-        const there = await cluster.node(1).messages();
-        assert.ok(contentsOf(there).every((content, i) => content === contents[i]));
-        assert.equal(
-          messagesIn(there).map(({ id }) => id),
-          contents.map((_, i) => i + 1),
-        );
-        // A third attempt finds everything there and does nothing.
-        assert.match((await run(restore, folder)).said, /^The cluster already has messages up to id 4010\n4010 messages restored\n$/);
-        assert.ok((await cluster.node(2).messages()).equals(there));
-        // A cluster that holds other messages is refused.
-        assert.is((await cluster.node(1).post('of somebody else')).status, 200);
-        assert.match((await run(restore, folder)).said, /the cluster has message 4011, but the backup ends at 4010\n$/);
-        const gap = await run(`sed 2d messages.ndjson | node ${wrapper.join(' ')}`, folder);
-        const why = 'standard input, line 2: expected message 2; a backup must list every message in order';
-        assert.equal(gap, { code: 1, said: `The cluster already has messages up to id 4011\n${why}\n` });
-      });
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
-    }
-  },
-);
+    await withRunningCluster({}, async (cluster) => {
+      const restore = typed(commands('Restore'), cluster);
+      // The first attempt is killed halfway through.
+      const wrapper = [join(root, 'docs/restore.mjs'), ...cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`)];
+      const child = spawn(process.execPath, wrapper, { stdio: ['pipe', 'ignore', 'ignore'] });
+      child.stdin.on('error', () => {}); // It is killed before it has read everything.
+      const half = file();
+      child.stdin.write(half.subarray(0, half.length / 2));
+      await untilTrue(
+        'some of it',
+        async () => Number((await cluster.node(2).metrics()).messages_received) > 8,
+      ).finally(() => child.kill('SIGKILL'));
+      if (child.exitCode === null && child.signalCode === null) await once(child, 'close');
+      await cluster.kill(3);
+      assert.is(contentsOf(await cluster.node(1).messages()).length < contents.length, true, 'in the middle');
+      // The second attempt resumes, even though the first node in its list is down.
+      cluster.start(3);
+      await cluster.kill(1);
+      const { code, said } = await run(restore, folder);
+      assert.is(code, 0, said);
+      assert.match(said, /^The cluster already has messages up to id \d+\n4010 messages restored\n$/);
+      cluster.start(1);
+      await cluster.ready();
+      const there = await cluster.node(1).messages();
+      assert.ok(contentsOf(there).every((content, i) => content === contents[i]));
+      assert.equal(
+        messagesIn(there).map(({ id }) => id),
+        contents.map((_, i) => i + 1),
+      );
+      // A third attempt finds everything there and does nothing.
+      assert.match(
+        (await run(restore, folder)).said,
+        /^The cluster already has messages up to id 4010\n4010 messages restored\n$/,
+      );
+      assert.ok((await cluster.node(2).messages()).equals(there));
+      // A cluster that holds other messages is refused.
+      assert.is((await cluster.node(1).post('of somebody else')).status, 200);
+      assert.match((await run(restore, folder)).said, /the cluster has message 4011, but the backup ends at 4010\n$/);
+      const gap = await run(`sed 2d messages.ndjson | node ${wrapper.join(' ')}`, folder);
+      const why = 'standard input, line 2: expected message 2; a backup must list every message in order';
+      assert.equal(gap, { code: 1, said: `The cluster already has messages up to id 4011\n${why}\n` });
+    });
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+});
 
 Restore.run();

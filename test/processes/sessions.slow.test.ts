@@ -7,9 +7,9 @@ import { messageOf, messagesIn } from '../history/messages.ts';
 import { newClient, now, startLoad } from '../support/loadClient.ts';
 import {
   type HttpAnswer,
+  printNote,
   type RealCluster,
   type RealNode,
-  printNote,
   until,
   withRunningCluster,
 } from '../support/realCluster.ts';

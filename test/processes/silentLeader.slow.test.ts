@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { longestGap } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
 import { startReading } from '../support/readers.ts';
-import { type LogLine, type RealCluster, printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { type LogLine, printNote, type RealCluster, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Leader = suite('a silent leader');
 
@@ -39,8 +39,6 @@ async function silenced(cluster: RealCluster): Promise<void> {
   assert.ok(reads.length > 50);
 }
 
-Leader('is replaced; when it resumes, it steps down and serves no stale read', () =>
-  withRunningCluster({}, silenced),
-);
+Leader('is replaced; when it resumes, it steps down and serves no stale read', () => withRunningCluster({}, silenced));
 
 Leader.run();

@@ -35,7 +35,9 @@ Stop('makes the leader transfer leadership, drain, and exit with 0', async () =>
     assert.equal(await cluster.faults(operations, 1, 2), []);
     assertAnswered(load.counts);
     const gap = longestGap(operations, stoppedAt - 50, until);
-    printNote(`longest gap ${gap.ms.toFixed(0)} ms; exit after ${tookMs.toFixed(0)} ms; ${JSON.stringify(load.counts)}`);
+    printNote(
+      `longest gap ${gap.ms.toFixed(0)} ms; exit after ${tookMs.toFixed(0)} ms; ${JSON.stringify(load.counts)}`,
+    );
     assert.ok(gap.ms < 10_000, 'before clients see their time-outs');
     const events = cluster
       .node(3)

@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { run } from '../command/running.ts';
-import { pause, type RealNode, printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { pause, printNote, type RealNode, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const Trims = suite('a log with time-based retention');
 

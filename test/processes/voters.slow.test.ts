@@ -9,7 +9,7 @@ import { run } from '../command/running.ts';
 import { longestGap } from '../history/checkers.ts';
 import { messagesIn } from '../history/messages.ts';
 import { now, startLoad } from '../support/loadClient.ts';
-import { type RealCluster, type RealNode, printNote, untilTrue, withCluster } from '../support/realCluster.ts';
+import { printNote, type RealCluster, type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
 import { begunBy } from '../support/upgrade.ts';
 

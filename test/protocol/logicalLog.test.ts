@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { Configuration, formedWith } from '../../actors/protocol/membership/configuration.ts';
 import { type Epoch, type Position, start } from '../../actors/protocol/epoch.ts';
+import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { InvariantViolation, LogicalLog, logStart } from '../../actors/protocol/logicalLog.ts';
+import { Configuration, formedWith } from '../../actors/protocol/membership/configuration.ts';
 import { aBatch, aLogOf, at, aWrite, type Before, e, emptyLog, nothingBefore } from '../support/actorWorld.ts';
 import { SeededRandom } from '../support/dice.ts';
 import { runsOf } from '../support/pipelineWorld.ts';
@@ -21,7 +21,9 @@ const logOf = (batches: readonly Batch[], commit = 0, tailBytes = big): LogicalL
 const breaks = (rule: string, act: () => unknown): void => {
   assert.throws(act, (error: unknown) => error instanceof InvariantViolation && error.message.startsWith(`${rule}:`));
 };
-const messages = (random: SeededRandom) => [aWrite({ n: 1, contents: Array.from({ length: 1 + random.int(4) }, () => 'm') })];
+const messages = (random: SeededRandom) => [
+  aWrite({ n: 1, contents: Array.from({ length: 1 + random.int(4) }, () => 'm') }),
+];
 
 /** A reference model: all batches in one array, with every query answered by a linear scan. */
 class Model {

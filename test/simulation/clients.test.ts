@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import type { Appended, AppendRequest, RequestError } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { SeededRandom } from '../support/dice.ts';
-import { Scenario, type RecordedWrite } from '../support/scenario.ts';
+import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
 

@@ -57,7 +57,11 @@ const options = {
 } as const;
 
 /** `randomSeed` supplies the first seed if --from is not given. */
-export function parseArguments(args: readonly string[], seed: string | undefined, randomSeed: () => number): ParsedArguments {
+export function parseArguments(
+  args: readonly string[],
+  seed: string | undefined,
+  randomSeed: () => number,
+): ParsedArguments {
   let values: { readonly [name in Exclude<keyof typeof options, 'help' | 'calm'>]?: string } & {
     readonly help?: boolean;
     readonly calm?: boolean;

@@ -12,7 +12,15 @@ import type { FaultContext } from './faults.ts';
 /** The first rescue attempts are interrupted by a power cut. The time allowed starts here and doubles with each attempt. */
 const firstTryMs = 1;
 
-export function loseAllButOne({ cluster, random, fragile, wiped, rotten, replaced, held }: FaultContext): string | null {
+export function loseAllButOne({
+  cluster,
+  random,
+  fragile,
+  wiped,
+  rotten,
+  replaced,
+  held,
+}: FaultContext): string | null {
   const { invariants } = cluster;
   const { deciding, diskOf } = invariants;
   const mayBeLeft = (id: NodeId): boolean =>

@@ -29,7 +29,8 @@ for (const doubled of [3, 2])
     assert.ok(scenario.longestPauseMs(at) < 200, `${scenario.longestPauseMs(at)} ms without a write`);
     assert.equal(spoken, []);
     const double = { node: doubled, first: `host ${doubled}`, second: `host ${copy}` };
-    for (const id of [...three, copy]) assert.equal(doublesOf(scenario, id), [double], scenario.withLogLines(`node ${id}`));
+    for (const id of [...three, copy])
+      assert.equal(doublesOf(scenario, id), [double], scenario.withLogLines(`node ${id}`));
     assert.is(cluster.node(copy).facade.status().identityTrouble, 'TWO_PROCESSES');
     assert.is(cluster.node(doubled).facade.status().identityTrouble, null);
 

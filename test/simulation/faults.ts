@@ -83,10 +83,15 @@ const bothWays = (wires: readonly Wire[]): readonly Wire[] =>
     [b, a],
   ]);
 /** A random duration, from a brief glitch to an outage that is certain to be noticed. */
-const aWhile = (random: SeededRandom): number => (random.chance(0.7) ? random.between(50, 2500) : random.between(2500, 8000));
+const aWhile = (random: SeededRandom): number =>
+  random.chance(0.7) ? random.between(50, 2500) : random.between(2500, 8000);
 
 /** Cuts the links between all pairs of nodes that are not neighbours in this topology. */
-function shaped(place: FaultContext, name: string, areNeighbours: (i: number, j: number, n: number) => boolean): string {
+function shaped(
+  place: FaultContext,
+  name: string,
+  areNeighbours: (i: number, j: number, n: number) => boolean,
+): string {
   const order = place.random.shuffle(place.cluster.nodes);
   const wires = order.flatMap((a, i) =>
     order.slice(i + 1).flatMap((b, j): Wire[] => (areNeighbours(i, i + 1 + j, order.length) ? [] : [[a, b]])),

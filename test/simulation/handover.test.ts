@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { FailpointName } from '../../actors/ports.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
@@ -246,7 +246,10 @@ Handover('happens when the leader shuts down, and its clients continue at other 
     cluster.kill(3);
     scenario.run(1000);
     assert.is(cluster.leader, 2);
-    assert.ok(scenario.longestPauseMs(at) < 100, scenario.withLogLines(`${scenario.longestPauseMs(at)} ms without a write`));
+    assert.ok(
+      scenario.longestPauseMs(at) < 100,
+      scenario.withLogLines(`${scenario.longestPauseMs(at)} ms without a write`),
+    );
     // No write sent through the other nodes was refused or had an unknown outcome.
     const troubled = scenario.told.filter(({ answer, at: node }) => node !== 3 && answer?.kind === 'trouble');
     assert.equal(troubled, [], scenario.withLogLines(`seed ${seed}`));
@@ -318,7 +321,10 @@ Handover("delays a follower's shutdown until it knows the outcome of its forward
     void leaving.stop();
     assert.ok(cluster.runUntil(() => !leaving.facade.status().serving, 5000));
     for (const { answer } of told)
-      assert.ok(answer?.kind === 'done' || answer?.outcome === 'not_done', scenario.withLogLines(JSON.stringify(answer)));
+      assert.ok(
+        answer?.kind === 'done' || answer?.outcome === 'not_done',
+        scenario.withLogLines(JSON.stringify(answer)),
+      );
   }
 });
 

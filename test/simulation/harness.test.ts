@@ -1,14 +1,14 @@
 /** The simulator's own bookkeeping of disks and machines: it must raise no false alarm, and must not miss a real one. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import type { Index, NodeId } from '../../actors/protocol/epoch.ts';
+import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { isSummary } from '../support/crashDisk.ts';
 import { SeededRandom } from '../support/dice.ts';
 import { PlatterAudit } from '../support/platterAudit.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, calm, serves, troubleOf } from '../support/scenes.ts';
-import { faults, type FaultContext } from './faults.ts';
+import { type FaultContext, faults } from './faults.ts';
 import { runSimulation } from './run.ts';
 
 const Harness = suite('simulation harness');

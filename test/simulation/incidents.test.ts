@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { IncidentHistory, type HistoryFile } from '../../http/incidents/diary.ts';
+import { type HistoryFile, IncidentHistory } from '../../http/incidents/diary.ts';
 import { judge } from '../../http/incidents/judge.ts';
 import type { Incident, Judgement, NodePast } from '../../http/incidents/view.ts';
 import { Scenario } from '../support/scenario.ts';

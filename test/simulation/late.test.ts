@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, ReadPoint, RequestError } from '../../actors/facade.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import { Scenario, type RecordedWrite } from '../support/scenario.ts';
+import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 
 /** Tests what arrives too late or too early: old frames, responses from an earlier incarnation, reads before the barrier. */
@@ -145,7 +145,10 @@ Late('responses sent before a read arrived do not confirm its read index (§6)',
     }
     assert.is(cluster.settleLeader(2, 420), 2, scenario.withLogLines('no election in time'));
     const told = scenario.write(2);
-    assert.ok(cluster.runUntil(isDone(told), t0 + untilMs - 5 - scenario.now), scenario.withLogLines('not written in time'));
+    assert.ok(
+      cluster.runUntil(isDone(told), t0 + untilMs - 5 - scenario.now),
+      scenario.withLogLines('not written in time'),
+    );
     assert.is(roleOf(scenario, 3), 'leading', 'it does not know yet that it is deposed');
     let answer: ReadPoint | RequestError | null = null;
     cluster.readPoint(3, { linearizable: true, timeoutMs: 900 }, (given) => {

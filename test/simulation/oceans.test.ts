@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { someOf } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';

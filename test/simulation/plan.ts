@@ -5,9 +5,10 @@
  * Each seed enables a random subset of the fault kinds (swarm testing, Groce et al. 2012). If all were always enabled, the
  * cluster would only ever be quiet for short periods, and the faults would mask each other.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+
 import type { KeyMemory } from '../../actors/protocol/dedup/keyTable.ts';
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
+import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { SeededRandom } from '../support/dice.ts';
 import type { WireShape } from '../support/simulatedNetwork.ts';
 import { type FaultName, faultNames } from './faults.ts';

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { FailpointName } from '../../actors/ports.ts';
-import { type Epoch, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import { type Epoch, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
@@ -155,7 +155,11 @@ Promises('are not given for a PREPARE that arrives after its election is over (R
       scenario.withLogLines('a promise to a campaign that is over'),
     );
     // Node 4 has promised itself a higher epoch than the leader's, so the leader renews its epoch without stepping down.
-    assert.equal([...new Set(scenario.leaderships(at).map(({ id }) => id))], [3], scenario.withLogLines(`seed ${seed}`));
+    assert.equal(
+      [...new Set(scenario.leaderships(at).map(({ id }) => id))],
+      [3],
+      scenario.withLogLines(`seed ${seed}`),
+    );
     assert.ok(scenario.longestPauseMs(at) < 400, `${scenario.longestPauseMs(at)} ms without a write`);
     cluster.start(5);
     scenario.run(1000);

@@ -12,13 +12,13 @@ import type {
   AppendRequest,
   ReadPoint,
   ReadRequest,
+  RequestError,
   RunOutcomes,
   RunRequest,
-  RequestError,
 } from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { ShownMessage } from '../history/history.ts';
 import type { SeededRandom } from '../support/dice.ts';
 import { messagesIn, type SimulatedCluster } from '../support/simulatedCluster.ts';

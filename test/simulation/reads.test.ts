@@ -2,11 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ReadPoint, RequestError } from '../../actors/facade.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { SeededRandom } from '../support/dice.ts';
-import { Scenario, type RecordedWrite } from '../support/scenario.ts';
+import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';
 import { seeds } from '../support/seeds.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
@@ -180,7 +180,10 @@ Clients('get a complete linearizable read after a failover, as soon as the barri
     const newest = scenario.done().length;
     for (const at of [1, 2]) {
       const point = scenario.read(at, { linearizable: true, timeoutMs: 3000 });
-      assert.ok(point.kind === 'ready' && point.lastId >= newest, scenario.withLogLines(`node ${at}: ${codeOf(point)}`));
+      assert.ok(
+        point.kind === 'ready' && point.lastId >= newest,
+        scenario.withLogLines(`node ${at}: ${codeOf(point)}`),
+      );
     }
     cluster.kill(2);
     assert.is(codeOf(scenario.read(1, { linearizable: true, timeoutMs: 800 })), 'NO_LEADER');

@@ -128,7 +128,10 @@ Rescue('creates a new cluster, which rejects the abandoned nodes and tells them 
   assert.is(cluster.leader, 1);
   assert.is(cluster.node(1).facade.status().identityTrouble, null);
   const told = cluster.lines.filter(({ message }) => message.includes('was rescued without'));
-  assert.ok(told.some(({ node }) => node === 2) && told.some(({ node }) => node === 1), scenario.withLogLines('both know'));
+  assert.ok(
+    told.some(({ node }) => node === 2) && told.some(({ node }) => node === 1),
+    scenario.withLogLines('both know'),
+  );
   assert.equal(scenario.verdict([1]), []);
 });
 

@@ -5,9 +5,9 @@
  * Each frame becomes one history record that covers all its attempts. Order is guaranteed up to the first frame that failed in
  * any attempt.
  */
-import type { Appended, RunOutcomes, RequestError } from '../../actors/facade.ts';
-import type { Lamport, NodeId } from '../../actors/protocol/epoch.ts';
+import type { Appended, RequestError, RunOutcomes } from '../../actors/facade.ts';
 import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
+import type { Lamport, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Append } from '../history/history.ts';
 import type { SeededRandom } from '../support/dice.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
+import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { findFrames, frameHeaderBytes } from '../../actors/protocol/formats/record.ts';
-import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { isSummary } from '../support/crashDisk.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, serves, three, troubleOf } from '../support/scenes.ts';
@@ -252,7 +252,11 @@ Rot('keeps a damaged node from establishing a leader (R-D3, R6)', () => {
     const isElected = (): boolean => cluster.node(3).facade.status().role === 'establishing';
     assert.ok(cluster.runUntil(isElected, 5000), scenario.withLogLines('nobody was elected'));
     cluster.crash(2);
-    assert.is(cluster.settleLeader(undefined, 5000), null, scenario.withLogLines('the barrier was committed by one voter'));
+    assert.is(
+      cluster.settleLeader(undefined, 5000),
+      null,
+      scenario.withLogLines('the barrier was committed by one voter'),
+    );
     assert.is(troubleOf(scenario, 1), 'DAMAGED', 'healed by a leader that has no majority');
     assertAgrees(scenario, `seed ${seed}`);
     assert.is(cluster.messages(1).length, 41);

@@ -9,15 +9,16 @@
  *
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
-import type { CommitAdvanced } from '../../actors/runtime/events.ts';
+
 import { majorityOf, type NodeId } from '../../actors/protocol/epoch.ts';
+import type { CommitAdvanced } from '../../actors/runtime/events.ts';
 import { judge } from '../history/checkers.ts';
 import type { ShownMessage } from '../history/history.ts';
 import { withoutGap } from '../history/rescued.ts';
 import { SeededRandom } from '../support/dice.ts';
 import { type Broken, epochWords } from '../support/invariants.ts';
 import { type Ending, type LogLine, SimulatedCluster } from '../support/simulatedCluster.ts';
-import { type FaultName, faults, type FaultContext, partitions, type Wire } from './faults.ts';
+import { type FaultContext, type FaultName, faults, partitions, type Wire } from './faults.ts';
 import { Operators } from './people.ts';
 import { drawPlan, operatorFaults, type Plan, type PlanOptions } from './plan.ts';
 import { SimulatedClients } from './simulatedClients.ts';
@@ -208,7 +209,8 @@ class Run implements FaultContext {
     const late = random.fork('newcomers');
     for (const id of plan.newcomers.keys()) this.later(late.between(0, 3000), () => this.start(id));
     // This failpoint is reached only while the cluster forms, so it has to be set now.
-    if (plan.faults.includes('failpoint') && random.chance(0.5)) cluster.crashAtFailpoint(random.pick(plan.voters), 'roster.persisted');
+    if (plan.faults.includes('failpoint') && random.chance(0.5))
+      cluster.crashAtFailpoint(random.pick(plan.voters), 'roster.persisted');
     const leads = this.#waitFor(() => cluster.leader !== null, startMsMax);
     cluster.invariants.check(leads, 'I16', () => `no leader after ${startMsMax} ms`);
   }

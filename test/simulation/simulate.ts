@@ -9,8 +9,8 @@ import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { invariants as historyInvariants } from '../history/checkers.ts';
 import { invariants } from '../support/invariants.ts';
-import { replayCommand, parseArguments, usage, type SimulateOptions } from './commandLine.ts';
-import { isJob, startWorker, runInProcess, serveParent, distributeSeeds } from './player.ts';
+import { parseArguments, replayCommand, type SimulateOptions, usage } from './commandLine.ts';
+import { distributeSeeds, isJob, runInProcess, serveParent, startWorker } from './player.ts';
 import { type Result, runSimulation } from './run.ts';
 import { Totals } from './totals.ts';
 

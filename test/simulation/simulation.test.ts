@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SeededRandom } from '../support/dice.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
-import { replayCommand, parseArguments } from './commandLine.ts';
+import { parseArguments, replayCommand } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';
 import { drawPlan } from './plan.ts';
 import { type Result, runSimulation } from './run.ts';

@@ -1,11 +1,11 @@
 /** Tests membership changes by joint consensus while clients write (R26 to R31, R40). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { Voter } from '../../actors/protocol/membership/configuration.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
-import { sendAdminRequest, order } from './orders.ts';
+import { order, sendAdminRequest } from './orders.ts';
 
 const Voters = suite('membership change');
 

@@ -5,14 +5,14 @@
  *   aMachine()    for a statechart: events to itself are delivered, and events to other actors are recorded
  */
 import { type AnyStateMachine, createActor, type EventObject, type InputFrom, type SnapshotFrom } from 'xstate';
-import type { Mailboxes } from '../../actors/runtime/events.ts';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
-import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { type Epoch, epochOf, type NodeId, type Position, start } from '../../actors/protocol/epoch.ts';
-import type { Frame, FrameKind, FrameOf } from '../../actors/protocol/formats/frames.ts';
 import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
-import { logStart, type RecoveredLog } from '../../actors/protocol/logicalLog.ts';
+import { type Epoch, epochOf, type NodeId, type Position, start } from '../../actors/protocol/epoch.ts';
+import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import type { Frame, FrameKind, FrameOf } from '../../actors/protocol/formats/frames.ts';
 import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../../actors/protocol/formats/write.ts';
+import { logStart, type RecoveredLog } from '../../actors/protocol/logicalLog.ts';
+import type { Mailboxes } from '../../actors/runtime/events.ts';
 import { deliverInOrder, type Scope } from '../../actors/runtime/system.ts';
 import { VirtualClock } from './virtualClock.ts';
 

@@ -3,7 +3,7 @@ import { Agent, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import * as assert from 'uvu/assert';
 import { type Load, startLoad } from './loadClient.ts';
-import { type RealCluster, printNote, untilTrue } from './realCluster.ts';
+import { printNote, type RealCluster, untilTrue } from './realCluster.ts';
 
 const host = '127.0.0.1';
 

@@ -8,8 +8,14 @@
  *
  * This file depends on neither the cluster nor the disk, so tests can violate each invariant with a made-up sequence of events.
  */
-import { Configuration, formedWith, type Incarnation, type Voter } from '../../actors/protocol/membership/configuration.ts';
+
 import { type Epoch, type Index, type Lamport, majorityOf, type NodeId, ownerOf } from '../../actors/protocol/epoch.ts';
+import {
+  Configuration,
+  formedWith,
+  type Incarnation,
+  type Voter,
+} from '../../actors/protocol/membership/configuration.ts';
 
 export const invariants = {
   I1: 'one leader per epoch: only its owner campaigns and leads in it, in one of its lives (L1, R2)',

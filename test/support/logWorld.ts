@@ -1,4 +1,11 @@
 /** Helpers for tests of the on-disk log: a disk that can crash, a batch generator, and calls that advance the clock. */
+
+import type { Disk } from '../../actors/ports.ts';
+import type { CheckpointEntry } from '../../actors/protocol/dedup/keyedWrites.ts';
+import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
+import { epochOf, type Index, type Position, start } from '../../actors/protocol/epoch.ts';
+import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import {
   defaultSegments,
   type LogItem,
@@ -6,12 +13,6 @@ import {
   SegmentedLog,
   type WriteOutcome,
 } from '../../actors/store/segments/segments.ts';
-import type { Disk } from '../../actors/ports.ts';
-import { type Batch, type BatchType, encodeBatch } from '../../actors/protocol/formats/batch.ts';
-import { epochOf, type Index, type Position, start } from '../../actors/protocol/epoch.ts';
-import type { CheckpointEntry } from '../../actors/protocol/dedup/keyedWrites.ts';
-import { bodyHashBytes } from '../../actors/protocol/dedup/keys.ts';
-import { encodeWrite } from '../../actors/protocol/formats/write.ts';
 import { CrashDisk, type CrashDiskOptions } from './crashDisk.ts';
 import { SeededRandom } from './dice.ts';
 import { VirtualClock } from './virtualClock.ts';

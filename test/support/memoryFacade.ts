@@ -15,20 +15,20 @@ import type {
   PastOfPeer,
   ReadPoint,
   ReadRequest,
+  RequestError,
   RunOutcomes,
   RunRequest,
-  RequestError,
   TroubleCode,
   ViewListener,
   Watching,
 } from '../../actors/facade.ts';
 import type { ChartView, SeenView, Wanted } from '../../actors/observation.ts';
+import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
 import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { defaultStream, encodeWrite } from '../../actors/protocol/formats/write.ts';
 import type { Order } from '../../actors/protocol/membership/changes.ts';
 import { Configuration, type ConfigurationFields } from '../../actors/protocol/membership/configuration.ts';
 import { Configurations, type Ids } from '../../actors/protocol/membership/configurations.ts';
-import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
-import { defaultStream, encodeWrite } from '../../actors/protocol/formats/write.ts';
 import type { ClusterStatus, NodeStatus } from '../../actors/status.ts';
 
 export const trouble = (code: TroubleCode, more: Partial<RequestError> = {}): RequestError => ({

@@ -1,7 +1,7 @@
 /** Checks for one node of three that is left alone: it serves committed messages and refuses writes. */
 import * as assert from 'uvu/assert';
 import { startLoad } from './loadClient.ts';
-import { type RealCluster, type RealNode, printNote, untilTrue } from './realCluster.ts';
+import { printNote, type RealCluster, type RealNode, untilTrue } from './realCluster.ts';
 
 /** Writes some messages that reach all nodes, and returns their number. */
 export async function written(cluster: RealCluster): Promise<number> {

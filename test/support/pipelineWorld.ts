@@ -1,15 +1,15 @@
 /** Runs a pipeline in isolation. The test plays the Lamport clock and the log store, and decides when a write is durable. */
 import * as assert from 'uvu/assert';
-import type { PipelineEvent, WriterEvent } from '../../actors/runtime/events.ts';
-import { Pipeline } from '../../actors/replication/pipeline.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import { type KeyMemory, KeyTable } from '../../actors/protocol/dedup/keyTable.ts';
+import { defaultTiming, type Measured, timingFrom } from '../../actors/protocol/election/timing.ts';
 import type { Epoch, NodeId, Position } from '../../actors/protocol/epoch.ts';
 import { ownerOf, start } from '../../actors/protocol/epoch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Ack, Append, Ping } from '../../actors/protocol/formats/frames.ts';
-import { type KeyMemory, KeyTable } from '../../actors/protocol/dedup/keyTable.ts';
-import { type EpochRun, logStart } from '../../actors/protocol/logicalLog.ts';
-import { defaultTiming, type Measured, timingFrom } from '../../actors/protocol/election/timing.ts';
 import type { EncodedWrite } from '../../actors/protocol/formats/write.ts';
+import { type EpochRun, logStart } from '../../actors/protocol/logicalLog.ts';
+import { Pipeline } from '../../actors/replication/pipeline.ts';
+import type { PipelineEvent, WriterEvent } from '../../actors/runtime/events.ts';
 import { aScope, aWrite, type EventRecorder, e, noFailpoints, type WriteOptions } from './actorWorld.ts';
 import { aDisk, rosterOf } from './electorate.ts';
 import { VirtualClock } from './virtualClock.ts';

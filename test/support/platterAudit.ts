@@ -10,9 +10,9 @@
  * intact. The audit therefore reads such a segment as it was written. Rot in any other segment ends the audited log, so a node that
  * overlooks it violates an invariant.
  */
-import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
-import type { Incarnation } from '../../actors/protocol/membership/configuration.ts';
+
 import type { Epoch, Index } from '../../actors/protocol/epoch.ts';
+import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
 import { decodeSlot, slotBytes } from '../../actors/protocol/formats/identityRecord.ts';
 import {
   decodeFrameHeader,
@@ -21,6 +21,7 @@ import {
   type SegmentHeader,
   segmentHeaderBytes,
 } from '../../actors/protocol/formats/record.ts';
+import type { Incarnation } from '../../actors/protocol/membership/configuration.ts';
 import type { CrashDisk } from './crashDisk.ts';
 import type { Written } from './invariants.ts';
 

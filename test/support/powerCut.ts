@@ -6,8 +6,9 @@
  * Afterwards every node must be able to vote, no acknowledged write may be lost, and no torn write may be mistaken for damage
  * (R-D3). A cluster that stays down out of excess caution would be as bad as one that loses data.
  */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
+
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { SeededRandom } from './dice.ts';
 import { Scenario } from './scenario.ts';
 
@@ -40,7 +41,10 @@ function someWrites(scenario: Scenario, random: SeededRandom, rounds: number, by
   for (let i = 0; i < rounds; i++) {
     for (let k = random.int(4); k >= 0; k--) {
       const at = random.pick(voters);
-      const texts = Array.from({ length: 1 + random.int(3) }, (_, n) => `${i} ${k} ${n} ${'x'.repeat(random.int(bytes))}`);
+      const texts = Array.from(
+        { length: 1 + random.int(3) },
+        (_, n) => `${i} ${k} ${n} ${'x'.repeat(random.int(bytes))}`,
+      );
       if (scenario.cluster.isUp(at))
         scenario.writeText(
           at,

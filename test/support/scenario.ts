@@ -3,10 +3,17 @@
  *
  * Every response to a client is recorded. `verdict` checks the responses against the logs, whatever faults happened in between.
  */
-import type { Appended, AppendRequest, OrderOutcome, ReadPoint, ReadRequest, RequestError } from '../../actors/facade.ts';
+import type {
+  Appended,
+  AppendRequest,
+  OrderOutcome,
+  ReadPoint,
+  ReadRequest,
+  RequestError,
+} from '../../actors/facade.ts';
 import type { Node } from '../../actors/node.ts';
-import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
+import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { type ClusterOptions, SimulatedCluster } from './simulatedCluster.ts';
 
 export interface RecordedWrite {
@@ -33,7 +40,8 @@ export class Scenario {
     const scenario = new Scenario(options);
     scenario.cluster.start();
     const best = Math.max(...scenario.cluster.voters);
-    if (scenario.cluster.settleLeader(best) !== best) throw new Error(scenario.withLogLines(`node ${best} does not lead`));
+    if (scenario.cluster.settleLeader(best) !== best)
+      throw new Error(scenario.withLogLines(`node ${best} does not lead`));
     return scenario;
   }
 
@@ -44,7 +52,14 @@ export class Scenario {
     return this.writeText(at, texts, more);
   }
   writeText(at: NodeId, texts: readonly string[], more: Partial<AppendRequest> = {}): RecordedWrite {
-    const told: RecordedWrite = { texts, at, node: this.cluster.node(at), askedAt: this.now, answer: null, answeredAt: 0 };
+    const told: RecordedWrite = {
+      texts,
+      at,
+      node: this.cluster.node(at),
+      askedAt: this.now,
+      answer: null,
+      answeredAt: 0,
+    };
     this.told.push(told);
     const settle = (answer: Appended | RequestError): void => {
       if (told.answer) this.cluster.violations.push(`A1: ${texts[0]} was answered twice`);
@@ -136,7 +151,8 @@ export class Scenario {
     const since = this.now;
     this.run(2000);
     const { leader } = this.cluster;
-    if (leader === null || !leaders.includes(leader)) throw new Error(this.withLogLines(`${leader} leads, not ${leaders}`));
+    if (leader === null || !leaders.includes(leader))
+      throw new Error(this.withLogLines(`${leader} leads, not ${leaders}`));
     const changes = this.leaderships(since).length;
     if (changes > 0) throw new Error(this.withLogLines(`${changes} leader changes in the last two seconds`));
     const done = this.done(since).length;

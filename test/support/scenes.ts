@@ -1,8 +1,8 @@
 /** Common setup and final checks for directed scenarios: a cluster under write load, and assertions after healing. */
 import * as assert from 'uvu/assert';
 import type { Appended, ReadPoint, RequestError } from '../../actors/facade.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
+import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from './scenario.ts';
 import type { ClusterOptions } from './simulatedCluster.ts';
 
@@ -61,7 +61,11 @@ export function assertHeals(scenario: Scenario, what = ''): void {
   const { voters } = scenario.cluster;
   const best = Math.max(...voters);
   scenario.healAll();
-  assert.is(scenario.cluster.settleLeader(best, 60_000), best, scenario.withLogLines(`${what}: node ${best} does not lead`));
+  assert.is(
+    scenario.cluster.settleLeader(best, 60_000),
+    best,
+    scenario.withLogLines(`${what}: node ${best} does not lead`),
+  );
   scenario.run(1000);
   assert.equal(scenario.verdict(), [], what);
 }

@@ -7,22 +7,22 @@
  */
 import { crc32 } from 'node:zlib';
 import type { EventObject } from 'xstate';
-import type { CommitAdvanced, Mailboxes } from '../../actors/runtime/events.ts';
 import type { Appended, AppendRequest, ReadPoint, ReadRequest, RequestError } from '../../actors/facade.ts';
-import { beginRescue } from '../../actors/store/rescue.ts';
-import { recoverNode } from '../../actors/store/startup.ts';
 import { createNode, type Node } from '../../actors/node.ts';
 import type { Disk, FailpointName, LogFields, Past } from '../../actors/ports.ts';
-import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { KeyMemory } from '../../actors/protocol/dedup/keyTable.ts';
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
+import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
+import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import type { CommitAdvanced, Mailboxes } from '../../actors/runtime/events.ts';
 import { tell } from '../../actors/runtime/system.ts';
+import { beginRescue } from '../../actors/store/rescue.ts';
+import { recoverNode } from '../../actors/store/startup.ts';
 import { logInMemory } from '../../storage/memoryDisk.ts';
 import type { ShownMessage } from '../history/history.ts';
 import { CrashDisk, type Tampering } from './crashDisk.ts';
 import { SeededRandom } from './dice.ts';
-import { Invariants, type BindingFrameKind } from './invariants.ts';
+import { type BindingFrameKind, Invariants } from './invariants.ts';
 import { PlatterAudit } from './platterAudit.ts';
 import { addressOf, peerPort, SimulatedNetwork, type WireShape } from './simulatedNetwork.ts';
 import { diskSeenBy, SimulatedProcess } from './simulatedProcess.ts';

@@ -10,7 +10,13 @@ import { VirtualClock } from './virtualClock.ts';
 /** A network whose nodes log everything that happens to them, with timestamps. */
 function aNetwork(options: Partial<NetworkOptions> = {}, seed: string | number = 1) {
   const clock = new VirtualClock();
-  const network = new SimulatedNetwork({ clock, random: new SeededRandom(seed), latencyMs: 10, jitterMs: 0, ...options });
+  const network = new SimulatedNetwork({
+    clock,
+    random: new SeededRandom(seed),
+    latencyMs: 10,
+    jitterMs: 0,
+    ...options,
+  });
   const log: string[] = [];
   const processes = new Map<NodeId, SimulatedProcess>();
 

@@ -4,7 +4,7 @@ import { isDone } from '../history/facts.ts';
 import type { Append, Event, Read } from '../history/history.ts';
 import { startLoad } from './loadClient.ts';
 import { startReading } from './readers.ts';
-import { type RealCluster, printNote, untilTrue } from './realCluster.ts';
+import { printNote, type RealCluster, untilTrue } from './realCluster.ts';
 
 export interface Clients {
   /** Waits until every running node has served `count` more writes of each kind and `count` more linearizable reads. */
@@ -34,7 +34,9 @@ export function startClients({ targets, nodes }: RealCluster): Clients {
     },
     stop: async () => {
       const events = (await Promise.all([once, byKey, reading].map((client) => client.stop()))).flat();
-      printNote(`${events.length} calls; writes: ${JSON.stringify(once.counts)}, by key: ${JSON.stringify(byKey.counts)}`);
+      printNote(
+        `${events.length} calls; writes: ${JSON.stringify(once.counts)}, by key: ${JSON.stringify(byKey.counts)}`,
+      );
       return events;
     },
   };

@@ -1,12 +1,13 @@
 /** Runs the ingress actor of node 1 in isolation. Tests play its clients and inspect what it sends to the rest of the node. */
-import type { IngressEvent } from '../../actors/runtime/events.ts';
+
 import type { Appended, AppendRequest, RequestError } from '../../actors/facade.ts';
 import { Ingress } from '../../actors/ingress/ingress.ts';
+import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { ByteReader } from '../../actors/protocol/formats/bytes.ts';
-import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
-import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import { readWrite } from '../../actors/protocol/formats/write.ts';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import type { IngressEvent } from '../../actors/runtime/events.ts';
 import { aBatch, aScope, aWrite, type Before, type EventRecorder, e, nothingBefore } from './actorWorld.ts';
 import { VirtualClock } from './virtualClock.ts';
 

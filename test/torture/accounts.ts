@@ -2,7 +2,7 @@
 import { unavailability } from '../history/checkers.ts';
 import type { FinalLogs, History, Violation } from '../history/history.ts';
 import { seconds } from './fault.ts';
-import type { CallRecord, AcknowledgedTexts } from './recorder.ts';
+import type { AcknowledgedTexts, CallRecord } from './recorder.ts';
 
 /** T1: a restart must not lose or change messages. The recorder interns equal messages, so comparing by identity is enough. */
 export function judgeRestart(before: FinalLogs, after: FinalLogs): Violation[] {

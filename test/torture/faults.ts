@@ -20,7 +20,8 @@ const takeSome = (world: World, random: SeededRandom, count: number, first?: num
 // ------------------------------------------------------------------------------------------------------- processes
 
 /** How long a node stays down: often very briefly, sometimes long enough for the others to carry on without it. */
-const away = (random: SeededRandom): number => (random.chance(0.4) ? random.between(0, 300) : random.between(300, 2_500));
+const away = (random: SeededRandom): number =>
+  random.chance(0.4) ? random.between(0, 300) : random.between(300, 2_500);
 
 interface EndOfNodes {
   readonly name: string;
@@ -142,7 +143,8 @@ const processFaults: readonly Fault[] = [
 
 // ---------------------------------------------------------------------------------------------------------- cables
 
-const cableTime = (random: SeededRandom): number => (random.chance(0.4) ? random.between(100, 400) : random.between(400, 3_000));
+const cableTime = (random: SeededRandom): number =>
+  random.chance(0.4) ? random.between(100, 400) : random.between(400, 3_000);
 const othersOf = (world: World, id: number): number[] => world.cluster.ids.filter((each) => each !== id);
 
 /** A fault on the cables of one node, or on the cables between a group of nodes and the rest. */

@@ -29,7 +29,7 @@ import type { Fault, Skipped } from './fault.ts';
 import { LibraryClient } from './library.ts';
 import { type CallKind, type CallRecord, Recorder } from './recorder.ts';
 import { TailClient } from './tails.ts';
-import { type Mark, type Readiness, type ObservedLeaderTerm, TortureWorld } from './tortureWorld.ts';
+import { type Mark, type ObservedLeaderTerm, type Readiness, TortureWorld } from './tortureWorld.ts';
 
 export interface TortureOptions {
   readonly seed: string;

@@ -11,12 +11,12 @@ import {
   encodeWelcome,
   type HandshakeTranscript,
   highestVersion,
-  verifyAnswer,
-  verifyWelcome,
   nonceBytes,
   nonceOf,
   proofOf,
   type Self,
+  verifyAnswer,
+  verifyWelcome,
 } from '../../transport/handshake.ts';
 import { SeededRandom } from '../support/dice.ts';
 
@@ -102,7 +102,13 @@ Handshake('agrees on the highest version that both sides speak (R39)', () => {
 });
 
 Handshake('covers every field: a proof is valid for only one role, one pair of ids and one pair of nonces', () => {
-  const greeting: HandshakeTranscript = { version: 1, dialler: 2, listener: 1, diallerNonce: nonce(2), listenerNonce: nonce(1) };
+  const greeting: HandshakeTranscript = {
+    version: 1,
+    dialler: 2,
+    listener: 1,
+    diallerNonce: nonce(2),
+    listenerNonce: nonce(1),
+  };
   const proofs = [
     proofOf(secret, 'dialler', greeting),
     proofOf(secret, 'listener', greeting),

@@ -4,15 +4,16 @@ import { createServer as createTlsServer } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection } from '../../actors/ports.ts';
-import { identified, identityOf, secretsIn, tlsFailureOf, clientHelloIn, tlsOptions } from '../../transport/peerTls.ts';
+import { clientHelloIn, identified, identityOf, secretsIn, tlsFailureOf, tlsOptions } from '../../transport/peerTls.ts';
 import type { RefusedHandshake } from '../../transport/refusals.ts';
 import type { WebSocketLinksOptions } from '../../transport/webSocketLinks.ts';
-import { addressOf, host, withPeerTestbed, type Node, secret, type PeerTestbed, until } from '../support/peerTown.ts';
+import { addressOf, host, type Node, type PeerTestbed, secret, until, withPeerTestbed } from '../support/peerTown.ts';
 import { RecordingProxy } from '../support/recordingProxy.ts';
 
 const Tls = suite('TLS between peers');
 
-const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void => void Tls(sentence, withPeerTestbed(body));
+const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void =>
+  void Tls(sentence, withPeerTestbed(body));
 
 /** Node 2 dials node 1. Returns whether each side sees an encrypted connection, or the reason why the dial failed. */
 async function meet(one: Node, two: Node): Promise<string | readonly (boolean | undefined)[]> {
@@ -205,22 +206,18 @@ Tls('reads a ClientHello only once it is complete', () => {
   assert.equal(read, [...Array<null>(10).fill(null), 'hello', 'hello', 'hello', 'hello'].slice(0, 14));
 });
 
-Tls(
-  'infers TLS support from the dial error, across several OpenSSL versions',
-  () => {
-    const failure = (code: string, message: string): unknown =>
-      tlsFailureOf(Object.assign(new Error(message), { code }));
-    assert.is(
-      failure('EPROTO', 'write EPROTO 80:error:0A00010B:SSL routines:ssl3_get_record:wrong version number'),
-      'no TLS',
-    );
-    assert.is(failure('ERR_SSL_WRONG_VERSION_NUMBER', 'wrong version number'), 'no TLS');
-    assert.is(failure('ERR_SSL_PACKET_LENGTH_TOO_LONG', 'packet length too long'), 'no TLS');
-    assert.is(failure('EPROTO', 'SSL routines:ssl3_read_bytes:tlsv1 alert unknown psk identity'), 'other secret');
-    assert.is(failure('ERR_SSL_TLSV1_ALERT_UNKNOWN_PSK_IDENTITY', ''), 'other secret');
-    assert.is(failure('ECONNREFUSED', 'connect ECONNREFUSED'), null);
-    assert.is(tlsFailureOf(undefined), null);
-  },
-);
+Tls('infers TLS support from the dial error, across several OpenSSL versions', () => {
+  const failure = (code: string, message: string): unknown => tlsFailureOf(Object.assign(new Error(message), { code }));
+  assert.is(
+    failure('EPROTO', 'write EPROTO 80:error:0A00010B:SSL routines:ssl3_get_record:wrong version number'),
+    'no TLS',
+  );
+  assert.is(failure('ERR_SSL_WRONG_VERSION_NUMBER', 'wrong version number'), 'no TLS');
+  assert.is(failure('ERR_SSL_PACKET_LENGTH_TOO_LONG', 'packet length too long'), 'no TLS');
+  assert.is(failure('EPROTO', 'SSL routines:ssl3_read_bytes:tlsv1 alert unknown psk identity'), 'other secret');
+  assert.is(failure('ERR_SSL_TLSV1_ALERT_UNKNOWN_PSK_IDENTITY', ''), 'other secret');
+  assert.is(failure('ECONNREFUSED', 'connect ECONNREFUSED'), null);
+  assert.is(tlsFailureOf(undefined), null);
+});
 
 Tls.run();

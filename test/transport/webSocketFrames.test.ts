@@ -5,11 +5,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection } from '../../actors/ports.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { addressOf, host, withPeerTestbed, secret, type PeerTestbed, until } from '../support/peerTown.ts';
+import { addressOf, host, type PeerTestbed, secret, until, withPeerTestbed } from '../support/peerTown.ts';
 
 const Sockets = suite('web socket links: frames and closing');
 
-const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void => void Sockets(sentence, withPeerTestbed(body));
+const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void =>
+  void Sockets(sentence, withPeerTestbed(body));
 
 it('ends the connection on a text frame', async (town) => {
   const one = await town.node(1);

@@ -16,11 +16,12 @@ import {
 } from '../../transport/handshake.ts';
 import type { RefusedHandshake } from '../../transport/refusals.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { addressOf, host, withPeerTestbed, nonce, secret, type PeerTestbed, until } from '../support/peerTown.ts';
+import { addressOf, host, nonce, type PeerTestbed, secret, until, withPeerTestbed } from '../support/peerTown.ts';
 
 const Sockets = suite('web socket links');
 
-const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void => void Sockets(sentence, withPeerTestbed(body));
+const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void =>
+  void Sockets(sentence, withPeerTestbed(body));
 
 // ----------------------------------------------------------------------------------------------------- handshakes
 

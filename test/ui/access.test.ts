@@ -1,7 +1,7 @@
 /** The dashboard tracks whether it is locked out, whatever order the responses arrive in. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { needsSignIn, checkSession, mayNotRead, signInWith } from '../../ui/access.ts';
+import { checkSession, mayNotRead, needsSignIn, signInWith } from '../../ui/access.ts';
 
 const Access = suite('dashboard access');
 

@@ -1,7 +1,8 @@
 /** Fixtures for the Actors page: real statecharts with made-up states and events. */
-import { chartsOf } from '../../actors/observer/chart.ts';
+
 import { nodeMachine } from '../../actors/node.ts';
 import type { ActorView, ChartView } from '../../actors/observation.ts';
+import { chartsOf } from '../../actors/observer/chart.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Hello } from '../../http/live/protocol.ts';
 import { aHello, aView, seen, voters } from '../support/fakeFeed.ts';

@@ -2,7 +2,15 @@
 import type { Browser } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { accessibilityViolations, clippedTexts, hasBrowser, waitForStatusTexts, inBrowser, type Visit, visitOf } from '../support/browser.ts';
+import {
+  accessibilityViolations,
+  clippedTexts,
+  hasBrowser,
+  inBrowser,
+  type Visit,
+  visitOf,
+  waitForStatusTexts,
+} from '../support/browser.ts';
 import { builtPage } from '../support/fakeFeed.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { productionDefaults, type RealNode, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';

@@ -10,8 +10,7 @@ import { exampleIncidents } from '../support/incidents.ts';
 const Incidents = suite('the Incidents page');
 const test = hasBrowser() ? Incidents : Incidents.skip;
 const time = 'incidents/2026-12-20T03:00:00Z/2026-12-20T03:02:00Z';
-const why =
-  /Writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2.0 s/;
+const why = /Writes at 8001 took up to 262 ms: there was no leader for 263 ms because 8003 stalled for 2.0 s/;
 
 test('explains a peak in one sentence, by mouse, by keyboard and through a shared link', async () => {
   await onPage(

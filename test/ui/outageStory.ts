@@ -9,7 +9,7 @@ import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
-import { pause, type RealCluster, type RealNode, printNote, until } from '../support/realCluster.ts';
+import { pause, printNote, type RealCluster, type RealNode, until } from '../support/realCluster.ts';
 
 /** Writes one message at a time, and records each latency. */
 class Writer {

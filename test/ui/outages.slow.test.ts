@@ -8,7 +8,7 @@ import { builtPage } from '../support/fakeFeed.ts';
 import { allowed } from '../support/needs.ts';
 import { pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 import { reasonAgainstTracing, refuseRoom, slowSyncs } from '../torture/root/tracing.ts';
-import { pageSays, picture, OutageRecorder } from './outageStory.ts';
+import { OutageRecorder, pageSays, picture } from './outageStory.ts';
 
 const Outages = suite('ten outages');
 const test = hasBrowser() ? Outages : Outages.skip;
@@ -46,19 +46,15 @@ test('are shown as what they are, each with its cause', async () => {
 
 async function silences(story: OutageRecorder): Promise<void> {
   const { cluster, overview } = story;
-  const frozen = await story.outage(
-    'a leader that is frozen',
-    /No leader for .*: 3 stalled for/,
-    async () => {
-      cluster.pause(3);
-      await pause(2000);
-      await pageSays(overview, 'main', /Node 1 cannot reach 3, last update/);
-      await pageSays(overview, 'header', /Leader\s*★ 2/);
-      await picture(overview, 'frozen meanwhile');
-      cluster.resume(3);
-      await cluster.leads(3);
-    },
-  );
+  const frozen = await story.outage('a leader that is frozen', /No leader for .*: 3 stalled for/, async () => {
+    cluster.pause(3);
+    await pause(2000);
+    await pageSays(overview, 'main', /Node 1 cannot reach 3, last update/);
+    await pageSays(overview, 'header', /Leader\s*★ 2/);
+    await picture(overview, 'frozen meanwhile');
+    cluster.resume(3);
+    await cluster.leads(3);
+  });
   says(frozen, 'no_leader', { kind: 'paused', node: 3 });
   says(frozen, 'writes', { kind: 'paused', node: 3 });
 

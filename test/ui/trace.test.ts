@@ -48,23 +48,20 @@ Recording('keeps events once and in order, even when a hello repeats them', () =
   assert.not.ok(record.note(told(1, [4])));
 });
 
-Recording(
-  'marks possible holes: a sequence jump, a missed view, dropped events, a change of sampling',
-  () => {
-    const record = new TraceRecord();
-    record.note(told(1, [1, 2, 3], { viewSeq: 1 }));
-    assert.equal(marked(record), [1], 'nobody knows what was before the first');
-    record.note(told(1, [4, 6], { viewSeq: 2 }));
-    assert.equal(marked(record), [1, 6]);
-    record.note(told(1, [7], { viewSeq: 4 }));
-    record.note(told(1, [8], { viewSeq: 5, dropped: 2 }));
-    record.note(told(1, [9, 10], { viewSeq: 6 }));
-    record.note(told(1, [11, 15], { viewSeq: 7, oneOf: 10 }));
-    assert.equal(marked(record), [1, 6, 7, 8, 9, 11], 'while sampled a jump means nothing');
-    assert.is(record.dropped, 2);
-    assert.is(record.oneOf, 10);
-  },
-);
+Recording('marks possible holes: a sequence jump, a missed view, dropped events, a change of sampling', () => {
+  const record = new TraceRecord();
+  record.note(told(1, [1, 2, 3], { viewSeq: 1 }));
+  assert.equal(marked(record), [1], 'nobody knows what was before the first');
+  record.note(told(1, [4, 6], { viewSeq: 2 }));
+  assert.equal(marked(record), [1, 6]);
+  record.note(told(1, [7], { viewSeq: 4 }));
+  record.note(told(1, [8], { viewSeq: 5, dropped: 2 }));
+  record.note(told(1, [9, 10], { viewSeq: 6 }));
+  record.note(told(1, [11, 15], { viewSeq: 7, oneOf: 10 }));
+  assert.equal(marked(record), [1, 6, 7, 8, 9, 11], 'while sampled a jump means nothing');
+  assert.is(record.dropped, 2);
+  assert.is(record.oneOf, 10);
+});
 
 Recording('starts a new sequence when a node restarts, and keeps the earlier one', () => {
   const record = new TraceRecord();
@@ -313,30 +310,27 @@ function aScene(seed: number, selected: string | null = null, part?: readonly [n
   return [sceneOf({ graph, window, nodes, reigns, axis: 'lamport', selected: chosen, size }), graph];
 }
 
-Picture(
-  "shows a dead leader's band while its term is in view, down to where it was last heard",
-  () => {
-    const events = [1, 2, 3, 4, 5, 6].map((at) => traced(at <= 3 ? 1 : 2, at, { lamport: at * 10 }));
-    const graph = new CausalGraph(lanesOf(events));
-    const reigns = [
-      {
-        node: 1,
-        from: { node: 1, lamport: 1, wallMs: 1 },
-        to: { node: 1, lamport: 34, wallMs: startMs + 3 },
-        epoch: 9,
-      },
-    ];
-    for (const axis of ['lamport', 'wall'] as const) {
-      const show = (first: number) =>
-        sceneOf({ graph, window: events.slice(first), nodes: [1, 2], reigns, axis, selected: null, size });
-      const { bands, dots } = show(0);
-      assert.equal(bands.map(({ node, bottom }) => [node, bottom]), [[1, dots[2]?.y]], axis); // biome-ignore format: one line
-      assert.ok((bands[0]?.top ?? 99) < (dots[0]?.y ?? 0));
-      assert.is(show(2).bands.length, 1, 'its last event is on the picture');
-      assert.equal(show(3).bands, [], 'it is over');
-    }
-  },
-);
+Picture("shows a dead leader's band while its term is in view, down to where it was last heard", () => {
+  const events = [1, 2, 3, 4, 5, 6].map((at) => traced(at <= 3 ? 1 : 2, at, { lamport: at * 10 }));
+  const graph = new CausalGraph(lanesOf(events));
+  const reigns = [
+    {
+      node: 1,
+      from: { node: 1, lamport: 1, wallMs: 1 },
+      to: { node: 1, lamport: 34, wallMs: startMs + 3 },
+      epoch: 9,
+    },
+  ];
+  for (const axis of ['lamport', 'wall'] as const) {
+    const show = (first: number) =>
+      sceneOf({ graph, window: events.slice(first), nodes: [1, 2], reigns, axis, selected: null, size });
+    const { bands, dots } = show(0);
+    assert.equal(bands.map(({ node, bottom }) => [node, bottom]), [[1, dots[2]?.y]], axis); // biome-ignore format: one line
+    assert.ok((bands[0]?.top ?? 99) < (dots[0]?.y ?? 0));
+    assert.is(show(2).bands.length, 1, 'its last event is on the picture');
+    assert.equal(show(3).bands, [], 'it is over');
+  }
+});
 Picture('fits entirely within its size, wherever the window is cut', () => {
   for (const part of [undefined, [20, 60], [50, 52], [0, 1], [3, 3]] as const) {
     const [scene] = aScene(11, null, part);

@@ -3,7 +3,7 @@ import type { Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeView } from '../../actors/observation.ts';
-import { hasBrowser, waitForStatusTexts, inBrowser, visitOf } from '../support/browser.ts';
+import { hasBrowser, inBrowser, visitOf, waitForStatusTexts } from '../support/browser.ts';
 import { aView, fakeFeed, seen, voters } from '../support/fakeFeed.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 import { aTracedHello } from './traceWorld.ts';

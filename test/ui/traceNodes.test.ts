@@ -29,39 +29,36 @@ Reigns('extend back before the record if nothing else explains the events', () =
   assert.equal(bounds([local(4, 'follows')], null), []);
 });
 
-Reigns(
-  'whose start was evicted are recovered from the event history, and end where the node was last heard',
-  () => {
-    const told = (wallMs: number, lamport: number, event: string): StoryView => ({
-      wallMs: startMs + wallMs,
-      lamport,
-      event,
-      words: '',
-      epoch: 9,
-      leader: 1,
-    });
-    const lane = lanesOf([traced(1, 400, { kind: 'send' }), traced(1, 420, { kind: 'send' })]);
-    const story = [told(5, 5, 'follows'), told(9, 9, 'leads')];
-    const spans = (leader: number | null, more: readonly StoryView[] = [], heardAt = 430) =>
-      leaderTermsOf(
-        lane,
-        leader,
-        new Map([[1, { story: [...story, ...more], heard: { lamport: heardAt, wallMs: startMs + heardAt } }]]),
-      ).map(({ from, to, epoch }) => [from?.lamport ?? null, to?.lamport ?? null, epoch]);
-    assert.equal(spans(1), [[9, null, 9]], 'it leads still');
-    assert.equal(spans(2), [[9, 430, 9]], 'another one leads');
-    assert.equal(spans(null), [[9, 430, 9]], 'nobody leads');
-    assert.equal(spans(2, [], 410), [[9, 420, 9]], 'its last event is newer than its view');
-    assert.equal(spans(2, [told(415, 415, 'steps down')]), [[9, 415, 9]]);
-    assert.equal(spans(2, [told(700, 700, 'started')], 800), [[9, 420, 9]], 'a new life without an event');
-    const both = [local(9, 'leads'), local(15, 'steps down')];
-    assert.is(
-      leaderTermsOf(lanesOf(both), 2, new Map([[1, { story, heard: null }]])).length,
-      1,
-      'what both tell counts once',
-    );
-  },
-);
+Reigns('whose start was evicted are recovered from the event history, and end where the node was last heard', () => {
+  const told = (wallMs: number, lamport: number, event: string): StoryView => ({
+    wallMs: startMs + wallMs,
+    lamport,
+    event,
+    words: '',
+    epoch: 9,
+    leader: 1,
+  });
+  const lane = lanesOf([traced(1, 400, { kind: 'send' }), traced(1, 420, { kind: 'send' })]);
+  const story = [told(5, 5, 'follows'), told(9, 9, 'leads')];
+  const spans = (leader: number | null, more: readonly StoryView[] = [], heardAt = 430) =>
+    leaderTermsOf(
+      lane,
+      leader,
+      new Map([[1, { story: [...story, ...more], heard: { lamport: heardAt, wallMs: startMs + heardAt } }]]),
+    ).map(({ from, to, epoch }) => [from?.lamport ?? null, to?.lamport ?? null, epoch]);
+  assert.equal(spans(1), [[9, null, 9]], 'it leads still');
+  assert.equal(spans(2), [[9, 430, 9]], 'another one leads');
+  assert.equal(spans(null), [[9, 430, 9]], 'nobody leads');
+  assert.equal(spans(2, [], 410), [[9, 420, 9]], 'its last event is newer than its view');
+  assert.equal(spans(2, [told(415, 415, 'steps down')]), [[9, 415, 9]]);
+  assert.equal(spans(2, [told(700, 700, 'started')], 800), [[9, 420, 9]], 'a new life without an event');
+  const both = [local(9, 'leads'), local(15, 'steps down')];
+  assert.is(
+    leaderTermsOf(lanesOf(both), 2, new Map([[1, { story, heard: null }]])).length,
+    1,
+    'what both tell counts once',
+  );
+});
 Reigns.run();
 
 const Away = suite('absence');

@@ -9,7 +9,7 @@ import { type Palette, type Pen, paint, type Words } from '../../ui/trace/paint.
 import { crowdedEvents, mostOneOf, Sampling } from '../../ui/trace/sampling.ts';
 import { type Saying, sayBeside, sayEvent } from '../../ui/trace/sayings.ts';
 import { type Scene, sceneOf } from '../../ui/trace/scene.ts';
-import { type Command, commandOf, firstOf, following, applyCommand, type Viewing } from '../../ui/trace/viewing.ts';
+import { applyCommand, type Command, commandOf, firstOf, following, type Viewing } from '../../ui/trace/viewing.ts';
 import { traceWords } from '../../ui/trace/words.ts';
 import { aView } from '../support/fakeFeed.ts';
 import { aTruth, lanesOf, traced } from './traceWorld.ts';

@@ -1,6 +1,6 @@
 /** Exports for tools other than ShiViz: JSON lines, and Chrome's trace format, which Perfetto reads. */
 import type { CausalGraph } from './causal.ts';
-import type { Moment, LeaderTerm } from './leadership.ts';
+import type { LeaderTerm, Moment } from './leadership.ts';
 import type { Traced } from './record.ts';
 import { maxExported } from './shiviz.ts';
 

@@ -7,7 +7,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Absence } from './absence.ts';
 import { type AxisKind, axisOf } from './axis.ts';
 import { type CausalGraph, type Fate, parseFrame, type Relation } from './causal.ts';
-import type { Moment, LeaderTerm, Told } from './leadership.ts';
+import type { LeaderTerm, Moment, Told } from './leadership.ts';
 import type { Traced } from './record.ts';
 
 export interface Size {

@@ -13,7 +13,7 @@ import { type Known, leaderTermsOf } from './leadership.ts';
 import { linkOf, type Traced, TraceRecord, toldBy } from './record.ts';
 import { Sampling } from './sampling.ts';
 import type { Saying } from './sayings.ts';
-import { type Command, chooseAt, firstOf, following, applyCommand, type Viewing } from './viewing.ts';
+import { applyCommand, type Command, chooseAt, firstOf, following, type Viewing } from './viewing.ts';
 import { traceWords } from './words.ts';
 
 const record = new TraceRecord();

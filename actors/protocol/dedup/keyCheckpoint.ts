@@ -7,16 +7,17 @@
  * - Old keys (keyAge.ts) are neither read nor checkpointed, and when the disks are full only the newest keys are kept. The
  *   table's floor rises past the omitted keys, so every node forgets them.
  */
-import type { Batch } from '../formats/batch.ts';
+
 import type { Index } from '../epoch.ts';
+import type { Batch } from '../formats/batch.ts';
 import {
+  type CheckpointEntry,
+  type CheckpointedBatch,
   type KeyedWrite,
   type KeyedWrites,
   type KeysMemory,
   type LogPlace,
   shortHashBytes,
-  type CheckpointedBatch,
-  type CheckpointEntry,
 } from './keyedWrites.ts';
 import { bodyHashOf, keyIn } from './keys.ts';
 import type { KeyTable } from './keyTable.ts';

@@ -11,10 +11,11 @@
  * - A `keys` entry is a checkpoint of the keys whose messages are being trimmed (R33). A table that already has those keys only
  *   learns their new location. A table whose log starts after them gets the same marks and volume counts from the checkpoint.
  */
-import type { Batch } from '../formats/batch.ts';
+
 import type { Epoch, Index } from '../epoch.ts';
+import type { Batch } from '../formats/batch.ts';
 import { type FirstTry, isTriedBefore } from '../formats/frames.ts';
-import { type KeysMemory, keysOf, type LogPlace, type CheckpointedBatch } from './keyedWrites.ts';
+import { type CheckpointedBatch, type KeysMemory, keysOf, type LogPlace } from './keyedWrites.ts';
 import { type HashSeed, KeyHash } from './keyHash.ts';
 import { KeyMarks } from './keyMarks.ts';
 import { type Keys, type Span, spanOf, spansOf } from './keys.ts';

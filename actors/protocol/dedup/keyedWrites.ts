@@ -14,8 +14,9 @@
  *
  * A batch is checkpointed completely or not at all, so it leaves the same marks in every key table (keyTable.ts).
  */
-import { type ByteReader, ByteWriter } from '../formats/bytes.ts';
+
 import type { Epoch, Index, Lamport, NodeId } from '../epoch.ts';
+import { type ByteReader, ByteWriter } from '../formats/bytes.ts';
 import {
   bodyHashBytes,
   indexIn,

@@ -7,7 +7,7 @@
  *   then each batch: base index | marks | then the marks
  */
 import type { Index, Lamport } from '../epoch.ts';
-import type { KeysMemory, LogPlace, CheckpointEntry } from './keyedWrites.ts';
+import type { CheckpointEntry, KeysMemory, LogPlace } from './keyedWrites.ts';
 
 /** The marks of one batch. Each has three words for its digest and one for its range of places. */
 export interface BatchMarks {

@@ -5,11 +5,12 @@
  * - `promised` never decreases (R1).
  * - While this voter hears a leader, it votes only for that leader or for the target of its leadership transfer (R12, R17).
  */
-import { type Configuration, formedWith, type Incarnation, type Roster } from '../membership/configuration.ts';
+
 import { comparePositions, type Epoch, type NodeId, nextEpoch, ownerOf, type Position } from '../epoch.ts';
 import type { HandoverToken, Nack, Ping, Prepare, ProbeNo, Unelectable } from '../formats/frames.ts';
-import { Handover } from './handover.ts';
 import { invariant } from '../logicalLog.ts';
+import { type Configuration, formedWith, type Incarnation, type Roster } from '../membership/configuration.ts';
+import { Handover } from './handover.ts';
 import { Measures } from './measures.ts';
 import { PeerTable, type PeerTableInput } from './peerTable.ts';
 import { type PromiseGiven, winnerAmong } from './promises.ts';

@@ -6,9 +6,10 @@
  *   or one-way traffic is never enough.
  * - Non-voting peers are tracked too, but never count toward a majority (R27).
  */
-import type { Configuration, Incarnation } from '../membership/configuration.ts';
+
 import { type Epoch, type Index, type NodeId, type Position, start } from '../epoch.ts';
 import type { DiskSpace, Ping, Unelectable } from '../formats/frames.ts';
+import type { Configuration, Incarnation } from '../membership/configuration.ts';
 
 interface PeerView {
   /** The disk named in its last HELLO. */

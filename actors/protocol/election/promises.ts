@@ -1,6 +1,7 @@
 /** Decides whether a candidate's promises (votes) win the election (R4, R29). */
-import type { Configuration, Incarnation } from '../membership/configuration.ts';
+
 import { comparePositions, type NodeId, type Position } from '../epoch.ts';
+import type { Configuration, Incarnation } from '../membership/configuration.ts';
 
 /** One node's promise: its disk, the end of its log, and the configuration according to that log (R29). */
 export interface PromiseGiven {

@@ -15,11 +15,11 @@
  *   adds configurations, 3 adds configurations with an extent and key checkpoints, and 4 adds runs.
  */
 import { crc32 } from 'node:zlib';
-import { ByteReader } from './bytes.ts';
-import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
-import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
-import { encodeCheckpointEntry, hasRuns, readCheckpointEntry, type CheckpointEntry } from '../dedup/keyedWrites.ts';
+import { type CheckpointEntry, encodeCheckpointEntry, hasRuns, readCheckpointEntry } from '../dedup/keyedWrites.ts';
 import { formatOfRuns, type Keys } from '../dedup/keys.ts';
+import type { Epoch, Index, Lamport, Position } from '../epoch.ts';
+import { Configuration, decodeConfiguration, encodeConfiguration } from '../membership/configuration.ts';
+import { ByteReader } from './bytes.ts';
 import { type EncodedWrite, type Outline, readWrite, skimWrite, type Write } from './write.ts';
 
 const batchVersion = 1;
@@ -155,7 +155,8 @@ export function encodeBatch(
   writes: readonly EncodedWrite[],
   content: Configuration | CheckpointEntry | null = null,
 ): Batch {
-  const tail = content && (content instanceof Configuration ? encodeConfiguration(content) : encodeCheckpointEntry(content));
+  const tail =
+    content && (content instanceof Configuration ? encodeConfiguration(content) : encodeCheckpointEntry(content));
   let length = batchHeaderBytes + (tail?.length ?? 0);
   let keys = 0;
   let version = content ? versionOf(content) : batchVersion;

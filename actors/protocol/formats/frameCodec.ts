@@ -8,19 +8,19 @@
  * for anything that it cannot read completely, and the connection is then closed.
  */
 import { crc32 } from 'node:zlib';
-import { Batch, decodeBatch } from './batch.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { isNodeId, type Lamport, type Position } from '../epoch.ts';
 import { type Order, orderIn } from '../membership/changes.ts';
 import {
   type Configuration,
+  emptyConfiguration,
   encodeConfiguration,
   maxAddressBytes,
   maxMembers,
   maxVoters,
-  emptyConfiguration,
   readConfiguration,
 } from '../membership/configuration.ts';
-import { isNodeId, type Lamport, type Position } from '../epoch.ts';
+import { Batch, decodeBatch } from './batch.ts';
+import { ByteReader, ByteWriter } from './bytes.ts';
 import {
   type Forward,
   type ForwardedWrite,

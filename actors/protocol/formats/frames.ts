@@ -1,8 +1,9 @@
 /** Frames between peers: the messages of PROTOCOL §3. Their binary form is in frameCodec.ts. */
-import { type Batch, maxBatchBytes } from './batch.ts';
+
+import type { Epoch, Index, Lamport, NodeId, Position } from '../epoch.ts';
 import type { Order } from '../membership/changes.ts';
 import type { Configuration, Incarnation, Roster } from '../membership/configuration.ts';
-import type { Epoch, Index, Lamport, NodeId, Position } from '../epoch.ts';
+import { type Batch, maxBatchBytes } from './batch.ts';
 import type { Wanted } from './watching.ts';
 import type { EncodedWrite } from './write.ts';
 

@@ -10,9 +10,9 @@
  * - A 'blank' slot is all zeros and was never written. An 'unsupported' slot is valid but comes from a newer release.
  */
 import { crc32 } from 'node:zlib';
-import { type Incarnation, maxMembers, maxVoters, newestFormat, type Roster } from '../membership/configuration.ts';
 import { type Epoch, isNodeId, type NodeId } from '../epoch.ts';
 import { invariant } from '../logicalLog.ts';
+import { type Incarnation, maxMembers, maxVoters, newestFormat, type Roster } from '../membership/configuration.ts';
 import type { Unreadable } from './record.ts';
 
 export const slotBytes = 4096;

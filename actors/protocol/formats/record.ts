@@ -27,9 +27,9 @@
  *   other is a `beginning`, a frame whose batch replaces the whole log.
  */
 import { crc32 } from 'node:zlib';
-import { type Batch, batchHeaderBytes, batchLengthAt, decodeBatch } from './batch.ts';
 import type { Index, Position } from '../epoch.ts';
 import { invariant, type LogMark } from '../logicalLog.ts';
+import { type Batch, batchHeaderBytes, batchLengthAt, decodeBatch } from './batch.ts';
 
 const recordVersion = 1;
 const beginningVersion = 2;

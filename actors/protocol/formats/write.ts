@@ -8,9 +8,10 @@
  * A run is shorthand for `count` writes, each with one message and one key. The send numbers after the run's own are reserved
  * for those writes (R10e).
  */
-import { ByteReader, ByteWriter } from './bytes.ts';
-import type { NodeId } from '../epoch.ts';
+
 import { bodyHashBytes, bodyHashOf, type KeyRun, keyIn, maxKeyBytes, readRun, writeRun } from '../dedup/keys.ts';
+import type { NodeId } from '../epoch.ts';
+import { ByteReader, ByteWriter } from './bytes.ts';
 
 export const maxMessagesInWrite = 10_000;
 export const maxStreamBytes = 255;

@@ -9,8 +9,9 @@
  *
  * A dangerous request is refused, with the reason and the next step.
  */
-import { Configuration, type Incarnation, minIdGap, maxVoters, newestFormat, type Voter } from './configuration.ts';
+
 import { type Index, isNodeId, type NodeId } from '../epoch.ts';
+import { Configuration, type Incarnation, maxVoters, minIdGap, newestFormat, type Voter } from './configuration.ts';
 
 export interface VoterChoice {
   readonly id: NodeId;

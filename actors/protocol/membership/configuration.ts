@@ -11,8 +11,9 @@
  *   | in format 3, unless all of these have their default: time f64 | start: index f64, first id f64 | keys from f64
  *   | keep: bytes f64, seconds f64 | gap: first id f64, next id f64, wall time f64
  */
-import { ByteReader, ByteWriter } from '../formats/bytes.ts';
+
 import { type Index, isNodeId, type NodeId, reachedByMajority } from '../epoch.ts';
+import { ByteReader, ByteWriter } from '../formats/bytes.ts';
 
 /** Identifies a node on one particular disk. 16 hexadecimal digits, chosen at random when the disk was empty. */
 export type Incarnation = string;

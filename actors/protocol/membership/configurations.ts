@@ -5,9 +5,10 @@
  * - Every `config` entry in the log is kept in memory, since there are few.
  * - Message ids are contiguous, except where the log says otherwise: before its start, and where a rescue skipped some (R42).
  */
-import type { Batch } from '../formats/batch.ts';
-import { Configuration, formedWith, emptyConfiguration, type Roster } from './configuration.ts';
+
 import type { Index } from '../epoch.ts';
+import type { Batch } from '../formats/batch.ts';
+import { Configuration, emptyConfiguration, formedWith, type Roster } from './configuration.ts';
 
 /** A range of consecutive message ids in the log. */
 export interface Ids {

@@ -7,10 +7,11 @@
  * - Ids and Lamport times jump further than any lost node can have reached, so those of lost messages are never reused.
  * - The log keeps its `Log-Id`, because what clients know about it remains true, except for the lost messages.
  */
-import { type Batch, encodeBatch } from '../formats/batch.ts';
-import { Configuration } from './configuration.ts';
+
 import { type Lamport, nextEpoch, type Position } from '../epoch.ts';
+import { type Batch, encodeBatch } from '../formats/batch.ts';
 import type { Identity } from '../formats/identityRecord.ts';
+import { Configuration } from './configuration.ts';
 
 export type Gap = Configuration['gap'];
 

@@ -8,10 +8,18 @@
  * - A new cluster agrees on the newest log format that all its founders support before it takes its first message (R40).
  * - Requests are handled one at a time. Each is validated only when its turn comes.
  */
-import { type Candidate, formatOfTrims, judgeInitialFormat, judgeAdminRequest, type Order, settled } from '../../protocol/membership/changes.ts';
-import { Configuration } from '../../protocol/membership/configuration.ts';
+
 import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
 import type { Told } from '../../protocol/formats/frames.ts';
+import {
+  type Candidate,
+  formatOfTrims,
+  judgeAdminRequest,
+  judgeInitialFormat,
+  type Order,
+  settled,
+} from '../../protocol/membership/changes.ts';
+import { Configuration } from '../../protocol/membership/configuration.ts';
 import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';
 import { Retention } from './retention.ts';

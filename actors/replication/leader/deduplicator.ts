@@ -6,9 +6,10 @@
  * - A new key is refused if storing it would make the table forget another key too early (R10c).
  * - A run is accepted whole only if all its keys are new and fit. Otherwise it is split and checked write by write (R10e).
  */
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { Index, NodeId } from '../../protocol/epoch.ts';
+
 import { type Span, spansOf } from '../../protocol/dedup/keys.ts';
+import type { Index, NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import type { EncodedWrite } from '../../protocol/formats/write.ts';
 import type { Core } from '../core.ts';
 import type { Submission } from './submissions.ts';

@@ -10,16 +10,17 @@
  * - Each follower is sent the index that will be committed once that follower has it on disk (R8a). After its own fsync it then
  *   knows of the commit before the leader does, which saves its clients a round trip.
  */
-import type { Batch } from '../../protocol/formats/batch.ts';
-import type { Voter } from '../../protocol/membership/configuration.ts';
+
 import type { Epoch, Index, NodeId } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import type { Ack, Reject } from '../../protocol/formats/frames.ts';
+import type { Voter } from '../../protocol/membership/configuration.ts';
 import { Progress, windowBytes } from '../../protocol/progress.ts';
 import { tell } from '../../runtime/system.ts';
 import { Wake } from '../../runtime/wake.ts';
-import { LearnerPacing } from './learnerPacing.ts';
 import type { Core } from '../core.ts';
 import { FollowerLag } from './followerLag.ts';
+import { LearnerPacing } from './learnerPacing.ts';
 import { Pacing } from './pacing.ts';
 import type { ReadRounds } from './readRounds.ts';
 

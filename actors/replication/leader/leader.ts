@@ -12,21 +12,22 @@
  * - When a run is split, its parts take its place in the queue (R10e). They are a lot of work, so the leader first yields to
  *   peers and timers.
  */
-import type { FrameReceived, LogReadBack } from '../../runtime/events.ts';
-import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
-import { Configuration } from '../../protocol/membership/configuration.ts';
+
 import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
+import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
 import type { ForwardedWrite, ForwardResult, ReadIndex } from '../../protocol/formats/frames.ts';
-import { gatheredBytes } from '../../protocol/window.ts';
 import { partsOfRun } from '../../protocol/formats/write.ts';
+import { Configuration } from '../../protocol/membership/configuration.ts';
+import { gatheredBytes } from '../../protocol/window.ts';
+import type { FrameReceived, LogReadBack } from '../../runtime/events.ts';
 import { tell } from '../../runtime/system.ts';
 import { Wake } from '../../runtime/wake.ts';
+import type { Core, PipelineRole } from '../core.ts';
 import { Answers } from './answers.ts';
 import { Changes } from './changes.ts';
-import type { Core, PipelineRole } from '../core.ts';
-import { Followers } from './followers.ts';
 import { Deduplicator, type KeyJudgement } from './deduplicator.ts';
 import { DuplicateLookup } from './duplicateLookup.ts';
+import { Followers } from './followers.ts';
 import { type ConfirmedRead, ReadRounds } from './readRounds.ts';
 import { countOf, originsOf, type Submission, Submissions } from './submissions.ts';
 import type { InternalEntry } from './trimmer.ts';
@@ -100,7 +101,9 @@ export class Leader implements PipelineRole {
     const uncommitted = core.log.batchesAfter(core.log.commit, Number.POSITIVE_INFINITY);
     this.#keys = new Deduplicator(core, uncommitted === 'cold' ? [] : uncommitted);
     this.#hasUncommittedCheckpoint = uncommitted !== 'cold' && uncommitted.some(({ type }) => type === 'keys');
-    this.#recall = new DuplicateLookup(core, epoch, (submission, earlier) => this.#answers.repeated(submission, earlier));
+    this.#recall = new DuplicateLookup(core, epoch, (submission, earlier) =>
+      this.#answers.repeated(submission, earlier),
+    );
     this.changes = new Changes(core, epoch, () => core.candidates(this.followers.progress.keys(), near));
     this.#form({ writes: [], count: 1, entry: 'barrier' });
   }

@@ -6,8 +6,9 @@
  * and everything before an entry that is old enough may be removed. A restart forgets the time since the last such checkpoint,
  * so the leader keeps writing them for as long as the log holds messages, even if no new ones arrive.
  */
-import { Configuration } from '../../protocol/membership/configuration.ts';
+
 import type { Index } from '../../protocol/epoch.ts';
+import { Configuration } from '../../protocol/membership/configuration.ts';
 import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';
 import type { InternalEntry } from './trimmer.ts';

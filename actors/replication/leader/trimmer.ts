@@ -11,12 +11,13 @@
  *   trip to a majority, so that the state in that entry is correct on every node that commits it.
  * - After a leader change, the new leader starts over. The checkpoints that were already written remain valid.
  */
+
+import { KeyCheckpoint } from '../../protocol/dedup/keyCheckpoint.ts';
+import type { CheckpointEntry } from '../../protocol/dedup/keyedWrites.ts';
+import type { Epoch, Index } from '../../protocol/epoch.ts';
 import type { Batch } from '../../protocol/formats/batch.ts';
 import { Configuration } from '../../protocol/membership/configuration.ts';
-import type { Epoch, Index } from '../../protocol/epoch.ts';
-import type { CheckpointEntry } from '../../protocol/dedup/keyedWrites.ts';
 import { windowBytes } from '../../protocol/progress.ts';
-import { KeyCheckpoint } from '../../protocol/dedup/keyCheckpoint.ts';
 import { tell } from '../../runtime/system.ts';
 import type { Core } from '../core.ts';
 

@@ -8,10 +8,11 @@
  * - A reader that reaches the `from` of a jump continues at its `to`, so it never sees a dead batch.
  * - The log may start at any index (R34, R35). The entries up to `beginning` were committed and are no longer stored.
  */
-import type { Batch } from '../../protocol/formats/batch.ts';
+
 import { type Index, type Position, samePosition, start } from '../../protocol/epoch.ts';
-import { invariant } from '../../protocol/logicalLog.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import { isBefore, type Place } from '../../protocol/formats/record.ts';
+import { invariant } from '../../protocol/logicalLog.ts';
 import { SparseIndex } from './sparseIndex.ts';
 
 const markEveryBytes = 64 * 1024;

@@ -8,8 +8,8 @@
  *   order. Without this limit, the log's own writes would queue behind all the reads.
  */
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../../ports.ts';
-import type { Batch } from '../../protocol/formats/batch.ts';
 import type { Index } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import {
   decodeFrameBatch,
   decodeFrameHeader,

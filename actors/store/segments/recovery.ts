@@ -21,8 +21,8 @@
  * - Memory use does not grow with the log: it holds one block at a time, plus the log's tail (replay.ts).
  */
 import type { Disk, DiskError, DiskFile } from '../../ports.ts';
-import type { Index } from '../../protocol/epoch.ts';
 import type { LogPlace } from '../../protocol/dedup/keyedWrites.ts';
+import type { Index } from '../../protocol/epoch.ts';
 import {
   decodeFrameHeader,
   decodeSegmentHeader,

@@ -5,9 +5,11 @@
  * - The commit index is the highest one recorded in any frame, and is the end of a batch. No committed entry is replaced (R7).
  * - Everything before the start of the log was committed.
  */
-import { type Batch, expectedFirstId } from '../../protocol/formats/batch.ts';
-import type { Index, Lamport, Position } from '../../protocol/epoch.ts';
+
 import type { LogPlace } from '../../protocol/dedup/keyedWrites.ts';
+import type { Index, Lamport, Position } from '../../protocol/epoch.ts';
+import { type Batch, expectedFirstId } from '../../protocol/formats/batch.ts';
+import type { Place } from '../../protocol/formats/record.ts';
 import {
   type EpochRun,
   type LogMark,
@@ -16,9 +18,8 @@ import {
   type RecoveredLog,
   runsFrom,
 } from '../../protocol/logicalLog.ts';
-import type { Place } from '../../protocol/formats/record.ts';
-import { SparseIndex } from './sparseIndex.ts';
 import { Locations } from './locations.ts';
+import { SparseIndex } from './sparseIndex.ts';
 import type { Summary } from './summary.ts';
 
 /** Callbacks that observe the log during recovery. They are called in file order. */

@@ -22,10 +22,10 @@
  *   older releases refuse to start on this data directory (R41).
  */
 import type { Disk, DiskError, DiskFile } from '../../ports.ts';
-import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
 import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
-import { invariant, type LogMark, logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
+import { type Index, type Lamport, type Position, samePosition, start } from '../../protocol/epoch.ts';
 import { frameBytes, type Place, segmentHeaderBytes } from '../../protocol/formats/record.ts';
+import { invariant, type LogMark, logStart, type RecoveredLog } from '../../protocol/logicalLog.ts';
 import { encodeGroup, type FrameItem, itemBytes, type LogItem } from './group.ts';
 import { Locations } from './locations.ts';
 import { NextSegment } from './nextSegment.ts';

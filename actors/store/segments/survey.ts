@@ -6,9 +6,9 @@
  *   are out of order. Such a segment gets no summary and is read at every startup.
  */
 import type { Disk, DiskCallback, DiskFile } from '../../ports.ts';
-import { samePosition } from '../../protocol/epoch.ts';
 import type { KeyTable } from '../../protocol/dedup/keyTable.ts';
 import { type BatchMarks, packMarks } from '../../protocol/dedup/packedMarks.ts';
+import { samePosition } from '../../protocol/epoch.ts';
 import { decodeSegmentHeader, type SegmentHeader, segmentHeaderBytes } from '../../protocol/formats/record.ts';
 import { walkFrames } from './frames.ts';
 import { Replay } from './replay.ts';

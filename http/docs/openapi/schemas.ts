@@ -1,7 +1,7 @@
 /** The schemas of requests and responses. Later versions may add fields to a response, but will not remove any. */
 
-import { maxVoters, newestFormat } from '../../../actors/protocol/membership/configuration.ts';
 import { maxMessagesInWrite } from '../../../actors/protocol/formats/write.ts';
+import { maxVoters, newestFormat } from '../../../actors/protocol/membership/configuration.ts';
 import type { ClusterNode, NodeStatus, Role } from '../../../actors/status.ts';
 import { type ErrorCode, errors } from '../../answer/errors.ts';
 import { troubleCodes } from '../../cluster/troubles.ts';

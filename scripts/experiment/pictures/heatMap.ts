@@ -1,7 +1,7 @@
 /** A heat map of the round trips between each ordered pair of nodes: average, standard deviation, minimum and maximum. */
 import type { Picture } from '../files.ts';
 import type { PairFigures, RunOf } from '../results.ts';
-import { axis, colours, grid, baseFontSize, picture, roomFor } from './chart.ts';
+import { axis, baseFontSize, colours, grid, picture, roomFor } from './chart.ts';
 import { nodeIds } from './lanes.ts';
 import { fixed, type Words } from './words.ts';
 

@@ -1,7 +1,7 @@
 /** The building blocks of all timelines: bars in lanes, and bands that span all lanes. */
 import type { CustomSeriesRenderItem } from 'echarts/types/dist/echarts';
 import type { LeaderSpell, RunOf } from '../results.ts';
-import { axis, colours, family, baseFontSize } from './chart.ts';
+import { axis, baseFontSize, colours, family } from './chart.ts';
 import type { Words } from './words.ts';
 
 export interface Bar {

@@ -6,7 +6,18 @@
  */
 import type { Picture } from '../files.ts';
 import type { CausalMessage, CausalRound, RunOf } from '../results.ts';
-import { axis, colours, grid, legend, baseFontSize, picture, pictureWidth, roomFor, roundAxis, textWidth } from './chart.ts';
+import {
+  axis,
+  baseFontSize,
+  colours,
+  grid,
+  legend,
+  picture,
+  pictureWidth,
+  roomFor,
+  roundAxis,
+  textWidth,
+} from './chart.ts';
 import { bars, laneAxis, stroke, swatch } from './lanes.ts';
 import type { Words } from './words.ts';
 

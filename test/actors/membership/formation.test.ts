@@ -1,12 +1,12 @@
 /** Cluster formation: deciding which nodes are the voters (R25). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { LinkEvent } from '../../../actors/runtime/events.ts';
 import { type FormationInput, formation, identityTrouble, judge } from '../../../actors/membership/formation.ts';
-import { formedWith, emptyConfiguration, type Roster } from '../../../actors/protocol/membership/configuration.ts';
 import type { Hello } from '../../../actors/protocol/formats/frames.ts';
 import { protocolVersion } from '../../../actors/protocol/formats/frames.ts';
 import type { Identity } from '../../../actors/protocol/formats/identityRecord.ts';
+import { emptyConfiguration, formedWith, type Roster } from '../../../actors/protocol/membership/configuration.ts';
+import type { LinkEvent } from '../../../actors/runtime/events.ts';
 import { aLog, aMachine, type MachineWorld } from '../../support/actorWorld.ts';
 import { SimulatedCluster } from '../../support/simulatedCluster.ts';
 

@@ -2,12 +2,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyStateMachine, createActor, setup } from 'xstate';
-import { activeStates, actorsBelow, chartOf, chartsOf } from '../../../actors/observer/chart.ts';
 import { election } from '../../../actors/election/election.ts';
-import { formation } from '../../../actors/membership/formation.ts';
 import { gateway } from '../../../actors/ingress/gateway.ts';
-import { link } from '../../../actors/peers/link.ts';
+import { formation } from '../../../actors/membership/formation.ts';
 import { nodeMachine } from '../../../actors/node.ts';
+import { activeStates, actorsBelow, chartOf, chartsOf } from '../../../actors/observer/chart.ts';
+import { link } from '../../../actors/peers/link.ts';
 import { replicator } from '../../../actors/replication/replicator.ts';
 import { store } from '../../../actors/store/store.ts';
 import { VirtualClock } from '../../support/virtualClock.ts';

@@ -1,10 +1,10 @@
 /** Counters, samples and the causality check. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { MetricsEvent, Violation } from '../../../actors/runtime/events.ts';
 import { Metrics } from '../../../actors/observer/metrics.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { emptyConfiguration } from '../../../actors/protocol/membership/configuration.ts';
+import type { MetricsEvent, Violation } from '../../../actors/runtime/events.ts';
 import { aBatch, aLog, aScope, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { VirtualClock } from '../../support/virtualClock.ts';
 

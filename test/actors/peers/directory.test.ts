@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Addresses, addressAt, Directory } from '../../../actors/peers/directory.ts';
-import { Configuration, formedWith, type Roster } from '../../../actors/protocol/membership/configuration.ts';
 import type { Hello } from '../../../actors/protocol/formats/frames.ts';
+import { Configuration, formedWith, type Roster } from '../../../actors/protocol/membership/configuration.ts';
 import { aScope, type EventRecorder } from '../../support/actorWorld.ts';
 
 const roster: Roster = new Map([1, 2, 3].map((id) => [id, `disk ${id}`]));
@@ -119,13 +119,16 @@ KeyCheckpoint('keeps a known address when a peer or the log has none, and tries 
   assert.equal(world.addresses.get(4), ['d:1', 'c:1', 'b:1']);
 });
 
-KeyCheckpoint('resends the addresses when the revision increases, because the peer may have ignored them before', () => {
-  const world = aDirectory(changed);
-  world.greets(7);
-  const later = new Configuration({ ...changed, revision: 12 });
-  for (const configuration of [later, new Configuration({ ...later, time: 99 })])
-    world.directory.receive({ type: 'configuration.changed', configuration });
-  assert.equal(toldTo(world, 7), ['4@four:1', '4@four:1']);
-});
+KeyCheckpoint(
+  'resends the addresses when the revision increases, because the peer may have ignored them before',
+  () => {
+    const world = aDirectory(changed);
+    world.greets(7);
+    const later = new Configuration({ ...changed, revision: 12 });
+    for (const configuration of [later, new Configuration({ ...later, time: 99 })])
+      world.directory.receive({ type: 'configuration.changed', configuration });
+    assert.equal(toldTo(world, 7), ['4@four:1', '4@four:1']);
+  },
+);
 
 KeyCheckpoint.run();

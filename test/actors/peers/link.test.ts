@@ -1,12 +1,12 @@
 /** The lifecycle of a peer connection and its frames (PROTOCOL §3, R19, R24, R25). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { WireEvent } from '../../../actors/runtime/events.ts';
 import { type LinkInput, link } from '../../../actors/peers/link.ts';
+import { maxBufferedBytes, Wire } from '../../../actors/peers/wire.ts';
 import type { Connection, ConnectionHandlers } from '../../../actors/ports.ts';
 import { decodeFrame, encodeFrame } from '../../../actors/protocol/formats/frameCodec.ts';
 import type { Frame, Greeted, Hello } from '../../../actors/protocol/formats/frames.ts';
-import { maxBufferedBytes, Wire } from '../../../actors/peers/wire.ts';
+import type { WireEvent } from '../../../actors/runtime/events.ts';
 import { aLog, aMachine, aScope, type MachineWorld } from '../../support/actorWorld.ts';
 import { aPing } from '../../support/pipelineWorld.ts';
 import { VirtualClock } from '../../support/virtualClock.ts';

@@ -1,9 +1,9 @@
 /** The actor that holds client reads until they may proceed (PROTOCOL §6, §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { SessionsEvent } from '../../../actors/runtime/events.ts';
 import type { ReadPoint, ReadRequest, RequestError } from '../../../actors/facade.ts';
 import { Sessions } from '../../../actors/reads/reads.ts';
+import type { SessionsEvent } from '../../../actors/runtime/events.ts';
 import { lamportGuard } from '../../../actors/runtime/lamportToken.ts';
 import { aBatch, aScope, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { VirtualClock } from '../../support/virtualClock.ts';

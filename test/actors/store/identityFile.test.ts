@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { IdentityFile, type IdentityOutcome, type SaveOutcome } from '../../../actors/store/identityFile.ts';
 import { decodeSlot, type Identity, slotBytes } from '../../../actors/protocol/formats/identityRecord.ts';
+import { IdentityFile, type IdentityOutcome, type SaveOutcome } from '../../../actors/store/identityFile.ts';
 import { aDiskWorld, call, type DiskWorld, openLog } from '../../support/logWorld.ts';
 
 const Identities = suite('identity file');

@@ -1,14 +1,14 @@
 /** The idempotency key table is the same after a restart, because it is a function of the committed log (PROTOCOL §8). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { recoverNode, type StartOutcome } from '../../../actors/store/startup.ts';
 import type { LogLines } from '../../../actors/ports.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { start as nothing } from '../../../actors/protocol/epoch.ts';
-import { type KeyMemory, KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
 import { keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
+import { type KeyMemory, KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
+import { start as nothing } from '../../../actors/protocol/epoch.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { recoverNode, type StartOutcome } from '../../../actors/store/startup.ts';
 import { aBatch, aWrite, e, noFailpoints, nothingBefore } from '../../support/actorWorld.ts';
-import { BatchGenerator, aDiskWorld, call, type DiskWorld, smallSegments, writeGroup } from '../../support/logWorld.ts';
+import { aDiskWorld, BatchGenerator, call, type DiskWorld, smallSegments, writeGroup } from '../../support/logWorld.ts';
 
 const Keys = suite('idempotency keys after a restart');
 

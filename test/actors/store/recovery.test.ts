@@ -2,9 +2,9 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type LogItem, SegmentedLog } from '../../../actors/store/segments/segments.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { BatchGenerator, aDiskWorld, readAll, smallSegments, writeGroup } from '../../support/logWorld.ts';
+import { type LogItem, SegmentedLog } from '../../../actors/store/segments/segments.ts';
+import { aDiskWorld, BatchGenerator, readAll, smallSegments, writeGroup } from '../../support/logWorld.ts';
 import { aLogOf, expectTorn, framesOf, imageOf, open, segment } from '../../support/recoveryStory.ts';
 
 // ------------------------------------------------------------------------------------------------------ torn tails

@@ -1,10 +1,19 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type LogItem, SegmentedLog, type WriteOutcome } from '../../../actors/store/segments/segments.ts';
 import type { Disk, DiskFile } from '../../../actors/ports.ts';
-import { LogicalLog } from '../../../actors/protocol/logicalLog.ts';
 import { encodeFrameHeader, findFrames, frameHeaderBytes } from '../../../actors/protocol/formats/record.ts';
-import { BatchGenerator, aDiskWorld, call, namesOf, openLog, readAll, smallSegments, writeGroup } from '../../support/logWorld.ts';
+import { LogicalLog } from '../../../actors/protocol/logicalLog.ts';
+import { type LogItem, SegmentedLog, type WriteOutcome } from '../../../actors/store/segments/segments.ts';
+import {
+  aDiskWorld,
+  BatchGenerator,
+  call,
+  namesOf,
+  openLog,
+  readAll,
+  smallSegments,
+  writeGroup,
+} from '../../support/logWorld.ts';
 
 const Segments = suite('segmented log');
 

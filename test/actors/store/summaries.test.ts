@@ -1,16 +1,21 @@
 /** Segment summaries: startup recovers the same state with them as without them, but reads much less. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Scrubber } from '../../../actors/store/scrubber.ts';
-import { type LogItem, type Recovered, SegmentedLog, type WriteOutcome } from '../../../actors/store/segments/segments.ts';
 import type { Disk, LogLines } from '../../../actors/ports.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import { epochOf } from '../../../actors/protocol/epoch.ts';
+import { KeyCheckpoint, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import { keyedWrites, KeyCheckpoint } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
+import { epochOf } from '../../../actors/protocol/epoch.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+import { Scrubber } from '../../../actors/store/scrubber.ts';
 import {
-  BatchGenerator,
+  type LogItem,
+  type Recovered,
+  SegmentedLog,
+  type WriteOutcome,
+} from '../../../actors/store/segments/segments.ts';
+import {
   aDiskWorld,
+  BatchGenerator,
   call,
   type DiskWorld,
   namesOf,

@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { freePort } from '../../support/realCluster.ts';
 import {
   type Client,
+  type ClientCallbacks,
   type Endpoint,
   numbersIn,
   type Shape,
   type System,
-  type ClientCallbacks,
   textOf,
   type WritePath,
 } from '../systems.ts';

@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterNode, NodeStatus } from '../../../actors/status.ts';
-import { exposition } from '../../../http/metrics/prometheus.ts';
 import type { HealthTrouble } from '../../../http/cluster/troubles.ts';
+import { exposition } from '../../../http/metrics/prometheus.ts';
 import { parseExposition } from '../../support/expositionParser.ts';
 import { inWorld } from '../../support/httpWorld.ts';
 

@@ -23,7 +23,9 @@ Reads("deliver each socket's own bytes in order, and its end, however it is paus
   const passes = async (seed: number): Promise<void> => {
     const random = new SeededRandom(`reads ${seed}`);
     const { client, socket } = await aPair();
-    const sent = Array.from({ length: 100 }, (_, i) => Buffer.alloc(random.pick([1, 9, 5000, 70_000]), `${seed} ${i} `));
+    const sent = Array.from({ length: 100 }, (_, i) =>
+      Buffer.alloc(random.pick([1, 9, 5000, 70_000]), `${seed} ${i} `),
+    );
     const heard: Buffer[] = [];
     socket.on('data', (piece: Buffer) => {
       assert.not.ok(socket.isPaused());

@@ -12,7 +12,7 @@ import { openApiOf, templateOf, version } from '../../../http/docs/openapi/docum
 import { operationsOf } from '../../../http/docs/openapi/operations.ts';
 import type { Operation } from '../../../http/docs/openapi/vocabulary.ts';
 import { defaultLimits, type Edge } from '../../../http/edge.ts';
-import { OpenApiValidator, type OpenApi } from '../../support/describedApi.ts';
+import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
 import { anHttpWorld, type HttpWorld, inWorld } from '../../support/httpWorld.ts';
 import { trouble } from '../../support/memoryFacade.ts';
 import { call, type HttpCall } from '../../support/realCluster.ts';

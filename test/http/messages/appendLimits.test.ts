@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { anHttpWorld, type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
 import { trouble } from '../../support/memoryFacade.ts';
 import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts';
-import { pause, blockEventLoop } from '../../support/waiting.ts';
+import { blockEventLoop, pause } from '../../support/waiting.ts';
 
 const Pressure = suite('append streams under pressure');
 const Patience = suite('append streams with slow clients');

@@ -5,9 +5,9 @@
  * instead when a rule is disabled.
  */
 import { Ballot } from '../../../actors/protocol/election/ballot.ts';
-import { Configuration, formedWith, emptyConfiguration } from '../../../actors/protocol/membership/configuration.ts';
-import { comparePositions, type Epoch, epochOf, majorityOf, type NodeId } from '../../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
+import { comparePositions, type Epoch, epochOf, majorityOf, type NodeId } from '../../../actors/protocol/epoch.ts';
+import { Configuration, emptyConfiguration, formedWith } from '../../../actors/protocol/membership/configuration.ts';
 import { type LogId, Logs } from '../logs.ts';
 import {
   allLifecycleRules,

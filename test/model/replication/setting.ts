@@ -4,8 +4,8 @@
  */
 
 import { Ballot } from '../../../actors/protocol/election/ballot.ts';
-import { type Epoch, epochOf, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
 import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
+import { type Epoch, epochOf, ownerOf, roundOf } from '../../../actors/protocol/epoch.ts';
 import { aDisk, votersAre } from '../../support/electorate.ts';
 import { emptyLogId, type LogId, Logs } from '../logs.ts';
 import { allReplicationRules, type ReplicationRules, type ReplicationWorld, smallReplicationWorld } from './rules.ts';

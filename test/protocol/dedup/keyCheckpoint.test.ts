@@ -1,18 +1,18 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Batch, batchHeaderBytes, decodeBatch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
-import type { Index } from '../../../actors/protocol/epoch.ts';
 import { KeyAge } from '../../../actors/protocol/dedup/keyAge.ts';
+import { KeyCheckpoint, keyedWrites } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
 import {
+  type CheckpointEntry,
   finderIn,
   type KeyedWrite,
   type LogPlace,
   shortHashBytes,
-  type CheckpointEntry,
 } from '../../../actors/protocol/dedup/keyedWrites.ts';
 import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
-import { keyedWrites, KeyCheckpoint } from '../../../actors/protocol/dedup/keyCheckpoint.ts';
+import type { Index } from '../../../actors/protocol/epoch.ts';
+import { type Batch, batchHeaderBytes, decodeBatch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
 import { partsOfRun } from '../../../actors/protocol/formats/write.ts';
 import { aBatch, aRun, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/dice.ts';

@@ -1,6 +1,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defaultTiming, type Measured, RecentMax, RoundTrips, timingFrom } from '../../../actors/protocol/election/timing.ts';
+import {
+  defaultTiming,
+  type Measured,
+  RecentMax,
+  RoundTrips,
+  timingFrom,
+} from '../../../actors/protocol/election/timing.ts';
 import { SeededRandom } from '../../support/dice.ts';
 import { nothingMeasured } from '../../support/pipelineWorld.ts';
 

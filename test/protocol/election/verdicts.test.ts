@@ -2,9 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Ballot, BallotInput, Standing } from '../../../actors/protocol/election/ballot.ts';
+import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import { start } from '../../../actors/protocol/epoch.ts';
 import { InvariantViolation } from '../../../actors/protocol/logicalLog.ts';
-import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
 import { at, e } from '../../support/actorWorld.ts';
 import { aBallot, follows, leads, prepare, see } from '../../support/ballots.ts';
 import { votersAre } from '../../support/electorate.ts';

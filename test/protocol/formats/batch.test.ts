@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { bodyHashBytes } from '../../../actors/protocol/dedup/keys.ts';
 import {
   type Batch,
   batchHeaderBytes,
@@ -10,7 +11,6 @@ import {
   maxBatchBytes,
 } from '../../../actors/protocol/formats/batch.ts';
 import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
-import { bodyHashBytes } from '../../../actors/protocol/dedup/keys.ts';
 import {
   type EncodedWrite,
   encodeWrite,
@@ -34,7 +34,9 @@ function randomWrite(random: SeededRandom): Write {
     ...(random.chance(0.5) && {
       key: { key: `k${random.int(1000)}ü`, bodyHash: Buffer.alloc(bodyHashBytes, random.int(256)) },
     }),
-    ...(random.chance(0.3) && { producer: { id: random.int(2 ** 40), epoch: random.int(9), sequence: random.int(2 ** 33) } }),
+    ...(random.chance(0.3) && {
+      producer: { id: random.int(2 ** 40), epoch: random.int(9), sequence: random.int(2 ** 33) },
+    }),
   };
 }
 const encoded = (write: Write): EncodedWrite => ({

@@ -1,6 +1,5 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { maxAddressBytes, maxMembers, maxVoters } from '../../../actors/protocol/membership/configuration.ts';
 import type { Position } from '../../../actors/protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../../../actors/protocol/formats/frameCodec.ts';
 import {
@@ -13,6 +12,7 @@ import {
   unelectableReasons,
 } from '../../../actors/protocol/formats/frames.ts';
 import { maxOneOf, maxViewBytes } from '../../../actors/protocol/formats/watching.ts';
+import { maxAddressBytes, maxMembers, maxVoters } from '../../../actors/protocol/membership/configuration.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
 import { SeededRandom } from '../../support/dice.ts';
 
@@ -25,7 +25,8 @@ const bool = (random: SeededRandom): boolean => random.chance(0.5);
 const position = (random: SeededRandom): Position => ({ epoch: whole(random), index: whole(random) });
 const id = (random: SeededRandom): number => 1 + random.int(65_535);
 const hex = (random: SeededRandom): string => random.int(2 ** 40).toString(16);
-const list = <T>(random: SeededRandom, max: number, make: () => T): T[] => Array.from({ length: random.int(max + 1) }, make);
+const list = <T>(random: SeededRandom, max: number, make: () => T): T[] =>
+  Array.from({ length: random.int(max + 1) }, make);
 const batch = (random: SeededRandom) =>
   random.chance(0.2)
     ? aBatch(nothingBefore, e(1 + random.int(9), 1), 'barrier')

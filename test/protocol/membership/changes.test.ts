@@ -1,6 +1,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Candidate, changeIn, judgeInitialFormat, judgeAdminRequest, settled } from '../../../actors/protocol/membership/changes.ts';
+import {
+  type Candidate,
+  changeIn,
+  judgeAdminRequest,
+  judgeInitialFormat,
+  settled,
+} from '../../../actors/protocol/membership/changes.ts';
 import { Configuration, formedWith, newestFormat } from '../../../actors/protocol/membership/configuration.ts';
 
 const formed = formedWith(new Map([1, 2, 3].map((id) => [id, `disk ${id}`])));

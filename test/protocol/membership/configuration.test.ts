@@ -5,9 +5,9 @@ import { decodeBatch, encodeBatch } from '../../../actors/protocol/formats/batch
 import {
   Configuration,
   decodeConfiguration,
+  emptyConfiguration,
   encodeConfiguration,
   formedWith,
-  emptyConfiguration,
   type Voter,
 } from '../../../actors/protocol/membership/configuration.ts';
 import { Configurations } from '../../../actors/protocol/membership/configurations.ts';

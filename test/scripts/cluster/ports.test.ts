@@ -18,7 +18,10 @@ Ports('held by a node are reported as such, even if it is slow to respond', asyn
   await new Promise<void>((resolve) => node.listen(firstPort, '127.0.0.1', resolve));
   const [line = '', advice = ''] = await takenPorts(planOf(options, ''), options, []);
   node.close();
-  assert.is(line, `port ${firstPort} (clients of node ${firstPort}) is taken: node ${firstPort} is already running there`);
+  assert.is(
+    line,
+    `port ${firstPort} (clients of node ${firstPort}) is taken: node ${firstPort} is already running there`,
+  );
   assert.match(advice, 'Stop that cluster');
 });
 

@@ -93,7 +93,10 @@ Arguments('that are invalid are reported together', () => {
 });
 
 Arguments('that exclude each other are refused', () => {
-  assert.match(faultsOf('all --wan --urls http://a,http://b,http://c'), /cannot be combined with --wan, --nodes or --port/);
+  assert.match(
+    faultsOf('all --wan --urls http://a,http://b,http://c'),
+    /cannot be combined with --wan, --nodes or --port/,
+  );
   assert.match(faultsOf('all --wan --nodes 5'), /three regions, one node each/);
   assert.match(faultsOf('all --nodes 4'), /accepted: 3, 5 or 7/);
   assert.match(faultsOf('all --urls http://a,http://a/,http://c'), /http:\/\/a\/: listed twice/);

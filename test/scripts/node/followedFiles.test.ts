@@ -62,7 +62,9 @@ Files('are loaded at once, and again when they change', () =>
 Files('that are half written, invalid or missing change nothing, and the log says why', () =>
   withPair(async ({ save, remove, taken, told }) => {
     save('two', 'a');
-    await told(/^warn settings_refused the pair could not be reloaded, so the previous version stays in use: they differ$/);
+    await told(
+      /^warn settings_refused the pair could not be reloaded, so the previous version stays in use: they differ$/,
+    );
     remove('a');
     await told(/^warn settings_refused .*ENOENT/);
     assert.equal(taken, ['one']);

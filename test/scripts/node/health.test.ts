@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { liveUrl, checkLiveness } from '../../../scripts/node/health.ts';
+import { checkLiveness, liveUrl } from '../../../scripts/node/health.ts';
 
 const Health = suite('the health check of the image');
 

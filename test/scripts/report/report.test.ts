@@ -20,7 +20,14 @@ import {
 import { ExcerptFault, excerptOf, excerptsOf } from '../../../scripts/report/excerpt.ts';
 import { factsOf } from '../../../scripts/report/facts.ts';
 import { judged } from '../../../scripts/report/latexLog.ts';
-import { commandsFor, lookedUp, sourcesOf, summaryIn, textsIn, ReportInputError } from '../../../scripts/report/main.ts';
+import {
+  commandsFor,
+  lookedUp,
+  ReportInputError,
+  sourcesOf,
+  summaryIn,
+  textsIn,
+} from '../../../scripts/report/main.ts';
 
 const Asking = suite('report text');
 const Data = suite('report figures');

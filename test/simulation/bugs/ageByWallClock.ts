@@ -2,8 +2,9 @@
  * Retention measures the age of messages by the wall clock times in the writes (R37). If one node's clock is a day ahead,
  * messages written a minute ago are removed.
  */
-import * as real from '../../../actors/replication/core.ts';
+
 import type { Index } from '../../../actors/protocol/epoch.ts';
+import * as real from '../../../actors/replication/core.ts';
 
 export * from '../../../actors/replication/core.ts';
 

@@ -2,10 +2,11 @@
  * A batch that may start a log replaces the whole log, even if the follower has the preceding entry (R34). The follower loses
  * the entries that it has acknowledged since.
  */
-import type { FrameReceived } from '../../../actors/runtime/events.ts';
+
+import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/follower.ts';
-import type { Epoch, NodeId } from '../../../actors/protocol/epoch.ts';
+import type { FrameReceived } from '../../../actors/runtime/events.ts';
 
 export * from '../../../actors/replication/follower.ts';
 

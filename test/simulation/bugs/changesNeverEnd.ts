@@ -3,8 +3,8 @@
  * set stops all writes.
  */
 
-import * as real from '../../../actors/replication/leader/changes.ts';
 import type { Core } from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/leader/changes.ts';
 import type { InternalEntry } from '../../../actors/replication/leader/trimmer.ts';
 
 export * from '../../../actors/replication/leader/changes.ts';

@@ -2,8 +2,9 @@
  * Segments are deleted as soon as the trim entry is appended, before it is committed (R35). A later leader may not have that
  * entry, so the deleted data may still be needed.
  */
-import * as real from '../../../actors/replication/core.ts';
+
 import type { Index } from '../../../actors/protocol/epoch.ts';
+import * as real from '../../../actors/replication/core.ts';
 import { tell } from '../../../actors/runtime/system.ts';
 
 export * from '../../../actors/replication/core.ts';

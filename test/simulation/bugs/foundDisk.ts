@@ -5,8 +5,9 @@
  *   the first disk    is backed by 1, which lacks the change, so they are two of three.
  *   the second disk   is backed by 2 and also needs 1. Its own promise is slow to persist, so it asks after 1 has promised.
  */
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
+
 import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
+import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { Scenario } from '../../support/scenario.ts';
 
 const calm = { ...defaultTiming, stableMs: 60_000 };

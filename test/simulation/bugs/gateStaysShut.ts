@@ -1,6 +1,7 @@
 /** After losing its leader once, a node refuses writes for ever, as if it were shedding load (R10). */
-import type { Gate } from '../../../actors/runtime/events.ts';
+
 import * as real from '../../../actors/ingress/gateway.ts';
+import type { Gate } from '../../../actors/runtime/events.ts';
 import { tell } from '../../../actors/runtime/system.ts';
 
 export * from '../../../actors/ingress/gateway.ts';

@@ -2,8 +2,9 @@
  * A node whose log was reset counts ids from the first message that it has (R34). As leader, it assigns ids that earlier
  * messages already had.
  */
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+
 import type { Position } from '../../../actors/protocol/epoch.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import * as real from '../../../actors/protocol/logicalLog.ts';
 
 export * from '../../../actors/protocol/logicalLog.ts';

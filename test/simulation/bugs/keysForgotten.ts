@@ -2,8 +2,9 @@
  * The deduplication table is not rebuilt from the recovered log (R10b, PROTOCOL §8). A client that retries after the leader has
  * restarted gets its message appended twice.
  */
-import * as real from '../../../actors/store/startup.ts';
+
 import { KeyTable } from '../../../actors/protocol/dedup/keyTable.ts';
+import * as real from '../../../actors/store/startup.ts';
 
 export * from '../../../actors/store/startup.ts';
 

@@ -2,8 +2,9 @@
  * A response to an earlier read index round counts for the current round (PROTOCOL §6). Responses that were in flight when the
  * leader was deposed let it serve a stale read. etcd had this bug, because a retry reused its old request id.
  */
-import * as real from '../../../actors/replication/leader/readRounds.ts';
+
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import * as real from '../../../actors/replication/leader/readRounds.ts';
 
 export * from '../../../actors/replication/leader/readRounds.ts';
 

@@ -2,10 +2,11 @@
  * A leader counts replicas by node id and ignores which disk they are on (R31). The replacement for a lost disk is a learner
  * without a vote. It keeps the entries, but the next leader can be elected without asking it.
  */
+
+import type { Index } from '../../../actors/protocol/epoch.ts';
+import type { Voter } from '../../../actors/protocol/membership/configuration.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/followers.ts';
-import type { Voter } from '../../../actors/protocol/membership/configuration.ts';
-import type { Index } from '../../../actors/protocol/epoch.ts';
 
 export * from '../../../actors/replication/leader/followers.ts';
 

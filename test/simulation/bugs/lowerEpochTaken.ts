@@ -3,9 +3,9 @@
  * so both leaders count it. lowerEpochTaken.writeQueue.ts removes the same check from the write queue.
  */
 
-import type { PipelineEvent } from '../../../actors/runtime/events.ts';
 import { Follower } from '../../../actors/replication/follower.ts';
 import * as real from '../../../actors/replication/pipeline.ts';
+import type { PipelineEvent } from '../../../actors/runtime/events.ts';
 import { service } from '../../../actors/runtime/system.ts';
 
 export * from '../../../actors/replication/pipeline.ts';

@@ -2,8 +2,9 @@
  * A membership change skips joint consensus: the new voters decide alone (R27). The old voters have not heard of the change and
  * also decide, and the two majorities need not overlap.
  */
-import * as real from '../../../actors/protocol/membership/configuration.ts';
+
 import { reachedByMajority } from '../../../actors/protocol/epoch.ts';
+import * as real from '../../../actors/protocol/membership/configuration.ts';
 
 export * from '../../../actors/protocol/membership/configuration.ts';
 

@@ -3,9 +3,9 @@
  * overwrite such an entry. See figure 8 of the Raft paper (Ongaro and Ousterhout 2014).
  */
 
-import type { FrameReceived } from '../../../actors/runtime/events.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/leader.ts';
+import type { FrameReceived } from '../../../actors/runtime/events.ts';
 
 export * from '../../../actors/replication/leader/leader.ts';
 

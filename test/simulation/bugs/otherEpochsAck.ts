@@ -2,8 +2,9 @@
  * A leader counts ACKs from any epoch (R9). In an older epoch the same index referred to a different entry, which the sender has
  * not overwritten yet.
  */
-import type { FrameReceived } from '../../../actors/runtime/events.ts';
+
 import * as real from '../../../actors/replication/leader/leader.ts';
+import type { FrameReceived } from '../../../actors/runtime/events.ts';
 
 export * from '../../../actors/replication/leader/leader.ts';
 

@@ -2,8 +2,9 @@
  * PROMISE is sent before the promise is durable (R1). After a power cut the voter has forgotten its promise and accepts the old
  * leader's entries again, so two leaders each have a majority.
  */
-import * as real from '../../../actors/store/identityFile.ts';
+
 import type { Identity } from '../../../actors/protocol/formats/identityRecord.ts';
+import * as real from '../../../actors/store/identityFile.ts';
 
 export * from '../../../actors/store/identityFile.ts';
 

@@ -2,9 +2,10 @@
  * A new leader serves linearizable reads before its barrier (no-op entry) is committed (R6, PROTOCOL §6). It may not know the
  * previous leader's commit index yet, and so returns less than a client has already seen.
  */
-import * as real from '../../../actors/replication/leader/leader.ts';
+
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { ReadIndex } from '../../../actors/protocol/formats/frames.ts';
+import * as real from '../../../actors/replication/leader/leader.ts';
 
 export * from '../../../actors/replication/leader/leader.ts';
 

@@ -2,9 +2,10 @@
  * The read index is the leader's own commit index, and ignores what followers were allowed to commit ahead of it (R6a). A client
  * of such a follower has already seen more.
  */
-import * as real from '../../../actors/replication/leader/leader.ts';
+
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import type { ReadIndex } from '../../../actors/protocol/formats/frames.ts';
+import * as real from '../../../actors/replication/leader/leader.ts';
 
 export * from '../../../actors/replication/leader/leader.ts';
 

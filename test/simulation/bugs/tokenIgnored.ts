@@ -3,8 +3,8 @@
  * its own write.
  */
 
-import type { SessionsEvent } from '../../../actors/runtime/events.ts';
 import * as real from '../../../actors/reads/reads.ts';
+import type { SessionsEvent } from '../../../actors/runtime/events.ts';
 import { service } from '../../../actors/runtime/system.ts';
 
 export * from '../../../actors/reads/reads.ts';

@@ -2,11 +2,12 @@
  * A leader tells a follower to commit entries that are not yet on the leader's own disk (R8a). Only one disk of three has them,
  * and no other disk may ever get them.
  */
+
+import type { Epoch } from '../../../actors/protocol/epoch.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import type { Core } from '../../../actors/replication/core.ts';
 import * as real from '../../../actors/replication/leader/followers.ts';
 import type { ReadRounds } from '../../../actors/replication/leader/readRounds.ts';
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
-import type { Epoch } from '../../../actors/protocol/epoch.ts';
 
 export * from '../../../actors/replication/leader/followers.ts';
 

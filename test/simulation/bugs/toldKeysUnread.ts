@@ -2,8 +2,9 @@
  * A new leader accepts writes immediately, although its log has uncommitted key checkpoints (R33). If its log starts after the
  * messages with those keys, a retried write is appended again.
  */
-import type { Batch } from '../../../actors/protocol/formats/batch.ts';
+
 import type { Index } from '../../../actors/protocol/epoch.ts';
+import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import * as real from '../../../actors/protocol/logicalLog.ts';
 
 export * from '../../../actors/protocol/logicalLog.ts';

@@ -1,6 +1,7 @@
 /** A read that fails never gets its error (PROTOCOL §6), so the client waits for ever. */
-import type { SessionsEvent } from '../../../actors/runtime/events.ts';
+
 import * as real from '../../../actors/reads/reads.ts';
+import type { SessionsEvent } from '../../../actors/runtime/events.ts';
 import { service } from '../../../actors/runtime/system.ts';
 
 export * from '../../../actors/reads/reads.ts';

@@ -3,8 +3,8 @@
  * node, and the message is duplicated.
  */
 
-import type { IngressEvent } from '../../../actors/runtime/events.ts';
 import * as real from '../../../actors/ingress/ingress.ts';
+import type { IngressEvent } from '../../../actors/runtime/events.ts';
 import { service } from '../../../actors/runtime/system.ts';
 
 export * from '../../../actors/ingress/ingress.ts';

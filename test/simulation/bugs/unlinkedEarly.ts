@@ -2,9 +2,10 @@
  * Segments are deleted before the record of the log's new start is durable (R35). After a power cut the log has no beginning, and
  * is considered damaged.
  */
-import * as real from '../../../actors/store/segments/segments.ts';
+
 import type { Disk, DiskCallback, DiskFile } from '../../../actors/ports.ts';
 import type { Index } from '../../../actors/protocol/epoch.ts';
+import * as real from '../../../actors/store/segments/segments.ts';
 
 export * from '../../../actors/store/segments/segments.ts';
 

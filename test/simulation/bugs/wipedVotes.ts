@@ -3,9 +3,9 @@
  * with a node that never had the committed entries.
  */
 
-import type { Incarnation } from '../../../actors/protocol/membership/configuration.ts';
-import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import * as real from '../../../actors/protocol/election/peerTable.ts';
+import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import type { Incarnation } from '../../../actors/protocol/membership/configuration.ts';
 
 export * from '../../../actors/protocol/election/peerTable.ts';
 

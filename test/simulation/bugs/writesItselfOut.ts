@@ -2,10 +2,11 @@
  * A leader that is being removed completes the change itself, instead of transferring leadership first (R30). It keeps leading a
  * cluster in which it is no longer a voter.
  */
-import * as real from '../../../actors/replication/leader/changes.ts';
-import type { Core } from '../../../actors/replication/core.ts';
-import type { InternalEntry } from '../../../actors/replication/leader/trimmer.ts';
+
 import { settled } from '../../../actors/protocol/membership/changes.ts';
+import type { Core } from '../../../actors/replication/core.ts';
+import * as real from '../../../actors/replication/leader/changes.ts';
+import type { InternalEntry } from '../../../actors/replication/leader/trimmer.ts';
 
 export * from '../../../actors/replication/leader/changes.ts';
 

@@ -14,7 +14,7 @@ import { mkdir, rm, statfs, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SeededRandom } from '../../support/dice.ts';
 import { type ClusterOptions, type RealCluster, until, withCluster } from '../../support/realCluster.ts';
-import { PrivateNamespace, whyNamespaceFails, startBy } from './room.ts';
+import { PrivateNamespace, startBy, whyNamespaceFails } from './room.ts';
 import { stopped, type Torn, tear, type Written, writtenIn } from './tornWrites.ts';
 
 /** EXT4_IOC_SHUTDOWN, _IOR('X', 125, __u32), and its flag for not flushing the journal (fs/ext4/ext4.h). */

@@ -16,7 +16,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { type ClusterOptions, type RealCluster, withCluster } from '../../support/realCluster.ts';
-import { PrivateNamespace, whyNamespaceFails, runNow, startBy } from './room.ts';
+import { PrivateNamespace, runNow, startBy, whyNamespaceFails } from './room.ts';
 
 const pairOfLinks = 'ip link add eth0 type veth peer name far; ip link add switch type bridge; ip link set lo up;';
 const rulesFile = (rules: readonly string[]): string =>

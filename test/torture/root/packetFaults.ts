@@ -35,7 +35,8 @@ const theNetwork = ({ cluster }: World): Namespaces => {
 };
 
 /** How long a fault lasts: often barely noticeable, sometimes long enough for TCP's retransmissions to back off. */
-const time = (random: SeededRandom): number => (random.chance(0.4) ? random.between(100, 500) : random.between(500, 5_000));
+const time = (random: SeededRandom): number =>
+  random.chance(0.4) ? random.between(100, 500) : random.between(500, 5_000);
 const one = (world: World, random: SeededRandom): number[] => [world.take(random)];
 const theLeader = (world: World, random: SeededRandom): number[] => [world.take(random, world.leader())];
 const nobody = (): number[] => [];
