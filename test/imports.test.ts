@@ -45,6 +45,11 @@ const atBothEnds = [
   ...['http/cluster/clusterSteps.ts', 'http/cluster/clusterView.ts'],
   ...['judge', 'reigns', 'causes', 'waits', 'troubles', 'changes', 'words'].map((name) => `http/incidents/${name}.ts`),
 ];
+/** The branches of the actor tree. They communicate by events, so each imports only itself and what all of them share. */
+const branches = ['ingress', 'reads', 'election', 'membership', 'replication', 'store', 'peers'].map(
+  (name) => `actors/${name}/`,
+);
+const belowBranches = [...edge, 'actors/runtime/', 'xstate', 'node:buffer', 'node:zlib'];
 const drawing = ['preact', 'preact/hooks', '@preact/signals', 'uplot'];
 const building = ['node:', 'esbuild', 'elkjs'];
 /** The first rule that matches a file applies. */
@@ -55,6 +60,8 @@ const rules: readonly Rule[] = [
   { of: 'actors/status.ts', may: ['actors/protocol/'] },
   { of: 'actors/observation.ts', may: ['actors/protocol/', 'actors/status.ts'] },
   { of: 'actors/facade.ts', may: ['actors/protocol/', 'actors/status.ts', 'actors/observation.ts'] },
+  ...branches.map((branch) => ({ of: branch, may: [branch, ...belowBranches] })),
+  { of: 'actors/runtime/', may: belowBranches },
   { of: 'actors/', may: ['actors/', 'xstate', 'node:buffer', 'node:zlib'] },
   { of: 'transport/', may: ['transport/', 'actors/ports.ts', 'actors/protocol/', 'node:', 'ws'] },
   { of: 'storage/', may: ['storage/', 'actors/ports.ts', 'actors/protocol/', 'node:'] },
@@ -194,11 +201,13 @@ Arrows('leave actors free of global time, randomness and promises', () => {
 
 Arrows('that break the layering are reported with both file names', () => {
   const planted: readonly (readonly [file: string, source: string, found: readonly string[]])[] = [
-    ['actors/protocol/formats/batch.ts', "import type { Clock } from '../ports.ts';", ['actors/ports.ts']],
+    ['actors/protocol/formats/batch.ts', "import type { Clock } from '../../ports.ts';", ['actors/ports.ts']],
     ['actors/protocol/formats/batch.ts', "import { x } from './bytes.ts';\nimport { crc32 } from 'node:zlib';", []],
-    ['actors/election/election.ts', "import {\n  a,\n  b,\n} from '../transport/wire.ts';", ['transport/wire.ts']],
+    ['actors/election/election.ts', "import {\n  a,\n  b,\n} from '../../transport/wire.ts';", ['transport/wire.ts']],
     ['actors/election/election.ts', "import { readFileSync } from 'node:fs';import 'ws'", ['node:fs', 'ws']],
-    ['actors/ports.ts', "export * from './election.ts';", ['actors/election/election.ts']],
+    ['actors/store/writer.ts', "import type { L } from '../peers/link.ts';", ['actors/peers/link.ts']],
+    ['actors/store/writer.ts', "import { tell } from '../runtime/system.ts';", []],
+    ['actors/ports.ts', "export * from './election/election.ts';", ['actors/election/election.ts']],
     ['http/server.ts', "import type { N } from '../actors/node.ts';", ['actors/node.ts']],
     ['http/server.ts', "import type { NodeFacade } from '../actors/facade.ts';", []],
     ['http/routes/deep.ts', "const s = await import('../../storage/fileDisk.ts');", ['storage/fileDisk.ts']],

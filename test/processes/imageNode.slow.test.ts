@@ -10,10 +10,16 @@ import * as assert from 'uvu/assert';
 import { allowed } from '../support/needs.ts';
 
 const files = [
-  ...['intake', 'plainPosts', 'quickReads', 'plainFrames', 'tls', 'bodies', 'connections'].map(
-    (name) => `http/door/${name}`,
+  ...['admissionControl', 'plainPosts', 'quickReads', 'plainFrames', 'tls', 'connections'].map(
+    (name) => `http/connections/${name}`,
   ),
-  ...['http/server', 'http/messages/append', 'http/messages/appendUpgrade', 'http/messages/appendLimits'],
+  ...[
+    'http/server',
+    'http/request/bodies',
+    'http/messages/append',
+    'http/messages/appendUpgrade',
+    'http/messages/appendLimits',
+  ],
   ...['transport/peerTls', 'transport/webSocketFrames', 'storage/fileDisk', 'client/stream', 'scripts/node/logger'],
 ].map((name) => `test/${name}.test.ts`);
 
