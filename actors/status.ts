@@ -84,7 +84,7 @@ export interface ClusterNode {
   readonly disk: string;
   readonly role: 'votes' | 'joins' | 'leaves' | 'copies';
   readonly isLeader: boolean;
-  /** Null if we have not heard from the node since we started, or if it runs release 0.2.0 or older. */
+  /** Null if we have not heard from the node since we started, or if it runs release 0.1.0. */
   readonly release: string | null;
   /** The newest log format that the node supports, or null if we have not heard from it. */
   readonly format: number | null;
@@ -92,7 +92,7 @@ export interface ClusterNode {
   readonly isUp: boolean;
   /** How many entries the node is behind the longest log that we know of, or null if we have not heard from it. */
   readonly missing: number | null;
-  /** The node's disk space. Null if we have not heard from it, or if it runs release 0.4.0 or older. */
+  /** The node's disk space. Null if we have not heard from it, or if it runs release 0.1.0. */
   readonly space: DiskSpace | null;
 }
 

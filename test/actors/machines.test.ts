@@ -174,7 +174,7 @@ Charts('every event that can be sent to a statechart is handled somewhere in it'
   let root = dirname(fileURLToPath(import.meta.url));
   while (!root.endsWith('/test')) root = dirname(root);
   root = join(root, '..', '..', 'actors');
-  const events = readFileSync(join(root, 'events.ts'), 'utf8');
+  const events = readFileSync(join(root, 'runtime/events.ts'), 'utf8');
   /** The event types of the union `name` in events.ts, including those of the unions and helpers that it refers to. */
   const typesOf = (name: string): string[] => {
     const found =

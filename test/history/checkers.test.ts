@@ -28,7 +28,7 @@ import type { Event, Read, ShownMessage } from './history.ts';
 
 const Checkers = suite('history checkers');
 
-const { finds, accepts: letsBe } = about(Checkers);
+const { finds, accepts } = about(Checkers);
 
 Checkers('find nothing wrong with a valid history', () => {
   assert.equal(violationsIn({}), []);
@@ -41,12 +41,12 @@ finds('H1 a missing acknowledged message', { more: [g] }, 'H1');
 finds('H1 a missing acknowledged batch', { more: [append(6, [40, 41], 'g h', { outcome: done(6) })] }, 'H1');
 finds('H2 a message that is in the log twice', { log: [...log, message(6, 'd', { lamport: 60 })] }, 'H2 H5');
 finds('H2 two different responses for one key', { calls: { bc: { repeats: [done(3)] } } }, 'H2 H5 H10');
-letsBe('H2 the same response to several attempts', { calls: { bc: { repeats: [done(2), done(2), done(2)] } } });
+accepts('H2 the same response to several attempts', { calls: { bc: { repeats: [done(2), done(2), done(2)] } } });
 
 const late = read(6, [40, 41], [e], { afterId: 5 });
 finds('H3 a message that was read but is not in the final log', { more: [late] }, 'H3');
-letsBe('H3 an unknown write that was read and is in the log', { more: [late], log: [...log, e] });
-letsBe('H3 an unknown write that appears only in the final log', { log: [...log, e] });
+accepts('H3 an unknown write that was read and is in the log', { more: [late], log: [...log, e] });
+accepts('H3 an unknown write that appears only in the final log', { log: [...log, e] });
 const refused = message(6, 'refused', { lamport: 60 });
 finds('H3 a refused message that was read', { more: [read(6, [40, 41], [refused], { afterId: 5 })] }, 'H3');
 finds(
@@ -108,7 +108,7 @@ finds(
   { more: [pair], log: [...log, message(6, 'g'), message(7, 'h', { lamport: 61, seen: 4 })] },
   'H8',
 );
-letsBe('H8 a complete batch with an unknown outcome', {
+accepts('H8 a complete batch with an unknown outcome', {
   more: [pair],
   log: [...log, message(6, 'g'), message(7, 'h', { lamport: 61, seen: 5 })],
 });
@@ -119,7 +119,7 @@ finds('H9 a decreasing Lamport time in a tail', { calls: { tail: { shown: [c, { 
 finds('H10 a response with the wrong id', { calls: { f: { outcome: done(6, 40) } } }, 'H5 H10');
 finds('H10 a response with the wrong Lamport time', { calls: { f: { outcome: done(5, 39) } } }, 'H5 H10 H19');
 finds('H10 a response from a node that is not the origin', { calls: { f: { node: 2 } } }, 'H10');
-letsBe('H10 a response from another node to a write with a key', { calls: { bc: { node: 2 } } });
+accepts('H10 a response from another node to a write with a key', { calls: { bc: { node: 2 } } });
 
 // -------------------------------------------------------------------------------------------------------- order
 
@@ -128,7 +128,7 @@ const later = (beganAt: number): Change => ({
   log: [...log, g6, h7],
 });
 finds('H11 an append ordered before one that was acknowledged before it began', later(46), 'H11');
-letsBe('H11 an append ordered before one that was acknowledged just as it began', later(45));
+accepts('H11 an append ordered before one that was acknowledged just as it began', later(45));
 finds(
   'H11 an unknown append ordered before one that was acknowledged before it began',
   { ...later(46), more: [later(46).more?.[0] as Event, append(7, [46, 50], 'g', {})] },
@@ -157,10 +157,10 @@ const linear = (more: Partial<Read>, shown: readonly ShownMessage[], beganAt = 3
 finds('H12 a linearizable read that misses an acknowledged write', linear({}, [a, b, c, d]), 'H12');
 finds('H12 an empty linearizable read after a recent id', linear({ afterId: 4 }, []), 'H12');
 finds('H12 an empty linearizable read of the whole log', linear({}, []), 'H12');
-letsBe('H12 a linearizable read that misses a concurrent write', linear({}, [a, b, c, d], 30));
-letsBe('H12 a linearizable read truncated by a limit', linear({ complete: false }, [a]));
-letsBe('H12 a linearizable read past the end of the log', linear({ afterId: 5 }, []));
-letsBe('H12 a stale plain read', { more: [read(6, [39, 40], [a], {})] });
+accepts('H12 a linearizable read that misses a concurrent write', linear({}, [a, b, c, d], 30));
+accepts('H12 a linearizable read truncated by a limit', linear({ complete: false }, [a]));
+accepts('H12 a linearizable read past the end of the log', linear({ afterId: 5 }, []));
+accepts('H12 a stale plain read', { more: [read(6, [39, 40], [a], {})] });
 finds(
   'H12 a linearizable read that misses what a tail had returned',
   {
@@ -175,7 +175,7 @@ finds(
   { more: [late, ...(linear({ afterId: 5 }, [], 45).more ?? [])], log: [...log, e] },
   'H12',
 );
-letsBe('H12 a linearizable read that misses an unknown write that no client has read', {
+accepts('H12 a linearizable read that misses an unknown write that no client has read', {
   ...linear({ afterId: 5 }, [], 45),
   log: [...log, e],
 });
@@ -211,8 +211,8 @@ finds(
   { calls: { f: inLane(1), d: inLane(2) } },
   'H21',
 );
-letsBe('H21 a stream in order', { calls: { a: inLane(1), bc: inLane(2), f: inLane(3) } });
-letsBe('H21 any order after the first failed write', { calls: { refused: inLane(1), f: inLane(2), a: inLane(3) } });
-letsBe('H21 two streams', { calls: { f: inLane(1), a: { lane: { name: 'two', place: 2 } } } });
+accepts('H21 a stream in order', { calls: { a: inLane(1), bc: inLane(2), f: inLane(3) } });
+accepts('H21 any order after the first failed write', { calls: { refused: inLane(1), f: inLane(2), a: inLane(3) } });
+accepts('H21 two streams', { calls: { f: inLane(1), a: { lane: { name: 'two', place: 2 } } } });
 
 Checkers.run();

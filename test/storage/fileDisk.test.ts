@@ -26,9 +26,9 @@ const options = { segmentBytes: 256 * 1024, cacheBytes: 4096 };
 const program = `
   const { SegmentedLog } = await import(${built('actors/store/segments/segments.js')});
   const { fileDisk } = await import(${built('storage/fileDisk.js')});
-  const { Author } = await import(${built('test/support/logWorld.js')});
+  const { BatchGenerator } = await import(${built('test/support/logWorld.js')});
   const log = new SegmentedLog(fileDisk(process.argv[1]), ${JSON.stringify(options)});
-  const author = new Author();
+  const author = new BatchGenerator();
   const next = (outcome) => {
     if (outcome.kind !== 'written') throw new Error(JSON.stringify(outcome));
     process.stdout.write(author.end.index + '\\n');

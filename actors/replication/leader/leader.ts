@@ -146,9 +146,9 @@ export class Leader implements PipelineRole {
 
   /** Whether small writes should wait for the previous batch of local writes to commit. Followers do the same in ingress.ts. */
   get #isGathering(): boolean {
-    const { pacing: haste } = this.followers;
+    const { pacing } = this.followers;
     const isBehindOwn = this.#uncommittedBatches.at(-1)?.origins.includes(this.#core.self) === true;
-    return isBehindOwn && this.#submissions.bytes < gatheredBytes && haste.isStreaming && haste.isNear;
+    return isBehindOwn && this.#submissions.bytes < gatheredBytes && pacing.isStreaming && pacing.isNear;
   }
 
   /** Returns the writes that should be appended, stopping at the first run that must be split. */
