@@ -6,7 +6,7 @@ import * as real from '../../../actors/protocol/dedup/keyRoom.ts';
 
 export * from '../../../actors/protocol/dedup/keyRoom.ts';
 
-export class KeyRoom extends real.KeyRateLimiter {
+export class KeyRateLimiter extends real.KeyRateLimiter {
   override isLeft(): boolean {
     return true;
   }

@@ -13,7 +13,7 @@ export class Configuration extends real.Configuration {
     return reachedByMajority(this.voters.filter(({ isNow }) => isNow).map(valueAt));
   }
 }
-export const nobodyVotes = new Configuration(real.emptyConfiguration);
+export const emptyConfiguration = new Configuration(real.emptyConfiguration);
 export const formedWith = (roster: real.Roster): Configuration => new Configuration(real.formedWith(roster));
 export const readConfiguration = (...args: Parameters<typeof real.readConfiguration>): Configuration =>
   new Configuration(real.readConfiguration(...args));
