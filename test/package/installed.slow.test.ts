@@ -73,7 +73,7 @@ Installed('lets a command finish after Ctrl-C, even through npx and its shell', 
   const silent = createServer((request, response) => {
     if (request.method === 'POST')
       asked(); // Never respond.
-    else response.setHeader('Lamport-Time', 1).end(); // An empty log.
+    else response.setHeader('Lamport-Time', 1).setHeader('Last-Id', 0).end(); // An empty log.
   });
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
   const url = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;

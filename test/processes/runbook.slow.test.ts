@@ -157,6 +157,11 @@ Runbook('refuses a change at once while release 0.1.0 is in the way, and names t
       await restart(node, () => Object.assign(node, { release }));
       await cluster.ready();
       await cluster.leads(3);
+      // The advice names only the nodes that the restarted one is connected to.
+      await untilTrue(`${node.id} to hear all nodes`, async () => {
+        const members = (await node.call('/cluster')).json.nodes as readonly { readonly is_up: boolean }[];
+        return members.every(({ is_up }) => is_up);
+      });
     };
     const refuses = async (words: readonly string[], reason: RegExp): Promise<void> => {
       const { code, err } = await run(urlsOf(nodes), [...words, '--yes']);
