@@ -16,11 +16,11 @@ async function showsAll(port: number): Promise<void> {
   page.hangUp();
 }
 
-/** The old release runs either on the leader or on both followers. */
-const inEachRole = [[3], [1, 2]];
+/** Which nodes run the old release. Node 3 leads. */
+const placements = [[1], [2], [3], [1, 2], [1, 3], [2, 3]];
 
 for (const release of keptReleases) {
-  for (const old of inEachRole) {
+  for (const old of placements) {
     Mixed(`${release} as ${old.join(' and ')}: kill -9 of the leader loses and duplicates nothing`, async () => {
       await withCluster({}, async (cluster) => {
         for (const id of old) cluster.node(id).release = release;

@@ -175,7 +175,7 @@ Packets('dropped during power cuts, disk faults and crashes lose no message', as
     nodes: 3,
     clients: 10,
     faults: [...packetFaults, ...rootFaults],
-    length: { rounds: 1, orMs: 75_000 },
+    length: { rounds: 1, orMs: 150_000 },
     say: printNote,
     atEnd: (cluster, wrong) => {
       if (wrong.length > 0) reports.push(cluster.report());

@@ -33,7 +33,7 @@ Torture('with every ordinary fault, mostly three at a time, violates nothing, an
     nodes: 3,
     clients: 16,
     faults: ordinaryFaults,
-    length: { rounds: 1, orMs: 35_000 },
+    length: { rounds: 1, orMs: 50_000 },
     overlap: 0.9,
     together: 3,
     calmMs: 300,
@@ -48,11 +48,11 @@ Torture('with every ordinary fault, mostly three at a time, violates nothing, an
 });
 
 Torture('of three nodes, with every fault that this machine supports, violates nothing', async () => {
-  assert.equal(await violations(0.5, 3, faultsWithCables), []);
+  assert.equal(await violations(0.7, 3, faultsWithCables), []);
 });
 
 Torture('of five nodes violates nothing', async () => {
-  assert.equal(await violations(0.3, 5, ordinaryFaults), []);
+  assert.equal(await violations(0.4, 5, ordinaryFaults), []);
 });
 
 Torture.run();

@@ -282,8 +282,9 @@ Adoption('does not commit an entry of an old epoch by counting replicas: figure 
 
 Adoption('loses nothing when the candidate is preempted during the adoption (R3, L5)', () => {
   let preempted = 0;
-  const played = seeds(6);
-  for (const seed of played) {
+  const wanted = seeds(6);
+  for (let seed = 1; preempted < wanted.length; seed++) {
+    assert.ok(seed <= 4 * wanted.length, `only ${preempted} of ${seed - 1} seeds reach an adoption`);
     const scenario = Scenario.up({ seed, voters: [1, 2, 3, 4, 5] });
     const { cluster } = scenario;
     cluster.kill(5);
@@ -296,10 +297,9 @@ Adoption('loses nothing when the candidate is preempted during the adoption (R3,
     scenario.run(50);
     cluster.crash(4);
     const at = scenario.now;
-    // With some seeds, another node campaigns first.
+    // With some seeds, another node campaigns first. Those seeds do not count.
     if (!cluster.runUntil(() => scenario.lines('log_adopting', at).length > 0, 1000)) continue;
-    preempted++;
-    scenario.run(10 * seed);
+    scenario.run(10 * (wanted[preempted++] ?? 0));
     // The candidate pauses during the adoption. Another node is elected, and then the candidate resumes.
     cluster.pause(5);
     scenario.run(800);
@@ -308,7 +308,6 @@ Adoption('loses nothing when the candidate is preempted during the adoption (R3,
     scenario.run(200);
     assertAgrees(scenario, `seed ${seed}`);
   }
-  assert.ok(preempted * 2 > played.length, `${preempted} of ${played.length}`);
 });
 
 Adoption.run();

@@ -7,7 +7,7 @@ const PowerCuts = suite('power cuts of all nodes, many seeds');
 /** The quick tier covers the lowest seeds. */
 const first = 1000;
 const seeds: Readonly<Record<Moment, number>> = {
-  'in writes': 500,
+  'in writes': 1000,
   'in a change of segment': 250,
   'in an election': 250,
   'in the formation': 250,
