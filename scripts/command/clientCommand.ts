@@ -5,8 +5,8 @@
  * - However a command ends, it leaves nothing that keeps the process alive.
  */
 import { connect, type Log, LogError } from '../../client/node.ts';
+import { type Accepted, Arguments } from '../arguments.ts';
 import { textIn } from '../node/textFile.ts';
-import { type Accepted, Arguments } from './arguments.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
 import { Ending, exitCodes } from './ending.ts';

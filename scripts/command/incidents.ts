@@ -2,7 +2,7 @@
 import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/incidents/span.ts';
 import type { IncidentsView, NodePast } from '../../http/incidents/view.ts';
 import { duration, sentence } from '../../http/incidents/words.ts';
-import type { Arguments } from './arguments.ts';
+import type { Arguments } from '../arguments.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { callNode, lacksRoute } from './nodeCall.ts';

@@ -4,6 +4,7 @@
  */
 import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
+import { Arguments } from '../arguments.ts';
 import { Reader } from '../node/config/reader.ts';
 import { tlsUses } from '../node/config/variables.ts';
 import { loopbackSecret } from '../node/config.ts';
@@ -12,7 +13,6 @@ import { textIn } from '../node/textFile.ts';
 import { openFolder, type StoppedNode } from '../rescue/folder.ts';
 import { judge } from '../rescue/judgement.ts';
 import { askVoter, wordsOfAnswer } from '../rescue/voters.ts';
-import { Arguments } from './arguments.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
 import { Ending, exitCodes } from './ending.ts';

@@ -1,7 +1,8 @@
 /** Reads the cluster's addresses and the token from the arguments and the environment. */
+
+import type { Arguments } from '../arguments.ts';
 import { type Environment, Reader, type ReadText } from '../node/config/reader.ts';
 import { tokenAccepted, tokenLengthMax } from '../node/config/variables.ts';
-import type { Arguments } from './arguments.ts';
 
 export interface Target {
   readonly urls: readonly string[];

@@ -6,9 +6,9 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { rights } from '../../http/auth/rights.ts';
 import { makeToken, nameAccepted, namePattern, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
+import { Arguments } from '../arguments.ts';
 import { messageOf } from '../node/messageOf.ts';
 import { textOf } from '../node/textFile.ts';
-import { Arguments } from './arguments.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
 import { exitCodes } from './ending.ts';

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Arguments } from '../../scripts/command/arguments.ts';
+import { Arguments } from '../../scripts/arguments.ts';
 import { targetOf } from '../../scripts/command/target.ts';
 
 const accepted = { flags: ['json'], values: ['after', 'last', 'urls', 'timeout'], files: [0, 1] as const };
