@@ -5,7 +5,7 @@
  * - However a command ends, it leaves nothing that keeps the process alive.
  */
 import { connect, type Log, LogError } from '../../client/node.ts';
-import { type Accepted, Arguments } from '../arguments.ts';
+import { type Accepted, Arguments, reportFaults } from '../arguments.ts';
 import { textIn } from '../node/textFile.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
@@ -54,8 +54,7 @@ export function clientCommand(one: ClientCommand): Command {
       const work = plan(given);
       const target = targetOf(given, process.env, textIn);
       if (target !== undefined) return run(work, given, target);
-      process.stderr.write(`${name}:\n  ${given.faults.join('\n  ')}\nSee ${name} --help.\n`);
-      return exitCodes.misused;
+      return reportFaults(name, given.faults);
     },
   };
 }

@@ -4,7 +4,7 @@
  */
 import { minIdGap } from '../../actors/protocol/membership/configuration.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { Arguments } from '../arguments.ts';
+import { Arguments, reportFaults } from '../arguments.ts';
 import { Reader } from '../node/config/reader.ts';
 import { tlsUses } from '../node/config/variables.ts';
 import { loopbackSecret } from '../node/config.ts';
@@ -40,10 +40,7 @@ CLUSTER_SECRET and PEERS as the node.
     const segmentBytes = reader.integer('SEGMENT_MB', 32) * 1024 * 1024;
     for (const { variable, value, accepted } of reader.faults)
       given.faults.push(`${variable}: ${value}; accepted: ${accepted}`);
-    if (given.faults.length > 0) {
-      process.stderr.write(`${name}:\n  ${given.faults.join('\n  ')}\nSee ${name} --help.\n`);
-      return exitCodes.misused;
-    }
+    if (given.faults.length > 0) return reportFaults(name, given.faults);
     const [folder = ''] = given.files;
     let node: StoppedNode | undefined;
     try {

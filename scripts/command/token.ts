@@ -6,7 +6,7 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { rights } from '../../http/auth/rights.ts';
 import { makeToken, nameAccepted, namePattern, rightsIn, tokensIn } from '../../http/auth/tokenFile.ts';
-import { Arguments } from '../arguments.ts';
+import { Arguments, reportFaults } from '../arguments.ts';
 import { messageOf } from '../node/messageOf.ts';
 import { textOf } from '../node/textFile.ts';
 import { called } from './called.ts';
@@ -38,10 +38,7 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
       given.faults.push(
         `--may: ${given.text('may') ?? '(nothing given)'}; accepted: one or more of ${rights.join(', ')}`,
       );
-    if (given.faults.length > 0 || may === undefined) {
-      process.stderr.write(`${name}:\n  ${given.faults.join('\n  ')}\nSee ${name} --help.\n`);
-      return exitCodes.misused;
-    }
+    if (given.faults.length > 0 || may === undefined) return reportFaults(name, given.faults);
     const { token, line } = makeToken(who, may);
     const file = given.text('file');
     let where = `On each node, add this line to the file named by TOKENS_FILE:\n${line}`;

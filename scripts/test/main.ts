@@ -17,6 +17,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Arguments } from '../arguments.ts';
 import { isMain } from '../main.ts';
 import { endAll, type FileOutcome, fullVariable, runFile } from './run.ts';
 
@@ -51,11 +52,10 @@ const anywhere = /^test\/(?:actors|model|protocol|simulation|transport)\//;
 export const runsOn = (platform: NodeJS.Platform, path: string): boolean => platform !== 'win32' || anywhere.test(path);
 
 export function planOf(args: readonly string[], env: NodeJS.ProcessEnv): TestPlan | { readonly fault: string } {
-  const unknown = args.find((word) => word.startsWith('-') && word !== '--full');
-  if (unknown !== undefined)
-    return { fault: `${unknown}: unknown option; use --full, or words that select test files` };
+  const given = new Arguments(args, { flags: ['full'], values: [], files: [0, Infinity], lenient: true });
+  if (given.faults.length > 0) return { fault: `${given.faults[0]}, or words that select test files` };
   const ci = env.CI !== undefined && env.CI !== '' && env.CI !== 'false';
-  return { full: ci || args.includes('--full'), words: args.filter((word) => !word.startsWith('-')) };
+  return { full: ci || given.has('full'), words: given.files };
 }
 
 export const isWanted = (path: string, plan: TestPlan): boolean =>
