@@ -19,7 +19,7 @@ import type { LogicalLog } from '../protocol/logicalLog.ts';
 import { newestFormat, type Voter } from '../protocol/membership/configuration.ts';
 import { originalClusterId } from '../protocol/membership/rescue.ts';
 import type { Sessions } from '../reads/reads.ts';
-import { Leader } from '../replication/leader/leader.ts';
+import { Leading } from '../replication/leader/leading.ts';
 import type { Pipeline } from '../replication/pipeline.ts';
 import type { replicator } from '../replication/replicator.ts';
 import type { ClusterNode, ClusterStatus, NodeStatus, PeerStatus, Role } from '../status.ts';
@@ -279,8 +279,8 @@ export class StateReader {
     const pipeline = this.inside('pipeline');
     const now = this.#settings.ports.clock.now();
     const lag =
-      pipeline?.office instanceof Leader
-        ? pipeline.office.followers.lag.of(id, pipeline.core.log.last.index, now)
+      pipeline?.office instanceof Leading
+        ? pipeline.office.leader.followers.lag.of(id, pipeline.core.log.last.index, now)
         : null;
     const wire = this.inside(`wire:${id}`);
     return {

@@ -8,44 +8,60 @@
  */
 
 import { type Epoch, type NodeId, type Position, samePosition } from '../protocol/epoch.ts';
-import type { FrameReceived } from '../runtime/events.ts';
+import type { FrameReceived, PipelineEvent } from '../runtime/events.ts';
 import { tell } from '../runtime/system.ts';
-import type { Core, PipelineRole } from './core.ts';
+import type { Core } from './core.ts';
+import { Role } from './role.ts';
 
-export class Adopter implements PipelineRole {
-  readonly kind = 'adopting';
+export class Adopter extends Role {
+  override readonly kind = 'adopting';
   readonly epoch: Epoch;
   readonly donor: NodeId;
   readonly #target: Position;
-  readonly #core: Core;
   #done = false;
 
   constructor(core: Core, epoch: Epoch, donor: NodeId, target: Position) {
-    this.#core = core;
+    super(core);
     this.epoch = epoch;
     this.donor = donor;
     this.#target = target;
     this.#fetch(core.log.hintBelow(target));
   }
 
+  override receive(event: PipelineEvent): void {
+    const { log } = this.core;
+    switch (event.type) {
+      case 'data.received':
+        if (this.#isFromDonor(event)) this.#data(event);
+        return;
+      case 'fetchBack.received': {
+        // The donor does not have the position that we asked to continue from. Its hint says where the logs might agree.
+        const { hint } = event.frame;
+        if (this.#isFromDonor(event)) this.#fetch(log.holds(hint) ? hint : log.hintBelow(hint));
+        return;
+      }
+      case 'gone.received':
+        if (this.#isFromDonor(event)) this.#fail();
+        return;
+      case 'peer.disconnected':
+        if (event.peer === this.donor) this.#fail();
+        return;
+      case 'log.persisted':
+        return this.#persisted();
+    }
+    super.receive(event);
+  }
+
+  #isFromDonor({ peer, frame }: FrameReceived<'data' | 'fetchBack' | 'gone'>): boolean {
+    return peer === this.donor && frame.epoch === this.epoch;
+  }
+
   #fetch(after: Position): void {
-    this.#core.send(this.donor, { kind: 'fetch', epoch: this.epoch, after });
+    this.core.send(this.donor, { kind: 'fetch', epoch: this.epoch, after });
   }
 
-  /** The donor does not have the position that we asked to continue from. Its hint says where the logs might agree. */
-  wentBack({ peer, frame }: FrameReceived<'fetchBack'>): void {
-    if (peer !== this.donor || frame.epoch !== this.epoch) return;
-    const { log } = this.#core;
-    this.#fetch(log.holds(frame.hint) ? frame.hint : log.hintBelow(frame.hint));
-  }
-
-  gone({ peer, frame }: FrameReceived<'gone'>): void {
-    if (peer === this.donor && frame.epoch === this.epoch) this.#fail();
-  }
-
-  data({ peer, frame }: FrameReceived<'data'>): void {
-    if (peer !== this.donor || frame.epoch !== this.epoch) return;
-    const core = this.#core;
+  #data({ frame }: FrameReceived<'data'>): void {
+    const { core } = this;
     const { log } = core;
     const { batch, after } = frame;
     // Ignore a batch that does not directly follow `after`, or that goes beyond the target.
@@ -58,23 +74,19 @@ export class Adopter implements PipelineRole {
     tell(core.scope, 'election', { type: 'adoption.renewed' });
     if (frame.more) return;
     if (batch.endIndex < this.#target.index) this.#fetch(batch.end);
-    else this.persisted();
+    else this.#persisted();
   }
 
-  persisted(): void {
-    const { log, storeIdle, scope } = this.#core;
+  #persisted(): void {
+    const { log, storeIdle, scope } = this.core;
     if (this.#done || !storeIdle || !samePosition(log.last, this.#target)) return;
     this.#done = true;
     tell(scope, 'election', { type: 'log.adopted', epoch: this.epoch });
   }
 
-  disconnected(peer: NodeId): void {
-    if (peer === this.donor) this.#fail();
-  }
-
   #fail(): void {
     if (this.#done) return;
     this.#done = true;
-    tell(this.#core.scope, 'election', { type: 'adoption.failed', epoch: this.epoch });
+    tell(this.core.scope, 'election', { type: 'adoption.failed', epoch: this.epoch });
   }
 }

@@ -289,9 +289,3 @@ export class Core {
     this.failpoints.reach('commit.advanced');
   }
 }
-
-/** What all roles of the pipeline have in common. */
-export interface PipelineRole {
-  readonly kind: 'halted' | 'following' | 'adopting' | 'leading';
-  persisted(): void;
-}

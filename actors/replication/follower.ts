@@ -9,9 +9,10 @@
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
 import type { Append, Ping } from '../protocol/formats/frames.ts';
 import type { Incarnation } from '../protocol/membership/configuration.ts';
-import type { FrameReceived } from '../runtime/events.ts';
+import type { FrameReceived, PipelineEvent } from '../runtime/events.ts';
 import { tell, tellLink } from '../runtime/system.ts';
-import type { Core, PipelineRole } from './core.ts';
+import type { Core } from './core.ts';
+import { Role } from './role.ts';
 
 interface WaitingAck {
   readonly ticket: number;
@@ -19,11 +20,10 @@ interface WaitingAck {
   readonly readRound: number;
 }
 
-export class Follower implements PipelineRole {
-  readonly kind = 'following';
+export class Follower extends Role {
+  override readonly kind = 'following';
   readonly epoch: Epoch;
   readonly leader: NodeId;
-  readonly #core: Core;
   /** The leader's disk. A node with the same id but another disk is a different node (R31). */
   readonly #disk: Incarnation | undefined;
   readonly #waiting: WaitingAck[] = [];
@@ -31,7 +31,7 @@ export class Follower implements PipelineRole {
   #acknowledged: Index = 0;
   #leaderCommit: Index = 0;
   /** The newest read round seen from this leader. This node confirms it in its pings (PROTOCOL §6). */
-  heardRound = 0;
+  #heardRound = 0;
   /** The leader's last index when we first got its ping. A damaged node is repaired once its log matches that far (R-D3). */
   #healsAt: Index | null = null;
   #healing = false;
@@ -40,19 +40,48 @@ export class Follower implements PipelineRole {
   #beginning: FrameReceived<'append'> | null = null;
 
   constructor(core: Core, epoch: Epoch, leader: NodeId) {
-    this.#core = core;
+    super(core);
     this.epoch = epoch;
     this.leader = leader;
     this.#disk = core.greetings.get(leader)?.incarnation;
   }
 
-  isLedBy(peer: NodeId): boolean {
-    return peer === this.leader && this.#core.greetings.get(peer)?.incarnation === this.#disk;
+  override receive(event: PipelineEvent): void {
+    const { core, epoch, leader } = this;
+    switch (event.type) {
+      case 'append.received':
+        if (event.frame.epoch === epoch && this.#isLedBy(event.peer)) return this.append(event);
+        break;
+      case 'log.persisted':
+        return this.persisted();
+      case 'office.following':
+        for (const received of event.appends) this.append(received);
+        return;
+      case 'damage.cleared':
+        return this.#healed();
+      case 'ping.noted':
+        if (event.peer !== leader) return;
+        if (event.rttMs >= 0) tell(core.scope, 'ingress', { type: 'leader.measured', rttMs: event.rttMs });
+        if (event.ping.leading === epoch) this.pinged(event.ping);
+        return;
+      // In these two cases a follower confirms its leader's epoch (R6a), which a damaged node must not do.
+      case 'ping.fill':
+        if (core.damaged) break;
+        return this.sendPing({ ...event.ping, confirmEpoch: epoch, confirmRound: this.#heardRound });
+      case 'readIndex.wanted':
+        if (core.damaged || event.leader !== leader) break;
+        return core.send(leader, { kind: 'readIndex', nonce: event.nonce, epoch });
+    }
+    super.receive(event);
+  }
+
+  #isLedBy(peer: NodeId): boolean {
+    return peer === this.leader && this.core.greetings.get(peer)?.incarnation === this.#disk;
   }
 
   append(received: FrameReceived<'append'>): void {
     const { peer, frame } = received;
-    const core = this.#core;
+    const { core } = this;
     const { log } = core;
     if (!log.holds(frame.previous) && !this.#beginAnew(frame)) {
       // Hold the frame. If we rejected it, the leader would only resend it immediately.
@@ -64,7 +93,7 @@ export class Follower implements PipelineRole {
       core.send(peer, { kind: 'reject', epoch: this.epoch, hint: log.hintBelow(frame.previous) });
       return;
     }
-    this.heardRound = Math.max(this.heardRound, frame.readRound);
+    this.#heardRound = Math.max(this.#heardRound, frame.readRound);
     this.#leaderCommit = Math.max(this.#leaderCommit, frame.commit);
     if (frame.batch && !this.#keepOrWrite(frame, peer)) return;
     const match = frame.batch ? frame.batch.endIndex : frame.previous.index;
@@ -75,25 +104,25 @@ export class Follower implements PipelineRole {
 
   /** Replaces the whole log, if the leader has trimmed the entries that this node is missing (R34). */
   #beginAnew({ begins, previous, batch }: Append): boolean {
-    return begins === true && batch !== null && this.#core.beginAnew(this.epoch, previous, batch);
+    return begins === true && batch !== null && this.core.beginAnew(this.epoch, previous, batch);
   }
 
   #keepOrWrite(frame: Append, peer: NodeId): boolean {
-    const { log } = this.#core;
+    const { log } = this.core;
     const batch = frame.batch as NonNullable<Append['batch']>;
     // Log matching (L2): the same index and epoch imply the same entry and prefix. Keep it, and do not truncate what follows.
     if (log.has(batch)) return true;
     if (batch.baseIndex !== frame.previous.index + 1) {
-      tellLink(this.#core.scope, peer, { type: 'peer.misbehaved', reason: 'it sent a batch that does not join' });
+      tellLink(this.core.scope, peer, { type: 'peer.misbehaved', reason: 'it sent a batch that does not join' });
       return false;
     }
-    this.#core.write(this.epoch, frame.previous, batch);
+    this.core.write(this.epoch, frame.previous, batch);
     return true;
   }
 
   /** Sends the ACKs whose batches are now durable, then advances the commit index (R8). */
   persisted(): void {
-    const core = this.#core;
+    const { core } = this;
     const beginning = this.#beginning;
     if (beginning && core.storeIdle) {
       this.#beginning = null;
@@ -110,31 +139,31 @@ export class Follower implements PipelineRole {
   }
 
   /** This node may vote again (R-D3). It repeats its last ACK as a voter, so that it counts even if no new batch arrives. */
-  healed(): void {
+  #healed(): void {
     if (this.#acknowledged === 0) return;
     const ack = { epoch: this.epoch, match: this.#acknowledged, readRound: 0, learner: false } as const;
-    this.#core.send(this.leader, { kind: 'ack', ...ack });
+    this.core.send(this.leader, { kind: 'ack', ...ack });
   }
 
   /** A ping from the leader carries the same information as an empty APPEND, but without the log consistency check. */
   pinged(ping: Ping): void {
-    this.heardRound = Math.max(this.heardRound, ping.readRound);
+    this.#heardRound = Math.max(this.#heardRound, ping.readRound);
     this.#leaderCommit = Math.max(this.#leaderCommit, ping.commit);
     this.#healsAt ??= ping.position.index;
-    this.#note(ping.commit > this.#core.log.last.index);
+    this.#note(ping.commit > this.core.log.last.index);
     this.#advance();
   }
 
   #advance(): void {
-    const { log } = this.#core;
+    const { log } = this.core;
     const commit = Math.min(this.#leaderCommit, this.#acknowledged);
-    if (commit > log.commit) this.#core.commitTo(commit);
+    if (commit > log.commit) this.core.commitTo(commit);
     this.#heal(commit);
   }
 
   /** Clears the damage once the logs match up to `#healsAt` and the leader has committed its barrier without this node's ACKs. */
   #heal(commit: Index): void {
-    const { damaged, log, scope } = this.#core;
+    const { damaged, log, scope } = this.core;
     if (!damaged || this.#healing || this.#healsAt === null || this.#acknowledged < this.#healsAt) return;
     if (log.epochAt(commit) !== this.epoch) return;
     this.#healing = true;
@@ -145,6 +174,6 @@ export class Follower implements PipelineRole {
   #note(behind: boolean): void {
     if (behind === this.#behind) return;
     this.#behind = behind;
-    tell(this.#core.scope, 'replicator', { type: behind ? 'follower.behind' : 'follower.level' });
+    tell(this.core.scope, 'replicator', { type: behind ? 'follower.behind' : 'follower.level' });
   }
 }

@@ -22,7 +22,7 @@ import { gatheredBytes } from '../../protocol/window.ts';
 import type { FrameReceived, LogReadBack } from '../../runtime/events.ts';
 import { tell } from '../../runtime/system.ts';
 import { Wake } from '../../runtime/wake.ts';
-import type { Core, PipelineRole } from '../core.ts';
+import type { Core } from '../core.ts';
 import { Answers } from './answers.ts';
 import { Changes } from './changes.ts';
 import { Deduplicator, type KeyJudgement } from './deduplicator.ts';
@@ -59,8 +59,7 @@ interface UncommittedBatch {
   readonly answers: readonly { readonly origin: NodeId; readonly boot: number; readonly result: ForwardResult }[];
 }
 
-export class Leader implements PipelineRole {
-  readonly kind = 'leading';
+export class Leader {
   readonly epoch: Epoch;
   readonly #core: Core;
   readonly reads: ReadRounds;

@@ -1,0 +1,134 @@
+/**
+ * The leading role: it passes the pipeline's events to the `Leader`, and tells the election which followers are caught up (R17)
+ * and whether replication is stuck (R23).
+ */
+
+import type { Timing } from '../../protocol/election/timing.ts';
+import type { Epoch, NodeId } from '../../protocol/epoch.ts';
+import type { PipelineEvent } from '../../runtime/events.ts';
+import { tell } from '../../runtime/system.ts';
+import type { Core } from '../core.ts';
+import { Role } from '../role.ts';
+import { Leader } from './leader.ts';
+
+/** If a connected follower has not answered for this many suspicion timeouts, the leader resends from its match index. */
+const unansweredSuspicions = 8;
+const fsyncStuckMs = 1000;
+
+export class Leading extends Role {
+  override readonly kind = 'leading';
+  readonly leader: Leader;
+  /** The last index at recent heartbeats. It shows which followers are caught up ("near") and could take over (R17). */
+  readonly #ends: { readonly at: number; readonly last: number }[] = [];
+  readonly #near = new Set<NodeId>();
+
+  constructor(core: Core, epoch: Epoch, connected: ReadonlySet<NodeId>) {
+    super(core);
+    this.leader = new Leader(core, epoch, connected, this.#near);
+  }
+
+  override receive(event: PipelineEvent): void {
+    const { core, leader } = this;
+    switch (event.type) {
+      case 'write.submitted':
+        return leader.forwarded(core.self, event.epoch, event.writes);
+      case 'forward.received':
+        return leader.forwarded(event.peer, event.frame.epoch, event.frame.writes);
+      case 'batch.stamped':
+        if (event.epoch === leader.epoch) leader.stamped(event.firstLamport);
+        return;
+      case 'log.persisted':
+        return leader.persisted();
+      case 'ack.received':
+        return leader.acknowledged(event);
+      case 'reject.received':
+        return leader.rejected(event);
+      case 'commit.untold':
+      case 'writes.due':
+        return leader.woken(event.type);
+      case 'log.read-back':
+        if (event.epoch === leader.epoch) leader.readBack(event);
+        return;
+      case 'readIndex.received':
+        return leader.readIndex(event.peer, event.frame);
+      case 'readIndex.wanted':
+        return leader.readIndex(core.self, { nonce: event.nonce, epoch: null });
+      case 'ask.received':
+        leader.changes.ask({ peer: event.peer, nonce: event.frame.nonce, order: event.frame.order });
+        return leader.flush();
+      case 'order.asked':
+        leader.changes.ask({ peer: core.self, nonce: event.nonce, order: event.order });
+        return leader.flush();
+      case 'ping.fill':
+        this.sendPing(
+          { ...event.ping, readRound: leader.reads.round, start: core.start.index },
+          leader.followers.sendingFrom,
+        );
+        return this.#watch(event.timing, event.quorumConnected);
+      case 'ping.noted':
+        if (event.rttMs >= 0) leader.followers.progress.get(event.peer)?.noteRoundTrip(event.rttMs);
+        if (event.ping.receiving) leader.receiving(event.peer);
+        if (event.ping.confirmEpoch === leader.epoch) leader.confirmed(event.peer, event.ping.confirmRound);
+        return;
+      case 'peer.connected':
+        // Drop unappended writes from the peer's previous connection first, so that the answer is final (R24).
+        leader.disconnected(event.peer);
+        this.answerHello(event, leader.epoch, leader.appendedFrom(event.peer, event.hello.boot));
+        return leader.connected(event.peer);
+      case 'peer.disconnected':
+        this.#setNear(event.peer, false);
+        return leader.disconnected(event.peer);
+      case 'disk.filled':
+        return leader.refuseWaiting();
+      case 'disk.freed':
+        return leader.flush();
+      case 'log.measured':
+        return leader.changes.retention.measured(event.first);
+      case 'office.draining':
+        return leader.drainFor(event.peer);
+      case 'office.resumed':
+        return leader.resume();
+    }
+    super.receive(event);
+  }
+
+  override end(): void {
+    this.leader.end();
+    for (const peer of this.#near) this.#setNear(peer, false);
+  }
+
+  /** Runs on each heartbeat. */
+  #watch(timing: Timing, quorumConnected: boolean): void {
+    const { leader } = this;
+    const now = this.core.clock.now();
+    leader.followers.tick(unansweredSuspicions * timing.suspectMs);
+    if (leader.changes.isDue(now)) leader.flush();
+    const ends = this.#ends;
+    ends.push({ at: now, last: this.core.log.last.index });
+    // Even a perfect follower cannot have acknowledged entries that are younger than one round trip.
+    const [longest = 0] = [...leader.followers.progress.values()]
+      .map(({ quickestMs }) => quickestMs)
+      .sort((a, b) => b - a);
+    const since = now - 2 * timing.heartbeatMs;
+    while (ends.length > 1 && (ends[1]?.at ?? now) <= since - longest) ends.shift();
+    for (const [peer, progress] of leader.followers.progress) {
+      const mark = ends.findLast(({ at }) => at <= since - progress.quickestMs) ?? ends[0];
+      const isNear = !progress.probing && progress.match >= (mark?.last ?? 0);
+      this.#setNear(peer, leader.established && isNear);
+    }
+    if (leader.uncommitted && quorumConnected && now - leader.movedAt > 4 * timing.suspectMs)
+      this.#stuck('nothing was acknowledged although a majority answers pings');
+    if (!this.core.storeIdle && now - this.core.writingSince > fsyncStuckMs) this.#stuck('its disk does not answer');
+  }
+
+  #stuck(reason: string): void {
+    tell(this.core.scope, 'election', { type: 'office.stuck', epoch: this.leader.epoch, reason });
+  }
+
+  #setNear(peer: NodeId, near: boolean): void {
+    if (this.#near.has(peer) === near) return;
+    if (near) this.#near.add(peer);
+    else this.#near.delete(peer);
+    tell(this.core.scope, 'election', { type: 'peer.near', peer, near });
+  }
+}
