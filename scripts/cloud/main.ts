@@ -3,6 +3,8 @@
  *
  * Exits with 2 for invalid options, and with 1 for any other failure.
  */
+
+import { reportFaults } from '../arguments.ts';
 import { isMain } from '../main.ts';
 import { deploy } from './deploy.ts';
 import { destroy } from './destroy.ts';
@@ -48,10 +50,7 @@ export async function cloud(world: World, given: readonly string[], env: NodeJS.
     world.say(helpText());
     return 0;
   }
-  if ('faults' in parsed) {
-    for (const fault of parsed.faults) process.stderr.write(`${fault}\n`);
-    return 2;
-  }
+  if ('faults' in parsed) return reportFaults('npm run cloud', parsed.faults);
   try {
     return await acts[parsed.ok.command](world, parsed.ok);
   } catch (error) {

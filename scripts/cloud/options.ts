@@ -4,10 +4,11 @@
  * A cluster is never public by accident: `deploy` requires --api-token, --allow-cidr or an explicit --open.
  */
 import { isIP } from 'node:net';
+import { type Arguments, type Parsed, parse } from '../arguments.ts';
 import { type Environment, faultLines, readConfig } from '../node/config.ts';
 import { nodeEnvironment } from './cloudInit.ts';
 import { placesOf, zoneIn, zonesByDefault } from './layout.ts';
-import { type CommandName, commands, type OptionRow, rows } from './optionTable.ts';
+import { type CommandName, commands, rows } from './optionTable.ts';
 
 export interface Access {
   /** Whether every request except health checks needs the API token. */
@@ -57,8 +58,6 @@ export interface Options {
   readonly rest: readonly string[];
 }
 
-export type Parsed = { readonly ok: Options } | { readonly faults: readonly string[] } | { readonly help: true };
-
 const projectPattern = /^[a-z][a-z0-9-]{4,28}[a-z0-9]$/;
 const zonePattern = /^[a-z]+-[a-z]+\d+-[a-z]$/;
 const regionPattern = /^[a-z]+-[a-z]+\d+$/;
@@ -66,7 +65,7 @@ const domainPattern = /^(?=.{4,63}$)(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)+[a-z]{
 /** A VM without an external address can only pull images from Google's own registries. */
 const registryPattern =
   /^(?:(?:us|eu|asia)\.)?gcr\.io\/[a-z0-9-]+$|^[a-z0-9-]+-docker\.pkg\.dev\/[a-z0-9-]+\/[a-z0-9-]+$/;
-const isRegistry = (text: string): boolean => registryPattern.test(text);
+const imagePattern = /^(?:[\w.-]+|sha256:[0-9a-f]{64})$|^[\w./-]+\/[\w.-]+(?::[\w.-]+|@sha256:[0-9a-f]{64})$/;
 /** Zones that look plausible but do not exist. */
 const noZones: readonly string[] = ['europe-west1-a', 'us-east1-a'];
 
@@ -77,63 +76,13 @@ function isCidr(text: string): boolean {
   return bits === undefined || (/^\d{1,3}$/.test(bits) && Number(bits) <= (version === 4 ? 32 : 128));
 }
 
-/** Splits the arguments into `--name value`, `--name=value`, flags, positional arguments (a node), and everything after `--`. */
-class ArgumentList {
-  readonly faults: string[] = [];
-  readonly rest: readonly string[];
-  readonly bare: string[] = [];
-  readonly #values = new Map<string, string[]>();
-
-  constructor(command: CommandName, given: readonly string[]) {
-    const end = given.indexOf('--');
-    this.rest = end < 0 ? [] : given.slice(end + 1);
-    const words = end < 0 ? [...given] : given.slice(0, end);
-    for (let word = words.shift(); word !== undefined; word = words.shift()) {
-      if (!word.startsWith('--')) {
-        this.bare.push(word);
-        continue;
-      }
-      const equals = word.indexOf('=');
-      const name = equals < 0 ? word : word.slice(0, equals);
-      const row = rows.find((one) => one.name === name);
-      if (row === undefined) this.faults.push(`${name}: unknown; see npm run cloud -- --help`);
-      else if (!row.of.includes(command))
-        this.faults.push(`${name}: not for ${command}, only for ${row.of.join(', ')}`);
-      else if (row.value === undefined) this.#take(row, equals < 0 ? '' : undefined);
-      else if (equals >= 0) this.#take(row, word.slice(equals + 1));
-      else this.#take(row, words[0]?.startsWith('--') === true ? undefined : words.shift());
-    }
-  }
-
-  #take({ name, value: wanted }: OptionRow, value: string | undefined): void {
-    if (value === undefined || (wanted !== undefined && value === ''))
-      this.faults.push(`${name}: ${wanted === undefined ? 'takes no value' : `needs ${wanted}`}`);
-    else this.#values.set(name, [...(this.#values.get(name) ?? []), value]);
-  }
-  has(name: string): boolean {
-    return this.#values.has(name);
-  }
-  all(name: string): readonly string[] {
-    return this.#values.get(name) ?? [];
-  }
-  text(name: string, isRight: (text: string) => boolean, accepted: string): string | null {
-    const text = this.all(name).at(-1) ?? null;
-    if (text !== null && !isRight(text)) this.faults.push(`${name}: ${text}; accepted: ${accepted}`);
-    return text;
-  }
-  integer(name: string, min: number, max: number, byDefault: number): number {
-    const isRight = (text: string): boolean => /^\d{1,6}$/.test(text) && Number(text) >= min && Number(text) <= max;
-    return Number(this.text(name, isRight, `integer ${min}..${max}`) ?? byDefault);
-  }
-}
-
-function zonesFrom(words: ArgumentList): readonly string[] | null {
+function zonesFrom(words: Arguments): readonly string[] | null {
   const list = (name: string, pattern: RegExp, example: string): readonly string[] | null => {
-    const isRight = (text: string): boolean => text.split(',').every((one) => pattern.test(one));
-    return words.text(name, isRight, `a list like ${example}`)?.split(',') ?? null;
+    const test = (text: string): boolean => text.split(',').every((one) => pattern.test(one));
+    return words.matching(name, `a list like ${example}`, { test })?.split(',') ?? null;
   };
-  const zones = list('--zones', zonePattern, zonesByDefault.join(','));
-  const regions = list('--regions', regionPattern, 'us-central1,europe-west1,asia-east1');
+  const zones = list('zones', zonePattern, zonesByDefault.join(','));
+  const regions = list('regions', regionPattern, 'us-central1,europe-west1,asia-east1');
   if (zones !== null && regions !== null) words.faults.push('--zones: cannot be combined with --regions');
   const chosen = zones ?? regions?.map(zoneIn) ?? null;
   if (chosen === null) return null;
@@ -144,36 +93,36 @@ function zonesFrom(words: ArgumentList): readonly string[] | null {
   return chosen;
 }
 
-function accessFrom(words: ArgumentList, command: CommandName): Access {
-  const tokenFile = words.text('--api-token-file', () => true, 'a file');
-  const cidrs = words.all('--allow-cidr').flatMap((text) => text.split(','));
+function accessFrom(words: Arguments, command: CommandName): Access {
+  const tokenFile = words.matching('api-token-file', 'a file') ?? null;
+  const cidrs = words.all('allow-cidr').flatMap((text) => text.split(','));
   for (const cidr of cidrs)
-    if (!isCidr(cidr)) words.faults.push(`--allow-cidr: ${cidr}; accepted: an address or a range like 203.0.113.0/24`);
-  const token = words.has('--api-token') || tokenFile !== null;
-  const tokensFile = words.text('--tokens', () => true, 'a file');
+    if (!isCidr(cidr)) words.refuse('allow-cidr', 'an address or a range like 203.0.113.0/24', cidr);
+  const token = words.has('api-token') || tokenFile !== null;
+  const tokensFile = words.matching('tokens', 'a file') ?? null;
   if (tokensFile !== null && !token)
     words.faults.push('--tokens: requires --api-token, which the VMs use to query their nodes');
-  if (command === 'deploy' && !token && cidrs.length === 0 && !words.has('--open')) {
+  if (command === 'deploy' && !token && cidrs.length === 0 && !words.has('open')) {
     words.faults.push(
       [
-        'who may use it? The load balancer has a public address, so choose one of these:',
+        'deploy: the load balancer has a public address, so choose who may use it:',
         '    --api-token              anyone with the token (it is generated and stored in Secret Manager)',
         '    --allow-cidr RANGE       anyone connecting from these addresses, e.g. --allow-cidr 203.0.113.7',
         '    --open                   everybody: the whole internet may read and write',
       ].join('\n'),
     );
   }
-  if (words.has('--open') && (token || cidrs.length > 0))
+  if (words.has('open') && (token || cidrs.length > 0))
     words.faults.push('--open: cannot be combined with --api-token or --allow-cidr, which restrict access');
-  const domain = words.text('--domain', (text) => domainPattern.test(text), 'a name like log.example.org');
+  const domain = words.matching('domain', 'a name like log.example.org', domainPattern) ?? null;
   return { token, tokenFile, tokensFile, cidrs, domain };
 }
 
-function setFrom(words: ArgumentList, zones: readonly string[]): Readonly<Record<string, string>> {
+function setFrom(words: Arguments, zones: readonly string[]): Readonly<Record<string, string>> {
   const set: Record<string, string> = {};
-  for (const pair of words.all('--set')) {
+  for (const pair of words.all('set')) {
     const [, name, value] = /^([A-Z][A-Z_]*)=([\x20-\x7e]*)$/.exec(pair) ?? [];
-    if (name === undefined || value === undefined) words.faults.push(`--set: ${pair}; accepted: NAME=VALUE`);
+    if (name === undefined || value === undefined) words.refuse('set', 'NAME=VALUE', pair);
     else if (/SECRET|TOKEN/.test(name))
       words.faults.push(`--set: ${name} would be readable by anyone who can view the VM`);
     else set[name] = value;
@@ -189,79 +138,72 @@ function setFrom(words: ArgumentList, zones: readonly string[]): Readonly<Record
   return set;
 }
 
-export function parseOptions(given: readonly string[], env: Environment): Parsed {
-  const [command, ...others] = given;
-  if (command === undefined || command === 'help' || given.includes('--help') || given.includes('-h')) {
-    return { help: true };
-  }
-  const known = commands.find((one) => one === command);
-  if (known === undefined) return { faults: [`${command}: unknown command; the commands are ${commands.join(', ')}`] };
-  const words = new ArgumentList(known, others);
-  const project = words.all('--project').at(-1) ?? env.GCP_PROJECT_ID?.trim() ?? '';
+export function parseOptions([word = 'help', ...args]: readonly string[], env: Environment): Parsed<Options> {
+  if (word === 'help' || [word, ...args].some((one) => one === '--help' || one === '-h')) return { help: true };
+  const command = commands.find((one) => one === word);
+  if (command === undefined) return { faults: [`${word}: unknown command; the commands are ${commands.join(', ')}`] };
+  const names = (takeValue: boolean): string[] =>
+    rows.filter(({ value }) => (value !== undefined) === takeValue).map(({ name }) => name.slice(2));
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  return parse(args.slice(0, end), { flags: names(false), values: names(true), files: [0, Infinity] }, (words) =>
+    optionsFrom(words, command, args.slice(end + 1), env),
+  );
+}
+
+function optionsFrom(words: Arguments, command: CommandName, rest: readonly string[], env: Environment): Options {
+  for (const { name, of } of rows)
+    if (words.has(name.slice(2)) && !of.includes(command))
+      words.faults.push(`${name}: not for ${command}, only for ${of.join(', ')}`);
+  const project = words.text('project') ?? env.GCP_PROJECT_ID?.trim() ?? '';
   if (project === '') {
     words.faults.push('GCP_PROJECT_ID is not set: export GCP_PROJECT_ID=my-project, or pass --project my-project');
   } else if (!projectPattern.test(project)) {
     words.faults.push(`--project (GCP_PROJECT_ID): ${project}; accepted: the id of a project, not its name or number`);
   }
   const zones = zonesFrom(words);
-  const takesNode = known === 'logs' || known === 'ssh' || known === 'tunnel';
-  for (const word of words.bare.slice(takesNode ? 1 : 0)) words.faults.push(`${word}: unexpected argument`);
-  if (words.rest.length > 0 && known !== 'ssh') words.faults.push('--: only ssh takes a command');
-  const image = words.text(
-    '--image',
-    (text) => /^(?:[\w.-]+|sha256:[0-9a-f]{64})$|^[\w./-]+\/[\w.-]+(?::[\w.-]+|@sha256:[0-9a-f]{64})$/.test(text),
-    'a tag, a digest, or a full image name with either',
-  );
+  const takesNode = command === 'logs' || command === 'ssh' || command === 'tunnel';
+  for (const word of words.files.slice(takesNode ? 1 : 0)) words.faults.push(`${word}: unexpected argument`);
+  if (rest.length > 0 && command !== 'ssh') words.faults.push('--: only ssh takes a command');
+  const image = words.matching('image', 'a tag, a digest, or a full image name with either', imagePattern) ?? null;
   const registry =
-    words.text('--registry', isRegistry, 'gcr.io/PROJECT or REGION-docker.pkg.dev/PROJECT/REPOSITORY') ??
+    words.matching('registry', 'gcr.io/PROJECT or REGION-docker.pkg.dev/PROJECT/REPOSITORY', registryPattern) ??
     (image?.includes('/') ? image.slice(0, image.lastIndexOf('/')) : `gcr.io/${project}`);
-  if (image?.includes('/') && !(isRegistry(registry) && image.startsWith(`${registry}/`)))
-    words.faults.push(
-      `--image: ${image}; accepted: an image in a Google registry, which must match --registry if that is given`,
-    );
+  if (image?.includes('/') && !(registryPattern.test(registry) && image.startsWith(`${registry}/`)))
+    words.refuse('image', 'an image in a Google registry, which must match --registry if that is given');
   const options: Options = {
-    command: known,
+    command,
     project,
     zones,
-    machineType:
-      words.text('--machine-type', (text) => /^[a-z][a-z0-9-]+$/.test(text), 'a type like e2-small') ?? 'e2-micro',
-    diskGb: words.integer('--disk-gb', 10, 65_536, 20),
-    diskType:
-      words.text('--disk-type', (text) => /^(pd|hyperdisk)-[a-z]+$/.test(text), 'a type like pd-ssd') ?? 'pd-balanced',
+    machineType: words.matching('machine-type', 'a type like e2-small', /^[a-z][a-z0-9-]+$/) ?? 'e2-micro',
+    diskGb: words.integer('disk-gb', { min: 10, max: 65_536 }) ?? 20,
+    diskType: words.matching('disk-type', 'a type like pd-ssd', /^(pd|hyperdisk)-[a-z]+$/) ?? 'pd-balanced',
     registry,
     image,
-    access: accessFrom(words, known),
-    leader: words.text('--leader', (text) => text !== '', 'a node'),
+    access: accessFrom(words, command),
+    leader: words.matching('leader', 'a node') ?? null,
     set: setFrom(words, zones ?? zonesByDefault),
-    collector: words.has('--metrics'),
-    dryRun: words.has('--dry-run'),
-    yes: words.has('--yes'),
-    deleteData: words.has('--delete-data'),
-    force: words.has('--force'),
-    keepSystem: words.has('--keep-system'),
-    wait: !words.has('--no-wait'),
-    node: words.all('--node').at(-1) ?? (takesNode ? words.bare[0] : undefined) ?? null,
-    follow: words.has('--follow'),
-    since: words.text('--since', (text) => /^\d{1,4}[smhd]$/.test(text), '30m, 6h, 2d') ?? '1h',
+    collector: words.has('metrics'),
+    dryRun: words.has('dry-run'),
+    yes: words.has('yes'),
+    deleteData: words.has('delete-data'),
+    force: words.has('force'),
+    keepSystem: words.has('keep-system'),
+    wait: !words.has('no-wait'),
+    node: words.matching('node', 'a node') ?? (takesNode ? words.files[0] : undefined) ?? null,
+    follow: words.has('follow'),
+    since: words.matching('since', '30m, 6h, 2d', /^\d{1,4}[smhd]$/) ?? '1h',
     severity:
-      words.text(
-        '--severity',
-        (text) => /^(DEBUG|INFO|WARNING|ERROR|CRITICAL)$/.test(text),
-        'DEBUG, INFO, WARNING or ERROR',
-      ) ?? 'INFO',
-    port: words.integer('--port', 1024, 65_500, 8001),
-    bySsh: words.has('--ssh'),
-    rest: words.rest,
+      words.matching('severity', 'DEBUG, INFO, WARNING or ERROR', /^(DEBUG|INFO|WARNING|ERROR|CRITICAL)$/) ?? 'INFO',
+    port: words.integer('port', { min: 1024, max: 65_500 }) ?? 8001,
+    bySsh: words.has('ssh'),
+    rest,
   };
-  if (known === 'ssh' && options.node === null) words.faults.push('ssh: which node? npm run cloud -- ssh log-node-1');
-  if (options.follow && options.node === null) words.faults.push('--follow: which node? Pass --node 8001');
+  if (command === 'ssh' && options.node === null)
+    words.faults.push('ssh: requires a node, as in npm run cloud -- ssh log-node-1');
+  if (options.follow && options.node === null) words.faults.push('--follow: requires a node, such as --node 8001');
   if (options.leader !== null && zones !== null && leaderOf(options.leader, zones) === undefined)
-    words.faults.push(
-      `--leader: ${options.leader}; accepted: ${placesOf(zones)
-        .map(({ name }) => name)
-        .join(', ')}, or highest`,
-    );
-  return words.faults.length > 0 ? { faults: words.faults } : { ok: options };
+    words.refuse('leader', [...placesOf(zones).map(({ name }) => name), 'or highest'].join(', '));
+  return options;
 }
 
 /** The preferred leader's id. Returns null for no preference, and undefined if `who` matches no node or several. */

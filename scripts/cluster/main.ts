@@ -5,30 +5,14 @@
  *
  * Nothing is started or removed until the arguments are valid and all ports are free.
  */
+
+import { optionsOrExit } from '../arguments.ts';
 import { isMain } from '../main.ts';
 import { neverWaitFor } from '../standardOutput.ts';
 import { Cluster } from './cluster.ts';
 import { prepareFolder, warningsOf } from './folder.ts';
 import { argumentsOf, type ClusterOptions, help, type Plan, planOf } from './plan.ts';
 import { takenPorts } from './ports.ts';
-import { printText } from './say.ts';
-
-/** Returns the parsed options. Exits the process if they are invalid, or after printing the help. */
-export function optionsOrExit<T extends { readonly help: boolean }>(
-  command: string,
-  parsed: { readonly ok: T } | { readonly faults: readonly string[] },
-  helpText: string,
-): T {
-  if ('faults' in parsed) {
-    process.stderr.write(`${command}:\n  ${parsed.faults.join('\n  ')}\n`);
-    process.exit(2);
-  }
-  if (parsed.ok.help) {
-    printText(helpText);
-    process.exit(0);
-  }
-  return parsed.ok;
-}
 
 /** What has to run alongside the nodes, such as proxies on their links. */
 export interface Surroundings {

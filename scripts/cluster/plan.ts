@@ -7,6 +7,7 @@
  * A node's restart command is also built here, so that a test can feed it back into `argumentsOf`.
  */
 import { join } from 'node:path';
+import { type Arguments, type Parsed, parse } from '../arguments.ts';
 import type { Environment } from '../node/config.ts';
 import { printText, type Say } from './say.ts';
 import { quoted } from './shell.ts';
@@ -24,7 +25,6 @@ export interface ClusterOptions {
   readonly leader: number | null;
   /** Start only this node, next to others that are already running. */
   readonly only: number | null;
-  readonly help: boolean;
 }
 
 export const defaultOptions: ClusterOptions = {
@@ -37,7 +37,6 @@ export const defaultOptions: ClusterOptions = {
   inspect: false,
   leader: null,
   only: null,
-  help: false,
 };
 
 /** The command that starts a cluster: `npm start`, or another command with its own plan. */
@@ -96,76 +95,40 @@ export const help = `${helpOf(npmStart)}
 
 Timers, LOG_LEVEL and LOG_DIR come from the environment: see docs/configuration.md.`;
 
-export const optionNames =
-  '--nodes N, --port N, --data FOLDER, --fresh, --memory, --chaos, --inspect, --leader ID, --only ID, --help';
+export const clusterArguments = {
+  flags: ['fresh', 'memory', 'chaos', 'inspect'],
+  values: ['nodes', 'port', 'data', 'leader', 'only'],
+} as const;
 
-export type Arguments = { readonly ok: ClusterOptions } | { readonly faults: readonly string[] };
+export const argumentsOf = (args: readonly string[]): Parsed<ClusterOptions> =>
+  parse(args, clusterArguments, (given) => readCluster(given, defaultOptions));
 
-/** Parses the arguments and reports all errors together. Accepts `--name value` and `--name=value`. */
-export function argumentsOf(given: readonly string[], defaults = defaultOptions, names = optionNames): Arguments {
-  const faults: string[] = [];
-  const options: { -readonly [Name in keyof ClusterOptions]: ClusterOptions[Name] } = { ...defaults };
-  const rest = [...given];
-
-  const integer = (name: string, text: string | undefined, min: number, max: number): number | undefined => {
-    const value = text !== undefined && /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
-    if (value >= min && value <= max) return value;
-    faults.push(`${name}: ${text ?? '(nothing given)'}; accepted: integer ${min}..${max}`);
-    return undefined;
+/** `readLeader` is for a launcher whose `--leader` is not a node id. */
+export function readCluster(
+  given: Arguments,
+  defaults: ClusterOptions,
+  readLeader?: (firstPort: number) => number,
+): ClusterOptions {
+  const nodes = given.number('nodes', '1, 3, 5 or 7', (count) => [1, 3, 5, 7].includes(count)) ?? defaults.nodes;
+  const ports = { min: portMin, max: portMax - peerPortOffset - nodes + 1 };
+  const firstPort = given.integer('port', ports) ?? defaults.firstPort;
+  const member = (name: string): number | null =>
+    given.integer(name, { min: firstPort, max: firstPort + nodes - 1 }) ?? null;
+  if (given.has('only') && given.has('fresh'))
+    given.faults.push(
+      '--fresh: cannot be combined with --only, because a node that loses its identity can no longer vote',
+    );
+  return {
+    nodes,
+    firstPort,
+    dataDir: given.matching('data', 'a folder') ?? defaults.dataDir,
+    fresh: given.has('fresh'),
+    memory: given.has('memory'),
+    chaos: given.has('chaos'),
+    inspect: given.has('inspect'),
+    leader: readLeader?.(firstPort) ?? member('leader'),
+    only: member('only'),
   };
-  const setters: Readonly<Record<string, (text: string | undefined) => void>> = {
-    '--nodes': (text) => {
-      const nodes = integer('--nodes', text, 1, 7);
-      if (nodes !== undefined && nodes % 2 === 0) faults.push(`--nodes: ${nodes}; accepted: 1, 3, 5 or 7`);
-      options.nodes = nodes ?? options.nodes;
-    },
-    '--port': (text) => {
-      options.firstPort = integer('--port', text, portMin, portMax - peerPortOffset) ?? options.firstPort;
-    },
-    '--data': (text) => {
-      if (text === undefined || text === '') faults.push('--data: (nothing given); accepted: a folder');
-      options.dataDir = text ?? options.dataDir;
-    },
-    '--leader': (text) => {
-      options.leader = integer('--leader', text, 1, portMax) ?? null;
-    },
-    '--only': (text) => {
-      options.only = integer('--only', text, 1, portMax) ?? null;
-    },
-  };
-  const flags: Readonly<Record<string, 'fresh' | 'memory' | 'chaos' | 'inspect' | 'help'>> = {
-    '--fresh': 'fresh',
-    '--memory': 'memory',
-    '--chaos': 'chaos',
-    '--inspect': 'inspect',
-    '--help': 'help',
-    '-h': 'help',
-  };
-
-  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
-    const equals = word.indexOf('=');
-    const name = equals === -1 ? word : word.slice(0, equals);
-    const flag = Object.hasOwn(flags, name) ? flags[name] : undefined;
-    const set = Object.hasOwn(setters, name) ? setters[name] : undefined;
-    if (flag !== undefined && equals === -1) options[flag] = true;
-    else if (set === undefined) faults.push(`${word}: unknown option; the options are ${names}`);
-    else if (equals !== -1) set(word.slice(equals + 1));
-    else set(rest[0]?.startsWith('--') === true ? undefined : rest.shift());
-  }
-
-  const last = options.firstPort + options.nodes - 1;
-  if (last + peerPortOffset > portMax) {
-    faults.push(`--port: ${options.firstPort}; accepted: up to ${portMax - peerPortOffset - options.nodes + 1} here`);
-  }
-  for (const name of ['leader', 'only'] as const) {
-    const id = options[name];
-    if (id !== null && (id < options.firstPort || id > last))
-      faults.push(`--${name}: ${id}; accepted: a node of this cluster, ${options.firstPort}..${last}`);
-  }
-  if (options.only !== null && options.fresh) {
-    faults.push('--fresh: cannot be combined with --only, because a node that loses its identity can no longer vote');
-  }
-  return faults.length > 0 ? { faults } : { ok: options };
 }
 
 // ----------------------------------------------------------------------------------------------------------- plan

@@ -1,7 +1,16 @@
 /** `distributed-log start`: runs the same cluster as `npm start`, with its own data directory. */
 import { join } from 'node:path';
-import { optionsOrExit, runCluster } from '../cluster/main.ts';
-import { argumentsOf, defaultOptions, helpOf, type Launcher, npmStart, optionNames, planOf } from '../cluster/plan.ts';
+import { optionsOrExit, parse } from '../arguments.ts';
+import { runCluster } from '../cluster/main.ts';
+import {
+  clusterArguments,
+  defaultOptions,
+  helpOf,
+  type Launcher,
+  npmStart,
+  planOf,
+  readCluster,
+} from '../cluster/plan.ts';
 import { printJson, printText } from '../cluster/say.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
@@ -26,8 +35,8 @@ export const start: Command = {
   help,
   run: async (args) => {
     const launcher = launcherFor(args.filter((word) => word === '--json'));
-    const ofCluster = args.filter((word) => word !== '--json');
-    const parsed = argumentsOf(ofCluster, launcher.defaults, `--json, ${optionNames}`);
+    const accepted = { ...clusterArguments, flags: ['json', ...clusterArguments.flags] };
+    const parsed = parse(args, accepted, (given) => readCluster(given, launcher.defaults));
     const options = optionsOrExit(launcher.command, parsed, help);
     await runCluster(planOf(options, process.env.LOG_DIR || join(options.dataDir, 'logs'), launcher), options);
     return 0; // The process exits when the last node does.

@@ -1,5 +1,5 @@
 /** Parses the arguments of `npm run demo`, and reports all errors together. Pure. */
-import { parseArgs } from 'node:util';
+import { type Parsed, parse } from '../arguments.ts';
 import { type Language, languages } from './words.ts';
 
 export interface Wanted {
@@ -10,10 +10,6 @@ export interface Wanted {
   /** The reading pauses are divided by this factor. */
   readonly speed: number;
 }
-export type ParsedCommandLine =
-  | { readonly kind: 'play'; readonly wanted: Wanted }
-  | { readonly kind: 'help' }
-  | { readonly kind: 'faulty'; readonly faults: readonly string[] };
 
 export const usage = `npm run demo        runs a failover on a temporary cluster and records it
 
@@ -27,37 +23,13 @@ Needs Chromium, and ffmpeg to record.
 Exit code: 0 the demo ran and nothing was lost, 1 something went wrong, 2 bad arguments or missing programs.
 `;
 
-const options = {
-  lang: { type: 'string' },
-  out: { type: 'string' },
-  headed: { type: 'boolean' },
-  'no-record': { type: 'boolean' },
-  speed: { type: 'string' },
-  help: { type: 'boolean', short: 'h' },
-} as const;
-
 const speedMax = 20;
-const parsed = (args: readonly string[]) => parseArgs({ args: [...args], options });
 
-export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
-  let given: ReturnType<typeof parsed>['values'];
-  try {
-    given = parsed(args).values;
-  } catch (error) {
-    return { kind: 'faulty', faults: [(error as Error).message] };
-  }
-  if (given.help) return { kind: 'help' };
-  const { lang = 'es', out, speed: speedText = '1', headed = false } = given;
-  const faults: string[] = [];
-  const language = languages.find((one) => one === lang);
-  if (language === undefined) faults.push(`--lang ${lang || "''"}: accepted: ${languages.join(', ')}`);
-  const speed = /^\d+(?:\.\d+)?$/.test(speedText) ? Number(speedText) : Number.NaN;
-  if (!(speed >= 1 && speed <= speedMax)) {
-    faults.push(`--speed ${speedText || "''"}: accepted: a number from 1 to ${speedMax}`);
-  }
-  if (out?.trim() === '') faults.push("--out '': accepted: a folder");
-  const films = given['no-record'] !== true;
-  if (!films && out !== undefined) faults.push('--out: cannot be combined with --no-record');
-  if (language === undefined || faults.length > 0) return { kind: 'faulty', faults };
-  return { kind: 'play', wanted: { language, out: films ? (out ?? 'results/demo') : null, headed, speed } };
-}
+export const parseCommandLine = (args: readonly string[]): Parsed<Wanted> =>
+  parse(args, { flags: ['headed', 'no-record'], values: ['lang', 'out', 'speed'] }, (given) => {
+    const language = given.oneOf('lang', languages) ?? 'es';
+    const speed = given.number('speed', `a number from 1 to ${speedMax}`, (n) => n >= 1 && n <= speedMax) ?? 1;
+    const out = given.matching('out', 'a folder') ?? 'results/demo';
+    given.exclude('out', 'no-record');
+    return { language, out: given.has('no-record') ? null : out, headed: given.has('headed'), speed };
+  });

@@ -9,10 +9,11 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { optionsOrExit } from '../arguments.ts';
 import { startCluster, Unusable } from '../experiment/cluster.ts';
 import { type Say, sayOn } from '../experiment/say.ts';
 import { isMain } from '../main.ts';
-import { type ParsedCommandLine, parseCommandLine, usage, type Wanted } from './commandLine.ts';
+import { parseCommandLine, usage, type Wanted } from './commandLine.ts';
 import { cut, encode, filmArguments, lengthMs, loopArguments, type Picture } from './film.ts';
 import { loopOf, type Marks } from './pace.ts';
 import { Missed, type Played, play } from './play.ts';
@@ -145,30 +146,21 @@ async function perform(wanted: Wanted, tools: Tools, say: Say): Promise<void> {
   }
 }
 
-async function main(understood: ParsedCommandLine, say: Say): Promise<number> {
-  switch (understood.kind) {
-    case 'help':
-      say.line(usage);
-      return 0;
-    case 'faulty':
-      process.stderr.write(`npm run demo:\n  ${understood.faults.join('\n  ')}\n`);
-      return 2;
-    case 'play': {
-      const tools = toolsFor(understood.wanted.out !== null); // Check before anything is started.
-      if ('chromium' in tools) {
-        await perform(understood.wanted, tools, say);
-        return 0;
-      }
-      process.stderr.write(`npm run demo:\n  ${tools.join('\n  ')}\n`);
-      return 2;
-    }
+async function main(say: Say): Promise<number> {
+  const wanted = optionsOrExit('npm run demo', parseCommandLine(process.argv.slice(2)), usage);
+  const tools = toolsFor(wanted.out !== null); // Check before anything is started.
+  if ('chromium' in tools) {
+    await perform(wanted, tools, say);
+    return 0;
   }
+  process.stderr.write(`npm run demo:\n  ${tools.join('\n  ')}\n`);
+  return 2;
 }
 
 if (isMain(import.meta.url)) {
   process.stdout.on('error', () => {}); // Keep running if the reader of our output has gone.
   try {
-    process.exitCode = await main(parseCommandLine(process.argv.slice(2)), sayOn(process.stdout));
+    process.exitCode = await main(sayOn(process.stdout));
   } catch (error) {
     const isTold = error instanceof Unusable || error instanceof Missed;
     process.stderr.write(`npm run demo: ${isTold ? error.message : ((error as Error).stack ?? error)}\n`);

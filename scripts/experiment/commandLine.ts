@@ -1,5 +1,5 @@
 /** Parses the arguments of `npm run experiment`, and reports all errors together. Pure. */
-import { parseArgs } from 'node:util';
+import { type Arguments, type Parsed, parse } from '../arguments.ts';
 import { type ExperimentName, experimentNames, type Label, labels } from './results.ts';
 
 export const languages = ['en', 'es'] as const;
@@ -41,12 +41,9 @@ export interface Shown {
   readonly out: string;
   readonly language: Language;
 }
-export type ParsedCommandLine =
+export type Task =
   | { readonly kind: 'run'; readonly wanted: Wanted }
-  | { readonly kind: 'table'; readonly shown: Shown }
-  | { readonly kind: 'publish'; readonly shown: Shown }
-  | { readonly kind: 'help' }
-  | { readonly kind: 'faulty'; readonly faults: readonly string[] };
+  | { readonly kind: 'table' | 'publish'; readonly shown: Shown };
 
 export const usage = `npm run experiment -- ${experimentNames.join('|')}|all
 npm run experiment -- table        compares the newest results with the plan's targets
@@ -77,32 +74,10 @@ For a cloud cluster, see gcp/README.md. If requests need a token, set API_TOKEN 
 Exit code: 0 all guarantees held, 1 one did not, 2 the arguments or the cluster were wrong.
 `;
 
-const options = {
-  urls: { type: 'string' },
-  nodes: { type: 'string' },
-  port: { type: 'string' },
-  wan: { type: 'boolean' },
-  label: { type: 'string' },
-  out: { type: 'string' },
-  from: { type: 'string' },
-  language: { type: 'string' },
-  messages: { type: 'string' },
-  clients: { type: 'string' },
-  node: { type: 'string' },
-  'warm-up': { type: 'string' },
-  rounds: { type: 'string' },
-  samples: { type: 'string' },
-  every: { type: 'string' },
-  apart: { type: 'string' },
-  down: { type: 'string' },
-  conversations: { type: 'string' },
-  help: { type: 'boolean', short: 'h' },
-} as const;
-
-const parsed = (args: readonly string[]) => parseArgs({ args: [...args], options, allowPositionals: true });
-
-const isOneOf = <T extends string>(all: readonly T[], word: string): word is T =>
-  (all as readonly string[]).includes(word);
+const values = [
+  ...['urls', 'nodes', 'port', 'label', 'out', 'from', 'language'],
+  ...['messages', 'clients', 'node', 'warm-up', 'rounds', 'samples', 'every', 'apart', 'down', 'conversations'],
+];
 
 /** Returns a base URL without its trailing slash, or undefined if the text is not a base URL. */
 function urlIn(text: string): string | undefined {
@@ -112,71 +87,42 @@ function urlIn(text: string): string | undefined {
   return isPlain ? text.replace(/\/$/, '') : undefined;
 }
 
-export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
-  let given: ReturnType<typeof parsed>;
-  try {
-    given = parsed(args);
-  } catch (error) {
-    return { kind: 'faulty', faults: [(error as Error).message] };
-  }
-  const { values, positionals } = given;
-  if (values.help) return { kind: 'help' };
-  const wrong: string[] = [];
+export const parseCommandLine = (args: readonly string[]): Parsed<Task> =>
+  parse(args, { flags: ['wan'], values, files: [0, Infinity] }, taskOf);
 
-  const chosen = <T extends string>(name: 'label' | 'language', all: readonly T[], otherwise: T): T => {
-    const text = values[name];
-    if (text === undefined) return otherwise;
-    if (isOneOf(all, text)) return text;
-    wrong.push(`--${name} ${text || "''"}: accepted: ${all.join(', ')}`);
-    return otherwise;
-  };
-  const whole = (name: Exclude<keyof typeof values, 'wan' | 'help'>, otherwise: number, min: number, max: number) => {
-    const text = values[name];
-    if (text === undefined) return otherwise;
-    const value = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
-    if (value >= min && value <= max) return value;
-    wrong.push(`--${name} ${text || "''"}: accepted: a whole number from ${min} to ${max}`);
-    return otherwise;
-  };
-  const folder = (name: 'out' | 'from', otherwise: string): string => {
-    const text = values[name];
-    if (text?.trim() === '') wrong.push(`--${name} '': accepted: a folder`);
-    return text ?? otherwise;
-  };
-
-  const [word = '', ...more] = positionals;
-  if (more.length > 0) wrong.push(`${more.join(' ')}: one experiment at a time, or all`);
-  const language = chosen('language', languages, 'en');
-  const from = folder('from', 'results');
-  if (word === 'table' || word === 'publish') {
-    const out = folder('out', word === 'table' ? from : 'report/results');
-    return wrong.length > 0 ? { kind: 'faulty', faults: wrong } : { kind: word, shown: { from, out, language } };
-  }
-  if (word !== 'all' && !isOneOf(experimentNames, word)) {
-    const what = word === '' ? 'which experiment?' : `${word}: there is no such experiment;`;
-    wrong.push(`${what} there are ${experimentNames.join(', ')}, all; and table, publish`);
-  }
+function taskOf(given: Arguments): Task {
+  const { faults } = given;
+  const [word = '', ...more] = given.files;
+  if (more.length > 0) faults.push(`${more.join(' ')}: unexpected argument; name one experiment, or all`);
+  const language = given.oneOf('language', languages) ?? 'en';
+  const from = given.matching('from', 'a folder') ?? 'results';
+  const out = given.matching('out', 'a folder');
+  if (word === 'table') return { kind: word, shown: { from, out: out ?? from, language } };
+  if (word === 'publish') return { kind: word, shown: { from, out: out ?? 'report/results', language } };
+  const experiments = experimentNames.filter((name) => word === name || word === 'all');
+  if (experiments.length === 0)
+    faults.push(
+      `EXPERIMENT: ${word || '(nothing given)'}; accepted: ${experimentNames.join(', ')}, all, table, publish`,
+    );
 
   const urls: string[] = [];
-  for (const text of values.urls?.split(',').map((each) => each.trim()) ?? []) {
-    const url = urlIn(text);
-    if (url === undefined) wrong.push(`--urls ${text || "''"}: accepted: http://host:port for each node`);
-    else if (urls.includes(url)) wrong.push(`--urls ${text}: listed twice`);
+  for (const text of given.text('urls')?.split(',') ?? []) {
+    const url = urlIn(text.trim());
+    if (url === undefined) given.refuse('urls', 'http://host:port for each node', text);
+    else if (urls.includes(url)) faults.push(`--urls: ${text} is listed twice`);
     else urls.push(url);
   }
-  if (values.urls !== undefined && urls.length < 3) {
-    wrong.push(`--urls: ${urls.length} given; accepted: all nodes of a cluster, at least 3`);
-  }
-  const nodes = whole('nodes', 3, 3, 7);
-  if (nodes % 2 === 0) wrong.push(`--nodes ${nodes}: accepted: 3, 5 or 7`);
-  const port = values.port === undefined ? null : whole('port', 0, 1_024, 64_000);
-  const wan = values.wan === true;
-  if (urls.length > 0 && (wan || values.nodes !== undefined || port !== null)) {
-    wrong.push('--urls: uses a running cluster, so it cannot be combined with --wan, --nodes or --port');
-  }
-  if (wan && nodes !== 3) wrong.push('--wan: three regions, one node each');
+  if (given.has('urls') && urls.length < 3)
+    given.refuse('urls', 'all nodes of a cluster, at least 3', `${urls.length} given`);
+  for (const name of ['wan', 'nodes', 'port']) given.exclude('urls', name);
+  const nodes = given.number('nodes', '3, 5 or 7', (count) => [3, 5, 7].includes(count)) ?? 3;
+  const port = given.integer('port', { min: 1_024, max: 64_000 }) ?? null;
+  const wan = given.has('wan');
+  if (wan && nodes !== 3) given.refuse('nodes', '3 with --wan, which has three regions with one node each');
 
-  const node = values.node ?? 'follower';
+  const whole = (name: string, byDefault: number, min: number, max: number): number =>
+    given.integer(name, { min, max }) ?? byDefault;
+  const node = given.text('node') ?? 'follower';
   const isRole = node === 'follower' || node === 'leader';
   const settings: Settings = {
     messages: whole('messages', 100, 1, 1_000_000),
@@ -190,9 +136,7 @@ export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
     apartMs: whole('apart', 6_000, 2_000, 120_000),
     downMs: whole('down', 1_000, 100, 60_000),
   };
-  const label = chosen('label', labels, wan ? 'wan' : 'local');
-  const out = folder('out', 'results');
-  if (wrong.length > 0) return { kind: 'faulty', faults: wrong };
-  const experiments = word === 'all' ? experimentNames : [word as ExperimentName];
-  return { kind: 'run', wanted: { experiments, urls, nodes, port, wan, label, out, language, settings } };
+  const label = given.oneOf('label', labels) ?? (wan ? 'wan' : 'local');
+  const wanted = { experiments, urls, nodes, port, wan, label, out: out ?? 'results', language, settings };
+  return { kind: 'run', wanted };
 }

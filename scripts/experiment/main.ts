@@ -6,10 +6,11 @@
  * However the run ends, a temporary cluster is stopped and an existing one is healed (cluster.ts).
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { optionsOrExit } from '../arguments.ts';
 import { isMain } from '../main.ts';
 import { causality } from './causality.ts';
 import { type Cluster, checkChaos, clusterAt, leaderOf, settled, startCluster, Unusable } from './cluster.ts';
-import { type ParsedCommandLine, parseCommandLine, usage, type Wanted } from './commandLine.ts';
+import { parseCommandLine, usage, type Wanted } from './commandLine.ts';
 import { concurrency } from './concurrency.ts';
 import { durability } from './durability.ts';
 import type { Measure } from './experiment.ts';
@@ -116,30 +117,19 @@ async function runAll(wanted: Wanted, say: Say): Promise<boolean> {
   return held;
 }
 
-async function main(understood: ParsedCommandLine): Promise<number> {
+async function main(): Promise<number> {
+  const task = optionsOrExit('npm run experiment', parseCommandLine(process.argv.slice(2)), usage);
   const say = sayOn(process.stdout);
-  switch (understood.kind) {
-    case 'help':
-      say.line(usage);
-      return 0;
-    case 'faulty':
-      process.stderr.write(`npm run experiment:\n  ${understood.faults.join('\n  ')}\n`);
-      return 2;
-    case 'table':
-      showTable(summarise(understood.shown.out), say);
-      return 0;
-    case 'publish':
-      publish(understood.shown, say);
-      return 0;
-    case 'run':
-      return (await runAll(understood.wanted, say)) ? 0 : 1;
-  }
+  if (task.kind === 'run') return (await runAll(task.wanted, say)) ? 0 : 1;
+  if (task.kind === 'table') showTable(summarise(task.shown.out), say);
+  else publish(task.shown, say);
+  return 0;
 }
 
 if (isMain(import.meta.url)) {
   process.stdout.on('error', () => {}); // Keep running if the reader of our output has gone.
   try {
-    process.exitCode = await main(parseCommandLine(process.argv.slice(2)));
+    process.exitCode = await main();
   } catch (error) {
     if (!(error instanceof Unusable)) throw error;
     process.stderr.write(`npm run experiment: ${error.message}\n`);

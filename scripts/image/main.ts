@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { optionsOrExit } from '../arguments.ts';
 import { isMain } from '../main.ts';
 import { type Engine, engines, help, type ImageOptions, optionsOf } from './options.ts';
 import { buildSteps, type Facts, localName, pushedName, pushSteps, toolsOf } from './plan.ts';
@@ -74,18 +75,9 @@ async function perform(options: ImageOptions, facts: Facts): Promise<string> {
 }
 
 async function main(): Promise<number> {
-  const outcome = optionsOf(process.argv.slice(2), process.env);
-  if ('faults' in outcome) {
-    say(`npm run image:\n  ${outcome.faults.join('\n  ')}\n`);
-    return 2;
-  }
-  if (outcome.ok.command === 'help') {
-    answer(help);
-    return 0;
-  }
+  const parsed = optionsOrExit('npm run image', optionsOf(process.argv.slice(2), process.env), help);
   // npm runs scripts in the package root, and passes the user's working directory in INIT_CWD.
-  const { npmrc } = outcome.ok;
-  const options = { ...outcome.ok, npmrc: npmrc && resolve(process.env.INIT_CWD ?? '.', npmrc) };
+  const options = { ...parsed, npmrc: parsed.npmrc && resolve(process.env.INIT_CWD ?? '.', parsed.npmrc) };
   try {
     const facts = factsOf(options);
     checkTools(options);

@@ -3,11 +3,13 @@
  *
  *   optionsOf(['push', '--tag', 'v2'], env)  ->  { ok: options } | { faults: [...] }
  */
+import { type Parsed, parse } from '../arguments.ts';
+
 export const engines = ['podman', 'docker'] as const;
 export type Engine = (typeof engines)[number];
 
 export interface ImageOptions {
-  readonly command: 'build' | 'push' | 'help';
+  readonly command: 'build' | 'push';
   /** If null, the first of `engines` that is installed is used. */
   readonly engine: Engine | null;
   /** The base image. If null, the Containerfile's default is used. */
@@ -35,52 +37,10 @@ export const help = `Builds the container image of a node, and pushes it.
   --dry-run                prints the commands and does nothing`;
 
 const registryAccepted = 'HOST/PATH in lower case without a tag, such as gcr.io/my-project/distributed-log';
-const patterns = {
-  '--engine': { pattern: /^(?:podman|docker)$/, accepted: 'podman or docker' },
-  '--tag': { pattern: /^\w[\w.-]{0,127}$/, accepted: 'letters, digits, dots, dashes, underscores' },
-  '--base': { pattern: /^[a-z0-9][\w.:/@-]*$/, accepted: 'the name of an image' },
-  '--platform': { pattern: /^linux\/[a-z0-9]+(?:\/v\d)?$/, accepted: 'such as linux/amd64 or linux/arm64' },
-  '--npmrc': { pattern: /^[^,\n]+$/, accepted: 'a file' },
-  '--registry': {
-    pattern: /^[a-z0-9][a-z0-9.-]*(?::\d+)?(?:\/[a-z0-9]+(?:[._-]+[a-z0-9]+)*)+$/,
-    accepted: registryAccepted,
-  },
-} as const;
-type Name = keyof typeof patterns;
-const isName = (text: string): text is Name => Object.hasOwn(patterns, text);
+const registryPattern = /^[a-z0-9][a-z0-9.-]*(?::\d+)?(?:\/[a-z0-9]+(?:[._-]+[a-z0-9]+)*)+$/;
+const platformPattern = /^linux\/[a-z0-9]+(?:\/v\d)?$/;
 const projectPattern = /^[a-z][a-z0-9-]{4,28}[a-z0-9]$/;
-
-export type Outcome = { readonly ok: ImageOptions } | { readonly faults: readonly string[] };
-
-interface Given {
-  readonly values: Partial<Record<Name, string>>;
-  readonly commands: readonly string[];
-  readonly dryRun: boolean;
-  readonly faults: readonly string[];
-}
-
-/** Splits the command line into commands, option values and flags. */
-function wordsOf(given: readonly string[]): Given {
-  const faults: string[] = [];
-  const values: Partial<Record<Name, string>> = {};
-  const commands: string[] = [];
-  let dryRun = false;
-  const rest = [...given];
-  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
-    const [, name = word, equalled] = /^(--[a-z-]+)=(.*)$/s.exec(word) ?? [];
-    if (word === '--dry-run') dryRun = true;
-    else if (word === '--help' || word === '-h') commands.unshift('help');
-    else if (isName(name)) {
-      const value = equalled ?? (rest[0]?.startsWith('--') === true ? undefined : rest.shift());
-      const { pattern, accepted } = patterns[name];
-      values[name] = value ?? '';
-      if (!pattern.test(value ?? '')) faults.push(`${name}: ${value ?? '(nothing given)'}; accepted: ${accepted}`);
-    } else if (word.startsWith('-')) {
-      faults.push(`${word}: unknown option; the options are ${Object.keys(patterns).join(', ')}, --dry-run, --help`);
-    } else commands.push(word);
-  }
-  return { values, commands, dryRun, faults };
-}
+const values = ['engine', 'tag', 'base', 'platform', 'npmrc', 'registry'];
 
 /** Why the project id is invalid, or undefined if it is valid. */
 function projectFault(project: string): string | undefined {
@@ -91,40 +51,24 @@ function projectFault(project: string): string | undefined {
   return `GCP_PROJECT_ID: ${project}; accepted: an id such as my-project-123, not a name or a number`;
 }
 
-/** Parses the arguments and reports all errors together. Accepts `--name value` and `--name=value`. */
-export function optionsOf(given: readonly string[], env: Readonly<Record<string, string | undefined>>): Outcome {
-  const { values, commands, dryRun, faults: wrong } = wordsOf(given);
-  const command = commands[0];
-  if (command === 'help') return { ok: { ...byDefault, dryRun } };
-  const faults = [...wrong];
-  if ((command !== 'build' && command !== 'push') || commands.length > 1) {
-    faults.push(`${commands.join(' ') || '(nothing given)'}: accepted: build, push or --help`);
-  }
-  const project = env.GCP_PROJECT_ID?.trim() ?? '';
-  const projectWrong = projectFault(project);
-  if (command === 'push' && values['--registry'] === undefined && projectWrong !== undefined) faults.push(projectWrong);
-  if (faults.length > 0) return { faults };
-  return {
-    ok: {
+export const optionsOf = (args: readonly string[], env: NodeJS.ProcessEnv): Parsed<ImageOptions> =>
+  parse(args, { flags: ['dry-run'], values, files: [0, Infinity] }, (given) => {
+    const command = given.files.join(' ');
+    if (command !== 'build' && command !== 'push')
+      given.faults.push(`COMMAND: ${command || '(nothing given)'}; accepted: build, push`);
+    const project = env.GCP_PROJECT_ID?.trim() ?? '';
+    const projectWrong = projectFault(project);
+    if (given.files[0] === 'push' && !given.has('registry') && projectWrong) given.faults.push(projectWrong);
+    return {
       command: command === 'push' ? 'push' : 'build',
-      engine: engines.find((engine) => engine === values['--engine']) ?? null,
-      base: values['--base'] ?? null,
-      platform: values['--platform'] ?? byDefault.platform,
-      tag: values['--tag'] ?? byDefault.tag,
-      registry: values['--registry'] ?? (projectWrong === undefined ? `gcr.io/${project}/distributed-log` : null),
-      npmrc: values['--npmrc'] ?? null,
-      dryRun,
-    },
-  };
-}
-
-const byDefault: ImageOptions = {
-  command: 'help',
-  engine: null,
-  base: null,
-  platform: 'linux/amd64',
-  tag: 'latest',
-  registry: null,
-  npmrc: null,
-  dryRun: false,
-};
+      engine: given.oneOf('engine', engines) ?? null,
+      base: given.matching('base', 'the name of an image', /^[a-z0-9][\w.:/@-]*$/) ?? null,
+      platform: given.matching('platform', 'a platform such as linux/arm64', platformPattern) ?? 'linux/amd64',
+      tag: given.matching('tag', 'letters, digits, dots, dashes, underscores', /^\w[\w.-]{0,127}$/) ?? 'latest',
+      registry:
+        given.matching('registry', registryAccepted, registryPattern) ??
+        (projectWrong ? null : `gcr.io/${project}/distributed-log`),
+      npmrc: given.matching('npmrc', 'a file', /^[^,\n]+$/) ?? null,
+      dryRun: given.has('dry-run'),
+    };
+  });

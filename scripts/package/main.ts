@@ -10,6 +10,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Arguments } from '../arguments.ts';
 import { quoted } from '../cluster/shell.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -48,15 +49,16 @@ function pack(target: string): string {
   }
 }
 
-function main([folder = '.', ...more]: readonly string[]): number {
-  if (folder.startsWith('-') || more.length > 0) {
+function main(args: readonly string[]): number {
+  const { files, faults } = new Arguments(args, { flags: [], values: [], files: [0, 1] });
+  if (faults.length > 0) {
     process.stderr.write(
       'npm run package [-- FOLDER]: packs distributed-log into a file in FOLDER (default: the current folder)\n',
     );
     return 2;
   }
   try {
-    const file = quoted(pack(resolve(root, folder)));
+    const file = quoted(pack(resolve(root, files[0] ?? '.')));
     process.stdout.write(`${file}\n\nTo use it in your project:\n  npm install ${file}\n  npx distributed-log\n`);
     return 0;
   } catch (error) {

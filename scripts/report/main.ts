@@ -11,7 +11,7 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
+import { optionsOrExit, parse } from '../arguments.ts';
 import { Unusable } from '../experiment/cluster.ts';
 import { newestRuns } from '../experiment/files.ts';
 import { publish } from '../experiment/publish.ts';
@@ -205,13 +205,11 @@ function tellCampaign(say: Say): void {
 
 function main(): number {
   const say = sayOn(process.stdout);
-  const { values } = parseArgs({
-    options: { newest: { type: 'boolean' }, out: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
-  });
-  if (values.help) {
-    say.line(usage);
-    return 0;
-  }
+  const parsed = parse(process.argv.slice(2), { flags: ['newest'], values: ['out'] }, (given) => ({
+    newest: given.has('newest'),
+    out: given.matching('out', 'a file'),
+  }));
+  const values = optionsOrExit('npm run report', parsed, usage);
   if (values.newest) publish({ from: 'results', out: relative('.', resultFolder), language: 'es' }, say);
   else hint(summaryIn(resultFolder), say);
   tellCampaign(say);
@@ -222,14 +220,8 @@ if (isMain(import.meta.url)) {
   try {
     process.exitCode = main();
   } catch (error) {
-    const { message, code } = error as Error & { code?: string };
-    const isTold =
-      error instanceof ReportInputError ||
-      error instanceof DataFault ||
-      error instanceof Unusable ||
-      code?.startsWith('ERR_PARSE_ARGS');
-    if (!isTold) throw error;
-    process.stderr.write(`npm run report:\n${message}\n`);
+    if (!(error instanceof ReportInputError || error instanceof DataFault || error instanceof Unusable)) throw error;
+    process.stderr.write(`npm run report:\n${error.message}\n`);
     process.exitCode = 2;
   }
 }

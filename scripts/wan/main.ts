@@ -4,7 +4,9 @@
  *
  * Everything else works as with `npm start`: the dashboard, fault injection with --chaos, and restarting a single node.
  */
-import { optionsOrExit, runCluster } from '../cluster/main.ts';
+
+import { optionsOrExit } from '../arguments.ts';
+import { runCluster } from '../cluster/main.ts';
 import { isMain } from '../main.ts';
 import { Cable } from './cable.ts';
 import { seededRandom } from './chance.ts';

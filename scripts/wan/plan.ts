@@ -6,21 +6,23 @@
  *
  * In each pair of nodes the higher id dials, so each pair has one link, on its own port.
  */
+
+import { type Parsed, parse } from '../arguments.ts';
 import {
-  argumentsOf,
   type ClusterOptions,
+  clusterArguments,
   defaultOptions,
   type Launcher,
   npmStart,
   type Plan,
   planOf,
+  readCluster,
 } from '../cluster/plan.ts';
 import { commitLatencies } from './commitLatency.ts';
-import { isRegion, type Link, publishedLinks, type Region, regions, rttMs } from './regions.ts';
+import { type Link, publishedLinks, type Region, regions, rttMs } from './regions.ts';
 
 export interface WanOptions {
   readonly cluster: ClusterOptions;
-  readonly help: boolean;
   readonly links: readonly Link[];
   readonly jitterMs: number;
   readonly lossPercent: number;
@@ -51,69 +53,28 @@ export const wanHelp = `Starts three nodes (8001, 8002, 8003) on this machine, w
 
 It also takes these options of npm start: --port, --data (${defaults.dataDir}), --fresh, --memory, --chaos, --inspect and --only.`;
 
-const ownNames = ['--leader', '--rtt', '--jitter', '--loss', '--seed'] as const;
-type OwnName = (typeof ownNames)[number];
-const isOwn = (name: string): name is OwnName => (ownNames as readonly string[]).includes(name);
+const ownNames = ['rtt', 'jitter', 'loss', 'seed'];
 
-/** Separates the WAN options from the arguments that are passed on to the parser of `npm start`. */
-function parted(given: readonly string[]) {
-  const own = new Map<OwnName, string>();
-  const rest: string[] = [];
-  const words = [...given];
-  for (let word = words.shift(); word !== undefined; word = words.shift()) {
-    const [name = '', ...value] = word.split('=');
-    if (!isOwn(name)) rest.push(word);
-    else if (value.length > 0) own.set(name, value.join('='));
-    else own.set(name, words[0]?.startsWith('--') === true ? '' : (words.shift() ?? ''));
-  }
-  return { own, rest };
-}
-
-export type WanArguments = { readonly ok: WanOptions } | { readonly faults: readonly string[] };
-
-/** Parses the arguments and reports all errors together. */
-export function wanArgumentsOf(given: readonly string[]): WanArguments {
-  const { own, rest } = parted(given);
-  const parsed = argumentsOf(rest, defaults);
-  const faults = 'faults' in parsed ? [...parsed.faults] : [];
-  const refuse = (name: OwnName, accepted: string): void => {
-    faults.push(`${name}: ${own.get(name) || '(nothing given)'}; accepted: ${accepted}`);
-  };
-  const number = (name: OwnName, max: number, fallback: number): number => {
-    const text = own.get(name);
-    if (text === undefined) return fallback;
-    const value = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
-    if (!(value <= max)) refuse(name, `0 to ${max}`);
-    return value;
-  };
-  const leader = own.get('--leader') ?? byDefault.leader;
-  if (!isRegion(leader)) refuse('--leader', regions.join(', '));
-  const links = linksOf(own.get('--rtt'));
-  if (links === undefined) refuse('--rtt', `us-eu=MS,us-asia=MS,eu-asia=MS, some or all, 0 to ${rttMsMax} ms`);
-  const jitterMs = number('--jitter', jitterMsMax, byDefault.jitterMs);
-  const lossPercent = number('--loss', 100, byDefault.lossPercent);
-  const seed = own.get('--seed') ?? byDefault.seed;
-  if (seed === '') refuse('--seed', 'a word');
-
-  const cluster = 'ok' in parsed ? parsed.ok : defaults;
-  if (cluster.nodes !== regions.length)
-    faults.push(`--nodes: ${cluster.nodes}; there are three regions, with one node in each`);
-  if (cluster.firstPort + regions.length - 1 + linkPortOffset > portMax)
-    faults.push(`--port: ${cluster.firstPort}; accepted: up to ${portMax - linkPortOffset - regions.length + 1} here`);
-  if (faults.length > 0 || links === undefined) return { faults };
-  const led = regions.indexOf(leader as Region);
-  return {
-    ok: {
-      cluster: { ...cluster, leader: cluster.firstPort + led },
-      help: cluster.help,
-      links,
-      jitterMs,
-      lossPercent,
-      seed,
-      words: [...own].filter(([name]) => name !== '--leader').flat(),
-    },
-  };
-}
+export const wanArgumentsOf = (args: readonly string[]): Parsed<WanOptions> =>
+  parse(args, { ...clusterArguments, values: [...clusterArguments.values, ...ownNames] }, (given) => {
+    const leader = given.oneOf('leader', regions) ?? byDefault.leader;
+    const cluster = readCluster(given, defaults, (firstPort) => firstPort + regions.indexOf(leader));
+    if (cluster.nodes !== regions.length)
+      given.refuse('nodes', '3, because there are three regions with one node each');
+    const firstPortMax = portMax - linkPortOffset - regions.length + 1;
+    if (cluster.firstPort > firstPortMax) given.refuse('port', `up to ${firstPortMax}, to leave ports for the links`);
+    const links = linksOf(given.text('rtt'));
+    if (links === undefined) given.refuse('rtt', `us-eu=MS,us-asia=MS,eu-asia=MS, some or all, 0 to ${rttMsMax} ms`);
+    const upTo = (name: string, max: number) => given.number(name, `0 to ${max}`, (n) => n >= 0 && n <= max);
+    return {
+      cluster,
+      links: links ?? publishedLinks,
+      jitterMs: upTo('jitter', jitterMsMax) ?? byDefault.jitterMs,
+      lossPercent: upTo('loss', 100) ?? byDefault.lossPercent,
+      seed: given.matching('seed', 'a word') ?? byDefault.seed,
+      words: ownNames.flatMap((name) => given.all(name).flatMap((value) => [`--${name}`, value])),
+    };
+  });
 
 /** The published round trip times, overridden by those in `text`. Returns undefined if `text` is invalid. */
 function linksOf(text: string | undefined): readonly Link[] | undefined {

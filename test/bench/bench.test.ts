@@ -22,8 +22,8 @@ const choice: Choice = {
 const understood = (...args: string[]) => parseBenchArgs(args, choice);
 const wantedOf = (...args: string[]) => {
   const found = understood(...args);
-  if (found.kind !== 'wanted') throw new Error(JSON.stringify(found));
-  return found.wanted;
+  if (!('ok' in found) || found.ok === 'list') throw new Error(JSON.stringify(found));
+  return found.ok;
 };
 
 const Arguments = suite('bench: arguments');
@@ -70,24 +70,23 @@ Arguments('that are invalid are all reported at once', () => {
     '',
   );
   assert.equal(found, {
-    kind: 'faulty',
     faults: [
-      '--only nope: wants some of single, peaks, soak',
-      "--systems '': wants some of ours, etcd, redis",
-      '--runs 0: wants a whole number from 1 to 100',
-      '--seconds x: wants a number from 0.1 to 3600',
-      '--messages 9: wants a whole number from 10000',
-      '--clients 1,x: wants whole numbers from 1 to 10000',
-      "--out '': wants a folder",
+      '--only: nope; accepted: any of single, peaks, soak',
+      '--systems: (nothing given); accepted: any of ours, etcd, redis',
+      '--runs: 0; accepted: integer 1..100',
+      '--seconds: x; accepted: a number from 0.1 to 3600',
+      '--messages: 9; accepted: integer 10000..1000000000',
+      '--clients: 1,x; accepted: integers 1..10000, separated by commas',
+      '--out: (nothing given); accepted: a folder',
     ],
   });
 });
 Arguments('that are unknown are rejected, and --help and --list are recognized', () => {
-  assert.is(understood('--nope').kind, 'faulty');
-  assert.is(understood('word').kind, 'faulty');
-  assert.is(understood('--help').kind, 'help');
-  assert.is(understood('-h').kind, 'help');
-  assert.is(understood('--list').kind, 'list');
+  assert.ok('faults' in understood('--nope'));
+  assert.ok('faults' in understood('word'));
+  assert.equal(understood('--help'), { help: true });
+  assert.equal(understood('-h'), { help: true });
+  assert.equal(understood('--list'), { ok: 'list' });
   assert.match(usage(choice), 'ours, etcd, redis');
 });
 

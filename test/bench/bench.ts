@@ -9,6 +9,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { optionsOrExit } from '../../scripts/arguments.ts';
 import { aims } from './aims.ts';
 import { SampleStore } from './book.ts';
 import { catchUp } from './catchUp.ts';
@@ -181,24 +182,11 @@ async function measure(wanted: BenchOptions): Promise<number> {
 }
 
 async function main(): Promise<void> {
-  const understood = parseBenchArgs(process.argv.slice(2), choice);
-  switch (understood.kind) {
-    case 'help':
-      process.stdout.write(usage(choice));
-      return;
-    case 'list':
-      for (const { name, words, isLong } of choice.scenarios)
-        say(`${name.padEnd(10)} ${words}${isLong ? ' (long)' : ''}`);
-      return;
-    case 'faulty':
-      for (const fault of understood.faults) process.stderr.write(`npm run bench: ${fault}\n`);
-      process.exitCode = 2;
-      return;
-    case 'wanted': {
-      const { wanted } = understood;
-      process.exitCode = await measure({ ...wanted, dir: resolve(wanted.dir), out: resolve(wanted.out) });
-    }
-  }
+  const wanted = optionsOrExit('npm run bench', parseBenchArgs(process.argv.slice(2), choice), usage(choice));
+  if (wanted === 'list')
+    for (const { name, words, isLong } of choice.scenarios)
+      say(`${name.padEnd(10)} ${words}${isLong ? ' (long)' : ''}`);
+  else process.exitCode = await measure({ ...wanted, dir: resolve(wanted.dir), out: resolve(wanted.out) });
 }
 
 await main();

@@ -16,7 +16,8 @@ Options('require the project, and say how to set it', () => {
 });
 Options('require an access choice, and explain all three', () => {
   const said = faultsOf('deploy');
-  for (const word of ['who may use it?', '--api-token', '--allow-cidr RANGE', '--open']) assert.match(said, word);
+  for (const word of ['choose who may use it:', '--api-token', '--allow-cidr RANGE', '--open'])
+    assert.match(said, word);
   assert.is(faultsOf('deploy', '--open'), '');
   assert.is(faultsOf('deploy', '--api-token', '--allow-cidr', '203.0.113.7,2001:db8::/32'), '');
   assert.match(faultsOf('deploy', '--open', '--api-token'), '--open: cannot be combined with');
@@ -70,7 +71,7 @@ Options('identify a leader by name, id or zone prefix', () => {
 Options('of ssh are a node, and a command after --', () => {
   const { node, rest } = optionsOf('ssh', 'log-node-1', '--', 'docker', 'ps', '--all');
   assert.equal([node, rest], ['log-node-1', ['docker', 'ps', '--all']]);
-  assert.match(faultsOf('ssh'), 'which node?');
+  assert.match(faultsOf('ssh'), 'ssh: requires a node');
 });
 Options('accept an image by tag, digest or full name, from a registry that VMs can reach', () => {
   const sha = `sha256:${'a'.repeat(64)}`;

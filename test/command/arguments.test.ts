@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Arguments } from '../../scripts/arguments.ts';
+import { Arguments, parse } from '../../scripts/arguments.ts';
 import { targetOf } from '../../scripts/command/target.ts';
 
 const accepted = { flags: ['json'], values: ['after', 'last', 'urls', 'timeout'], files: [0, 1] as const };
@@ -27,6 +27,19 @@ Given('report all errors at once', () => {
     '--last: (nothing given)',
     'a: only one file is accepted',
     '--after: x; accepted: integer 0 or greater',
+  ]);
+});
+Given('are strict about repeats, dashes and number notation, except in npm scripts', () => {
+  const line = '--last 1 --last 2 --urls -x --after 1e3 --timeout=';
+  const read = (one: Arguments) => [one.integer('last'), one.text('urls'), one.integer('after'), one.text('timeout')];
+  assert.equal(parse(line.split(' '), accepted, read), { ok: [2, '-x', 1000, ''] });
+  const strict = given(line);
+  read(strict);
+  assert.equal(strict.faults, [
+    '--last: given twice',
+    '--urls: (nothing given)',
+    '--timeout: (nothing given)',
+    '--after: 1e3; accepted: integer 0 or greater',
   ]);
 });
 Given.run();

@@ -172,8 +172,9 @@ Codecs('round-trips the lifecycle model', () => {
 const Command = suite('npm run model');
 
 Command('defaults to the replication model in a small world', () => {
-  const plan = planOf([]);
-  if (plan === 'help' || 'faults' in plan) throw new Error('a plan was wanted');
+  const parsed = planOf([]);
+  if (!('ok' in parsed)) throw new Error(JSON.stringify(parsed));
+  const plan = parsed.ok;
   assert.is(plan.kind, 'replication');
   assert.is(plan.world.nodes, 3);
   assert.equal(plan.broken, []);
@@ -182,28 +183,29 @@ Command('defaults to the replication model in a small world', () => {
 Command('parses sizes, rules to break, and bounds', () => {
   const words =
     'replication --elections 4 --slow-log --break commitsOwnEpoch --break winnerAdopts --states 10 --depth 3';
-  const plan = planOf(words.split(' '));
-  if (plan === 'help' || 'faults' in plan) throw new Error('a plan was wanted');
+  const parsed = planOf(words.split(' '));
+  if (!('ok' in parsed)) throw new Error(JSON.stringify(parsed));
+  const plan = parsed.ok;
   assert.equal([plan.world.elections, plan.world.slowLog, plan.states, plan.depth], [4, true, 10, 3]);
   assert.equal(plan.broken, ['commitsOwnEpoch', 'winnerAdopts']);
 });
 
 Command('reports all invalid arguments at once', () => {
-  assert.equal(planOf(['poker']), { faults: ['poker: no such model; there are replication, forwarding, lifecycle'] });
+  assert.equal(planOf(['poker']), { faults: ['MODEL: poker; accepted: replication, forwarding, lifecycle'] });
   assert.equal(planOf(['forwarding', '--closes', 'x', '--break', 'winnerAdopts', '--nodes', '--states', '0']), {
     faults: [
-      '--closes x: wants a whole number from 0 to 999',
-      '--break winnerAdopts: no such rule of the forwarding model; --help names all rules',
-      '--nodes: unknown; --help names all options',
-      '--states 0: wants a whole number from 1 to 50000000',
+      '--nodes: unknown option; accepted: --quiet, --repeats, --settles, --help, --states, --depth, --break, --epochs, --writes, --sends, --closes, --crashes, --refusals, --drains, --resignations, --others, --other-keys, --waits, --leader',
+      '--break: winnerAdopts; accepted: a rule of the forwarding model',
+      '--closes: x; accepted: integer 0..999',
+      '--states: 0; accepted: integer 1..50000000',
     ],
   });
-  const disks = 'wants different digits from 1 to 7, such as 124; an odd number of disks vote';
+  const disks = 'accepted: distinct digits from 1 to 7, such as 124; the number of voters must be odd';
   assert.equal(planOf('lifecycle --voters 0 --change 0 --candidates 122 --second-change 12'.split(' ')), {
-    faults: [`--voters 0: ${disks}`, `--candidates 122: ${disks}`, `--second-change 12: ${disks}`],
+    faults: [`--voters: 0; ${disks}`, `--second-change: 12; ${disks}`, `--candidates: 122; ${disks}`],
   });
-  assert.equal(planOf(['--writes']), { faults: ['--writes: wants a whole number from 0 to 999'] });
-  assert.is(planOf(['--help']), 'help');
+  assert.equal(planOf(['--writes']), { faults: ['--writes: (nothing given)'] });
+  assert.equal(planOf(['--help']), { help: true });
 });
 
 Checker.run();

@@ -9,6 +9,8 @@
  *
  * It exits with 0 if nothing was violated, with 1 after printing a counterexample, and with 2 if the arguments are invalid.
  */
+
+import { type Arguments, optionsOrExit, type Parsed, parse } from '../../scripts/arguments.ts';
 import { isMain } from '../../scripts/main.ts';
 import { check, describe, formatStatistics, type Model, type Progress } from './checker.ts';
 import { type ForwardingWorld, forwardingRules, smallForwardingWorld } from './forwarding/rules.ts';
@@ -70,100 +72,62 @@ const defaultStates = 2_000_000;
 const numbersMax = 999;
 const dashed = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
-/** Parses the arguments. Returns the plan, or a message for each invalid argument. */
-export function planOf(args: readonly string[]): Plan | 'help' | { readonly faults: readonly string[] } {
-  if (args.includes('--help') || args.includes('-h')) return 'help';
-  const [first = '', ...others] = args;
-  const named = first !== '' && !first.startsWith('-');
-  const kind = (named ? first : 'replication') as KindName;
-  if (!Object.hasOwn(kinds, kind))
-    return { faults: [`${first}: no such model; there are ${Object.keys(kinds).join(', ')}`] };
-  return new ArgumentParser(kind, named ? others : args).plan();
+/** The first argument may name the model, which determines the other options. */
+export function planOf(args: readonly string[]): Parsed<Plan> {
+  const [first = '-', ...others] = args;
+  const isNamed = !first.startsWith('-');
+  const kind = Object.hasOwn(kinds, first) ? (first as KindName) : 'replication';
+  const { world, rules }: Kind = kinds[kind];
+  const names = (type: string): string[] =>
+    Object.keys(world)
+      .filter((name) => typeof world[name] === type)
+      .map(dashed);
+  const accepted = { flags: ['quiet', ...names('boolean')], values: ['states', 'depth', 'break', ...names('number')] };
+  return parse(isNamed ? others : args, accepted, (given) => {
+    if (isNamed && first !== kind) given.faults.push(`MODEL: ${first}; accepted: ${Object.keys(kinds).join(', ')}`);
+    for (const rule of given.all('break'))
+      if (!Object.hasOwn(rules, rule)) given.refuse('break', `a rule of the ${kind} model`, rule);
+    return {
+      kind,
+      world: Object.fromEntries(
+        Object.entries(world).map(([name, value]) => [name, settingOf(given, kinds[kind], name) ?? value]),
+      ),
+      broken: given.all('break'),
+      states: given.integer('states', { min: 1, max: 50_000_000 }) ?? defaultStates,
+      depth: given.integer('depth', { min: 0, max: 10_000 }),
+      quiet: given.has('quiet'),
+    };
+  });
 }
 
-class ArgumentParser {
-  readonly #kind: KindName;
-  readonly #args: string[];
-  readonly #world: Record<string, Setting>;
-  readonly #broken: string[] = [];
-  readonly #faults: string[] = [];
-  #states = defaultStates;
-  #depth: number | undefined;
-  #quiet = false;
-
-  constructor(kind: KindName, args: readonly string[]) {
-    this.#kind = kind;
-    this.#args = [...args];
-    this.#world = { ...kinds[kind].world };
-  }
-
-  plan(): Plan | { readonly faults: readonly string[] } {
-    for (let word = this.#args.shift(); word !== undefined; word = this.#args.shift()) this.#read(word);
-    if (this.#faults.length > 0) return { faults: this.#faults };
-    return {
-      kind: this.#kind,
-      world: this.#world,
-      broken: this.#broken,
-      states: this.#states,
-      depth: this.#depth,
-      quiet: this.#quiet,
-    };
-  }
-
-  #read(word: string): void {
-    const setting = Object.keys(this.#world).find((name) => word === `--${dashed(name)}`);
-    if (word === '--quiet') this.#quiet = true;
-    else if (word === '--states') this.#states = this.#number(word, 1, 50_000_000) ?? this.#states;
-    else if (word === '--depth') this.#depth = this.#number(word, 0, 10_000);
-    else if (word === '--break') this.#break();
-    else if (setting === undefined) this.#faults.push(`${word}: unknown; --help names all options`);
-    else if (typeof this.#world[setting] === 'boolean') this.#world[setting] = true;
-    else {
-      const { limits, sets }: Kind = kinds[this.#kind];
-      const [least, most] = limits[setting] ?? [0, numbersMax];
-      const isSize = sets?.[setting];
-      this.#world[setting] = (isSize ? this.#disks(word, isSize) : this.#number(word, least, most)) ?? 0;
-    }
-  }
-
-  #number(option: string, least: number, most: number): number | undefined {
-    const word = this.#args.shift();
-    const number = word !== undefined && /^\d+$/.test(word) ? Number(word) : Number.NaN;
-    if (number >= least && number <= most) return number;
-    this.#faults.push(`${option} ${word ?? ''}: wants a whole number from ${least} to ${most}`.replace(' :', ':'));
-    return undefined;
-  }
-
-  #disks(option: string, isSize: (count: number) => boolean): number | undefined {
-    const word = this.#args.shift() ?? '';
-    const disks = word === '0' ? '' : word;
-    const areDisks = word !== '' && /^[1-7]*$/.test(disks) && new Set(disks).size === disks.length;
-    if (areDisks && isSize(disks.length)) return Number(word);
-    const wanted = 'wants different digits from 1 to 7, such as 124; an odd number of disks vote';
-    this.#faults.push(`${option} ${word}: ${wanted}`.replace(' :', ':'));
-    return undefined;
-  }
-
-  #break(): void {
-    const rule = this.#args.shift() ?? '';
-    if (Object.hasOwn(kinds[this.#kind].rules, rule)) this.#broken.push(rule);
-    else this.#faults.push(`--break ${rule}: no such rule of the ${this.#kind} model; --help names all rules`);
-  }
+function settingOf(given: Arguments, { world, limits, sets }: Kind, name: string): Setting | undefined {
+  if (typeof world[name] === 'boolean') return given.has(dashed(name)) || undefined;
+  const isSize = sets?.[name];
+  const [min, max] = limits[name] ?? [0, numbersMax];
+  if (isSize === undefined) return given.integer(dashed(name), { min, max });
+  return given.number(
+    dashed(name),
+    'distinct digits from 1 to 7, such as 124; the number of voters must be odd',
+    (n) => {
+      const disks = n === 0 ? '' : `${n}`;
+      return /^[1-7]*$/.test(disks) && new Set(disks).size === disks.length && isSize(disks.length);
+    },
+  );
 }
 
 function help(): string {
   const lines = ['usage: npm run model -- [replication|forwarding|lifecycle] [option …]', ''];
   lines.push(`  --states N        keep at most N states (${defaultStates}; a million takes about 150 MiB)`);
-  lines.push('  --depth N         look no farther than N steps from the beginning');
-  lines.push('  --break RULE      leave out a rule; more than once if wanted');
-  lines.push('  --quiet           no line on the way');
+  lines.push('  --depth N         search at most N steps from the initial state');
+  lines.push('  --break RULE      disable a rule; repeatable');
+  lines.push('  --quiet           print no progress');
   for (const [name, { world, rules }] of Object.entries(kinds)) {
-    lines.push('', `${name}: how big its world is, with the default`, '');
+    lines.push('', `${name}: world size options, with their defaults`, '');
     for (const [setting, value] of Object.entries(world))
       lines.push(
         `  --${dashed(setting)}${typeof value === 'number' ? ` ${value === numbersMax ? 'any number' : value}` : ''}`,
       );
-    lines.push('', `${name}: its rules`, '');
+    lines.push('', `${name}: rules`, '');
     for (const [rule, words] of Object.entries(rules)) lines.push(`  ${rule.padEnd(26)} ${words}`);
   }
   return lines.join('\n');
@@ -174,15 +138,7 @@ const say = (line: string): void => {
 };
 
 function main(): number {
-  const plan = planOf(process.argv.slice(2));
-  if (plan === 'help') {
-    say(help());
-    return 0;
-  }
-  if ('faults' in plan) {
-    for (const fault of plan.faults) process.stderr.write(`npm run model: ${fault}\n`);
-    return 2;
-  }
+  const plan = optionsOrExit('npm run model', planOf(process.argv.slice(2)), help());
   const { kind, world, broken, states, depth, quiet } = plan;
   const rules = Object.fromEntries(broken.map((rule) => [rule, false]));
   const bounds = { states, ...(depth !== undefined && { depth }) };

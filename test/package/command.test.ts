@@ -86,7 +86,10 @@ Command('exits with 2 and lists the commands when given an unknown one', async (
 Command('lists all options of start when given an unknown one', async () => {
   const told = run(command, ['start', '--jsn'], {});
   assert.is(await told.ends(), 2);
-  assert.match(told.text(), '--jsn: unknown option; the options are --json, --nodes N,');
+  assert.match(
+    told.text(),
+    '--jsn: unknown option; accepted: --json, --fresh, --memory, --chaos, --inspect, --help, --nodes,',
+  );
 });
 
 Command('reports a missing build or an old Node.js before it loads anything else', async () => {

@@ -92,7 +92,7 @@ Simulate('exits with 1 on a violation, and prints the invariant, the event trace
 Simulate('exits with 2 on invalid arguments', () => {
   const { status, stderr } = command(['--nodes', '2']);
   assert.is(status, 2);
-  assert.match(stderr, /--nodes 2: wants 3, 5, 7/);
+  assert.match(stderr, /--nodes: 2; accepted: 3, 5 or 7/);
 });
 
 Jobs('gives the same totals as a single process', () => {

@@ -7,6 +7,7 @@
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { optionsOrExit } from '../../scripts/arguments.ts';
 import { invariants as historyInvariants } from '../history/checkers.ts';
 import { invariants } from '../support/invariants.ts';
 import { parseArguments, replayCommand, type SimulateOptions, usage } from './commandLine.ts';
@@ -98,13 +99,8 @@ async function main(wanted: SimulateOptions): Promise<never> {
 }
 
 async function begin(): Promise<void> {
-  const understood = parseArguments(process.argv.slice(2), process.env.SEED, () => randomInt(1_000_000_000));
-  if (understood.kind === 'wanted') await main(understood.wanted);
-  else if (understood.kind === 'help') say(usage);
-  else {
-    process.stderr.write(`${understood.faults.map((fault) => `npm run simulate: ${fault}`).join('\n')}\n\n${usage}`);
-    process.exit(2);
-  }
+  const parsed = parseArguments(process.argv.slice(2), process.env.SEED, () => randomInt(1_000_000_000));
+  await main(optionsOrExit('npm run simulate', parsed, usage));
 }
 
 if (isJob()) serveParent();

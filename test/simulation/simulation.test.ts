@@ -100,12 +100,12 @@ Simulation('delays its final write until a node that is still down after healing
 const random = (): number => 77;
 const wantedOf = (args: readonly string[], seed?: string) => {
   const understood = parseArguments(args, seed, random);
-  if (understood.kind !== 'wanted') throw new Error(JSON.stringify(understood));
-  return understood.wanted;
+  if (!('ok' in understood)) throw new Error(JSON.stringify(understood));
+  return understood.ok;
 };
 const faultsOf = (args: readonly string[], seed?: string): readonly string[] => {
   const understood = parseArguments(args, seed, random);
-  return understood.kind === 'faulty' ? understood.faults : [];
+  return 'faults' in understood ? understood.faults : [];
 };
 
 Simulation('runs for a minute from a random seed by default', () => {
@@ -142,20 +142,20 @@ Simulation('parses its arguments', () => {
   assert.is(wantedOf(['--seeds', '5', '--minutes', '0.5']).minutes, 0.5);
   assert.is(wantedOf([], 'words').seed, 'words');
   assert.is(wantedOf(['--calm', '--seeds', '1']).calm, true);
-  assert.is(parseArguments(['--help'], undefined, random).kind, 'help');
+  assert.equal(parseArguments(['--help'], undefined, random), { help: true });
 });
 
 Simulation('reports all invalid arguments at once', () => {
   const wrong = faultsOf(['--seeds', '0', '--minutes', '0', '--nodes', '4', '--faults', 'kill,flood', '--story', 'x']);
   assert.is(wrong.length, 5);
   for (const [i, name] of ['seeds', 'minutes', 'nodes', 'story', 'faults'].entries())
-    assert.match(wrong[i] ?? '', new RegExp(`^--${name} `));
+    assert.match(wrong[i] ?? '', new RegExp(`^--${name}: `));
   assert.match(faultsOf(['--sedes', '1'])[0] ?? '', /--sedes/);
-  assert.match(faultsOf(['--calm', '--faults', 'kill'])[0] ?? '', /has no faults/);
-  assert.match(faultsOf(['--seeds', '1'], '5')[0] ?? '', /SEED already says/);
-  assert.match(faultsOf(['--jobs', '2'], '5')[0] ?? '', /SEED already says/);
-  assert.match(faultsOf(['--jobs', '0'])[0] ?? '', /--jobs 0: wants a whole number from 1/);
-  assert.match(faultsOf([], '')[0] ?? '', /wants a seed/);
+  assert.match(faultsOf(['--calm', '--faults', 'kill'])[0] ?? '', /--calm and --faults cannot be used together/);
+  assert.match(faultsOf(['--seeds', '1'], '5')[0] ?? '', /and SEED cannot be used together/);
+  assert.match(faultsOf(['--jobs', '2'], '5')[0] ?? '', /and SEED cannot be used together/);
+  assert.match(faultsOf(['--jobs', '0'])[0] ?? '', /--jobs: 0; accepted: integer 1\.\.256/);
+  assert.match(faultsOf([], '')[0] ?? '', /^SEED: \(nothing given\)/);
 });
 
 Simulation('builds the command that replays a run', () => {

@@ -29,10 +29,10 @@ Line('lists every fault, with the reason if it is unavailable', () => {
 Line('rejects invalid arguments without starting anything', () => {
   for (const [args, words] of [
     [['--minuts', '1'], /minuts/],
-    [['--nodes', '4'], /--nodes 4 is not possible/],
-    [['--minutes', '0'], /--minutes 0 is not possible/],
-    [['--faults', 'flood'], /no fault is called flood/],
-    [['--faults', 'cut,packets'], /cables or by packets/],
+    [['--nodes', '4'], /--nodes: 4; accepted: 1, 3, 5 or 7/],
+    [['--minutes', '0'], /--minutes: 0; accepted: a number above 0/],
+    [['--faults', 'flood'], /--faults: flood; accepted: the faults that --list shows/],
+    [['--faults', 'cut,packets'], /either packet faults or cable faults/],
   ] as const) {
     const { status, stderr, stdout } = command(...args);
     assert.is(status, 2, args.join(' '));

@@ -22,7 +22,7 @@ const Folder = suite('cluster folder');
 
 function optionsOf(...words: string[]): ClusterOptions {
   const parsed = argumentsOf(words);
-  if ('faults' in parsed) throw new Error(parsed.faults.join('\n'));
+  if (!('ok' in parsed)) throw new Error(JSON.stringify(parsed));
   return parsed.ok;
 }
 const faultsOf = (...words: string[]): readonly string[] => {
@@ -44,13 +44,13 @@ Arguments('that are invalid are all reported together', () => {
   const faults = faultsOf('--nodes', '4', '--port', '80', '--loud', '--fresh=1', 'five', '--data');
   assert.equal(
     faults.map((fault) => fault.split(':')[0]),
-    ['--nodes', '--port', '--loud', '--fresh=1', 'five', '--data'],
+    ['--loud', '--fresh', '--data', 'five', '--nodes', '--port'],
   );
-  assert.match(faults[2] ?? '', '--nodes N, --port N');
+  assert.match(faults[0] ?? '', '--nodes, --port');
 });
 
 Arguments('do not mistake the next option for a value', () => {
-  assert.equal(faultsOf('--nodes', '--fresh'), ['--nodes: (nothing given); accepted: integer 1..7']);
+  assert.equal(faultsOf('--nodes', '--fresh'), ['--nodes: (nothing given)']);
 });
 
 Arguments('leave room for the peer ports', () => {

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type ParsedCommandLine, parseCommandLine, type Wanted } from '../../../scripts/demo/commandLine.ts';
+import { parseCommandLine, type Wanted } from '../../../scripts/demo/commandLine.ts';
 import { cut, doneMs, filmArguments, lengthMs, listOf, loopArguments } from '../../../scripts/demo/film.ts';
 import { holdMs, joined, loopOf, readingMs } from '../../../scripts/demo/pace.ts';
 import { stagePage } from '../../../scripts/demo/stagePage.ts';
@@ -21,10 +21,10 @@ const Captions = suite('demo captions');
 const Script = suite('video script');
 const Stage = suite('demo stage');
 
-const asked = (line: string): ParsedCommandLine => parseCommandLine(line.split(' ').filter((word) => word !== ''));
+const asked = (line: string) => parseCommandLine(line.split(' ').filter((word) => word !== ''));
 const wantedBy = (line: string): Wanted | null => {
   const understood = asked(line);
-  return understood.kind === 'play' ? understood.wanted : null;
+  return 'ok' in understood ? understood.ok : null;
 };
 
 // -------------------------------------------------------------------------------------------------------- arguments
@@ -41,15 +41,15 @@ Arguments('choose language, folder, window and speed', () => {
 
 Arguments('that are invalid are reported together', () => {
   const understood = asked('--lang fr --speed 0 --out= --no-record');
-  const faults = understood.kind === 'faulty' ? understood.faults : [];
+  const faults = 'faults' in understood ? understood.faults : [];
   assert.is(faults.length, 4, faults.join('\n'));
-  for (const [i, name] of ['--lang fr', '--speed 0', "--out ''", '--out'].entries()) {
+  for (const [i, name] of ['--lang: fr', '--speed: 0', '--out: (nothing given)', '--out and --no-record'].entries()) {
     assert.ok(faults[i]?.startsWith(name), faults[i]);
   }
-  assert.is(asked('--speed 21').kind, 'faulty');
-  assert.is(asked('--speed 1e3').kind, 'faulty');
-  assert.is(asked('--loud').kind, 'faulty');
-  assert.is(asked('something').kind, 'faulty');
+  assert.ok('faults' in asked('--speed 21'));
+  assert.ok('faults' in asked('--speed 1e3'));
+  assert.ok('faults' in asked('--loud'));
+  assert.ok('faults' in asked('something'));
 });
 
 // --------------------------------------------------------------------------------------------------------- programs

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { auditOf, promisesOf } from '../../../scripts/experiment/audit.ts';
 import { happenedIn } from '../../../scripts/experiment/causality.ts';
 import { leaderNamed } from '../../../scripts/experiment/cluster.ts';
-import { type ParsedCommandLine, parseCommandLine } from '../../../scripts/experiment/commandLine.ts';
+import { parseCommandLine } from '../../../scripts/experiment/commandLine.ts';
 import { diedOf } from '../../../scripts/experiment/durability.ts';
 import { PairPings } from '../../../scripts/experiment/latency.ts';
 import { type Message, metricsIn, writtenIn } from '../../../scripts/experiment/node.ts';
@@ -49,17 +49,19 @@ Statistics('find the gap around a moment rather than a longer one nearby, includ
 
 // -------------------------------------------------------------------------------------------------------- arguments
 
-const words = (line: string): ParsedCommandLine => parseCommandLine(line.split(' '));
+const words = (line: string) => parseCommandLine(line.split(' '));
+function wantedBy(line: string) {
+  const parsed = words(line);
+  if ('ok' in parsed && parsed.ok.kind === 'run') return parsed.ok.wanted;
+  throw new Error(JSON.stringify(parsed));
+}
 const faultsOf = (line: string): string => {
   const understood = words(line);
-  return understood.kind === 'faulty' ? understood.faults.join('\n') : '';
+  return 'faults' in understood ? understood.faults.join('\n') : '';
 };
 
 Arguments('default to the parameters of the plan', () => {
-  const understood = words('all');
-  assert.is(understood.kind, 'run');
-  if (understood.kind !== 'run') return;
-  const { experiments, nodes, label, out, language, settings } = understood.wanted;
+  const { experiments, nodes, label, out, language, settings } = wantedBy('all');
   assert.is(experiments.length, 6);
   assert.equal([nodes, label, out, language], [3, 'local', 'results', 'en']);
   assert.equal(
@@ -69,37 +71,30 @@ Arguments('default to the parameters of the plan', () => {
 });
 
 Arguments('label a cluster by where it runs', () => {
-  const labelOf = (line: string): string => {
-    const understood = words(line);
-    return understood.kind === 'run' ? understood.wanted.label : '';
-  };
-  assert.is(labelOf('latency --wan'), 'wan');
-  assert.is(labelOf('latency --label cloud --urls http://a,http://b,http://c'), 'cloud');
+  assert.is(wantedBy('latency --wan').label, 'wan');
+  assert.is(wantedBy('latency --label cloud --urls http://a,http://b,http://c').label, 'cloud');
 });
 
 Arguments('that are invalid are reported together', () => {
   const faults = faultsOf('leader --messages 0 --urls http://a,ftp://b --label moon --out= --node x extra');
   for (const found of [
-    /^extra: one experiment at a time/m,
-    /^leader: there is no such experiment; there are concurrency, leader-failure,/m,
-    /^--messages 0: accepted: a whole number from 1/m,
-    /^--urls ftp:\/\/b: accepted: http:\/\/host:port/m,
+    /^extra: unexpected argument; name one experiment/m,
+    /^EXPERIMENT: leader; accepted: concurrency, leader-failure,/m,
+    /^--messages: 0; accepted: integer 1\.\./m,
+    /^--urls: ftp:\/\/b; accepted: http:\/\/host:port/m,
     /^--urls: 1 given; accepted: all nodes of a cluster, at least 3/m,
-    /^--label moon: accepted: local, wan, cloud/m,
-    /^--out '': accepted: a folder/m,
-    /^--node x: accepted/m,
+    /^--label: moon; accepted: local, wan, cloud/m,
+    /^--out: \(nothing given\); accepted: a folder/m,
+    /^--node: x; accepted/m,
   ])
     assert.match(faults, found);
 });
 
 Arguments('that exclude each other are refused', () => {
-  assert.match(
-    faultsOf('all --wan --urls http://a,http://b,http://c'),
-    /cannot be combined with --wan, --nodes or --port/,
-  );
-  assert.match(faultsOf('all --wan --nodes 5'), /three regions, one node each/);
+  assert.match(faultsOf('all --wan --urls http://a,http://b,http://c'), /--urls and --wan cannot be used together/);
+  assert.match(faultsOf('all --wan --nodes 5'), /three regions with one node each/);
   assert.match(faultsOf('all --nodes 4'), /accepted: 3, 5 or 7/);
-  assert.match(faultsOf('all --urls http://a,http://a/,http://c'), /http:\/\/a\/: listed twice/);
+  assert.match(faultsOf('all --urls http://a,http://a/,http://c'), /http:\/\/a\/ is listed twice/);
   assert.match(faultsOf('--unknown'), /--unknown/);
 });
 

@@ -16,7 +16,7 @@ const registry = 'gcr.io/demo-project/distributed-log';
 
 function options(args: string, env: Record<string, string> = project): ImageOptions {
   const outcome = optionsOf(args.split(' '), env);
-  if ('faults' in outcome) throw new Error(outcome.faults.join('\n'));
+  if (!('ok' in outcome)) throw new Error(JSON.stringify(outcome));
   return outcome.ok;
 }
 function faults(args: readonly string[], env: Record<string, string> = project): readonly string[] {
@@ -67,12 +67,12 @@ Options('report all errors at once, each with the accepted values', () => {
   ]);
   assert.is(told.length, 6);
   for (const [i, words] of [
-    /^--engine: rkt; accepted: podman or docker$/,
-    /^--tag: a b; /,
-    /^--registry: .*without a tag/,
     /^--what: unknown/,
     /^--base: \(nothing given\)/,
-    /^push twice: /,
+    /^COMMAND: push twice; /,
+    /^--engine: rkt; accepted: podman, docker$/,
+    /^--tag: a b; /,
+    /^--registry: .*without a tag/,
   ].entries()) {
     assert.match(told[i] ?? '', words);
   }

@@ -11,7 +11,7 @@ const Chance = suite('wan randomness');
 
 function optionsOf(...words: string[]): WanOptions {
   const parsed = wanArgumentsOf(words);
-  if ('faults' in parsed) throw new Error(parsed.faults.join('\n'));
+  if (!('ok' in parsed)) throw new Error(JSON.stringify(parsed));
   return parsed.ok;
 }
 const faultsOf = (...words: string[]): readonly string[] => {
