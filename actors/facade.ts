@@ -57,7 +57,7 @@ export interface Appended {
 }
 
 /** Why a call failed. `http/answer/errors.ts` maps each code to a status, a message and a hint. */
-export type TroubleCode =
+export type RequestErrorCode =
   | 'NO_LEADER'
   | 'LEADER_UNREACHABLE'
   | 'OUTCOME_UNKNOWN'
@@ -75,8 +75,9 @@ export type TroubleCode =
   | 'STARTING';
 
 export interface RequestError {
+  /** Marks an error. The value is public, through the facade that `serve` returns. */
   readonly kind: 'trouble';
-  readonly code: TroubleCode;
+  readonly code: RequestErrorCode;
   /** `not_done`: the write is definitely not in the log, so a retry is safe. `unknown`: it may be committed, now or later. */
   readonly outcome: 'not_done' | 'unknown';
   /** Details for the error message, such as the node's state and what was requested. */

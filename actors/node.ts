@@ -37,12 +37,12 @@ import { election } from './election/election.ts';
 import type { NodeFacade } from './facade.ts';
 import { gateway } from './ingress/gateway.ts';
 import { ingress } from './ingress/ingress.ts';
-import { council } from './membership/adminRequests.ts';
+import { adminRequests } from './membership/adminRequests.ts';
 import { formation } from './membership/formation.ts';
 import { makeFacade } from './nodeFacade.ts';
 import {
   directoryInput,
-  doublesInput,
+  duplicateNodesInput,
   electionInput,
   formationInput,
   ingressInput,
@@ -60,7 +60,7 @@ import { observer } from './observer/observer.ts';
 import { makeRecord } from './observer/record.ts';
 import { StateReader } from './observer/stateReader.ts';
 import { addressAt, directory } from './peers/directory.ts';
-import { doubles } from './peers/duplicateNodes.ts';
+import { duplicateNodes } from './peers/duplicateNodes.ts';
 import { handlersFor, link } from './peers/link.ts';
 import { wire } from './peers/wire.ts';
 import type { Connection } from './ports.ts';
@@ -98,7 +98,7 @@ type ChildFailed = { readonly type: `xstate.error.actor.${string}`; readonly act
  */
 const keyMemory: KeyMemory = { volumes: 16, marks: 720_000, lastMs: 660_000 };
 
-const greetingMs = 2000;
+const handshakeTimeoutMs = 2000;
 const silentMs = 5000;
 /** How long a stopping node waits for a successor and for pending writes, and then how long it waits for its disk. */
 const leavingMs = 3000;
@@ -108,9 +108,9 @@ export const nodeMachine = setup({
   types: { input: {} as Settings, context: {} as NodeContext, events: {} as NodeEvent | ChildFailed },
   actors: {
     clock,
-    council,
+    council: adminRequests,
     directory,
-    doubles,
+    doubles: duplicateNodes,
     election,
     formation,
     gateway,
@@ -180,7 +180,7 @@ export const nodeMachine = setup({
             random: ports.random,
             log: ports.log,
             nextKey: () => ++keys.last,
-            greetingMs,
+            handshakeTimeoutMs,
           },
         });
       }
@@ -283,7 +283,7 @@ export const nodeMachine = setup({
         { id: 'replicator', systemId: 'replicator', src: 'replicator' },
         { id: 'election', systemId: 'election', src: 'election', input: ({ context }) => electionInput(context) },
         { id: 'directory', systemId: 'directory', src: 'directory', input: ({ context }) => directoryInput(context) },
-        { id: 'doubles', systemId: 'doubles', src: 'doubles', input: ({ context }) => doublesInput(context) },
+        { id: 'doubles', systemId: 'doubles', src: 'doubles', input: ({ context }) => duplicateNodesInput(context) },
         { id: 'formation', systemId: 'formation', src: 'formation', input: ({ context }) => formationInput(context) },
       ],
       initial: 'serving',
@@ -330,7 +330,7 @@ export function createNode(options: NodeOptions): Node {
     about: { release: '', address: '' },
     ...options,
     voters: [...options.voters].sort((a, b) => a - b),
-    ports: { ...options.ports, log: record.story },
+    ports: { ...options.ports, log: record.history },
     record,
   };
   const root = createActor(nodeMachine, {

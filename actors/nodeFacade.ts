@@ -22,7 +22,7 @@ export function makeFacade(scope: Scope, machine: AnyStateMachine, look: StateRe
     append: (request) => {
       mustBeEncodable(request);
       return new Promise<Appended | RequestError>((settle) => {
-        const refusal = look.trouble;
+        const refusal = look.refusal;
         if (refusal) settle(refusal);
         else tell(scope, 'ingress', { type: 'write.requested', request, settle });
       });
@@ -31,17 +31,17 @@ export function makeFacade(scope: Scope, machine: AnyStateMachine, look: StateRe
       const run = { session: request.session, first: request.first, count: request.contents.length };
       if (!isRun(run)) throw new RangeError(`no log takes the run ${JSON.stringify(run)}`);
       return new Promise((settle) => {
-        const refusal = look.trouble;
+        const refusal = look.refusal;
         if (refusal) settle([refusal]);
         else tell(scope, 'ingress', { type: 'run.requested', request, settle });
       });
     },
 
-    writeRefusal: (bytes) => look.trouble ?? look.inside('ingress')?.refusal(bytes) ?? null,
+    writeRefusal: (bytes) => look.refusal ?? look.inside('ingress')?.refusal(bytes) ?? null,
 
     readPoint: (request) =>
       new Promise<ReadPoint | RequestError>((settle) => {
-        const refusal = look.trouble;
+        const refusal = look.refusal;
         if (refusal) settle(refusal);
         else tell(scope, 'sessions', { type: 'read.requested', request, settle });
       }),
@@ -66,7 +66,7 @@ export function makeFacade(scope: Scope, machine: AnyStateMachine, look: StateRe
     cluster: () => look.cluster,
     order: (order) =>
       new Promise((settle) => {
-        const refusal = look.is('working') ? null : look.trouble;
+        const refusal = look.is('working') ? null : look.refusal;
         if (refusal) settle(refusal);
         else tell(scope, 'council', { type: 'order.given', order, settle });
       }),

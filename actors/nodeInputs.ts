@@ -117,7 +117,7 @@ export const directoryInput = (context: NodeContext) => ({
   roster: recoveredOf(context).identity.roster,
   configuration: logOf(context).configurations.newest,
 });
-export const doublesInput = ({ nodeId, linked, ports }: NodeContext) => ({
+export const duplicateNodesInput = ({ nodeId, linked, ports }: NodeContext) => ({
   self: nodeId,
   peers: linked,
   clock: ports.clock,

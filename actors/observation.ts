@@ -21,7 +21,7 @@ export const watchMs = 3000;
 export const maxShownMessages = 50;
 export const maxShownBytes = 200;
 export const maxTraceEvents = 200;
-export const maxStories = 100;
+export const maxNodeEvents = 100;
 /** The most links in a view. Voters are listed first. */
 export const maxLinks = 16;
 
@@ -35,8 +35,8 @@ export interface NodeView {
   readonly status: StatusView;
   readonly links: readonly LinkView[];
   readonly metrics: MetricsView;
-  /** Up to 100 elections, leader changes and faults since boot, newest last. It is either the full history or the new events. */
-  readonly story: readonly StoryView[];
+  /** The event history: up to 100 elections, leader changes and faults, newest last. It has all events or only the new ones. */
+  readonly story: readonly EventView[];
   readonly messages: {
     /** The number of messages committed since the previous view, including those not shown. */
     readonly count: number;
@@ -65,7 +65,7 @@ export interface StatusView {
   readonly uptimeSeconds: number;
   readonly diskFull: boolean;
   readonly diskUsed: number | null;
-  /** Why the node cannot take part as a voter, or null. */
+  /** The problem that keeps the node from voting, or null. */
   readonly trouble: string | null;
   /** The log's id, or null while it has no committed entry. Older releases omit it. */
   readonly log?: string | null;
@@ -91,8 +91,8 @@ export interface MetricsView {
   readonly p95Ms: number;
   readonly perSecond: number;
 }
-/** The values of `StoryView.event`. For a value that it does not know, the dashboard shows the English text in `words`. */
-const storyEvents = [
+/** The values of `EventView.event`. For a value that it does not know, the dashboard shows the English text in `words`. */
+const nodeEventNames = [
   'started',
   'joined',
   'campaigns',
@@ -118,7 +118,7 @@ const storyEvents = [
   'violation',
   'failed',
 ] as const;
-export type StoryEvent = (typeof storyEvents)[number];
+export type NodeEventName = (typeof nodeEventNames)[number];
 /** Why a node lost its leader, as far as it knows. */
 export type Loss = 'closed' | 'silent' | 'handed over' | 'stepped down' | 'renewed';
 /** The new leader's summary of its election. */
@@ -129,7 +129,7 @@ export interface ElectionView {
   readonly why: Loss | null;
   readonly leaderlessMs: number | null;
 }
-export interface StoryView {
+export interface EventView {
   readonly wallMs: number;
   readonly lamport: Lamport;
   readonly event: string;
@@ -176,7 +176,7 @@ export interface ActorView {
   readonly parent: string | null;
   /** The ids of a statechart's active states, as in `ChartView`. Absent for a service actor. */
   readonly states?: readonly string[];
-  /** A few key values from the actor's state, by name. */
+  /** The actor's metrics: a few key values from its state, by name. */
   readonly figures: Readonly<Record<string, number | string | boolean | null>>;
   readonly events: number;
   readonly perSecond: number;

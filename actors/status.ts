@@ -14,7 +14,7 @@ export type Role =
 
 export interface PeerStatus {
   readonly id: NodeId;
-  /** The state of the link's statechart. */
+  /** The state of the link's statechart. `greeting` is the handshake. */
   readonly link: 'down' | 'dialling' | 'greeting' | 'up' | 'waiting';
   /** A round trip completed recently. */
   readonly up: boolean;
@@ -114,7 +114,7 @@ export interface NodeStatus {
   readonly diskUsed: number | null;
   /** The size of the log on disk, or null before recovery. */
   readonly logBytes: number | null;
-  /** Why this node cannot be a voter, or null. */
+  /** The identity problem that keeps this node from voting, or null. */
   readonly identityTrouble: 'TWO_PROCESSES' | 'IDENTITY_LOST' | 'NOT_A_VOTER' | 'CONFIG_MISMATCH' | 'DAMAGED' | null;
   /** The known duplicates of this node and of other nodes. */
   readonly doubles: readonly DuplicateNode[];

@@ -19,7 +19,7 @@ import { getHealth, getLamportTime, getLeader, getLive, getState } from './clust
 import { Docs } from './docs/page.ts';
 import type { Edge } from './edge.ts';
 import type { ClientWaits } from './incidents/clientWaits.ts';
-import type { IncidentHistory } from './incidents/diary.ts';
+import type { IncidentHistory } from './incidents/incidentHistory.ts';
 import { getIncidents } from './incidents/route.ts';
 import { dashboard } from './live/dashboard.ts';
 import { openInspect } from './live/inspectRoute.ts';
@@ -129,13 +129,13 @@ type RequestWrapper = (
 ) => Promise<void>;
 
 function createRequestWrapper(edge: Edge): RequestWrapper {
-  const { limits, metrics, eventLoop, diary } = edge;
+  const { limits, metrics, eventLoop, incidentHistory } = edge;
   const failures = new FailureLog(edge.log);
   const guard = createGuard({ ...edge, ...limits });
   return async (exchange, answer, routeOf) => {
     const begun = performance.now();
     const { req, res, state } = exchange;
-    const waits = waitsFor(diary, req);
+    const waits = waitsFor(incidentHistory, req);
     const { socket } = req;
     const arrivedAt = eventLoop.arrivedAt(begun, socket);
     waits?.begin(arrivedAt);

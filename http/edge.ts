@@ -6,7 +6,7 @@ import type { Chaos } from './chaos.ts';
 import type { Validity } from './connections/certificate.ts';
 import type { Turns } from './connections/turns.ts';
 import type { WebSockets } from './connections/upgrades.ts';
-import type { IncidentHistory } from './incidents/diary.ts';
+import type { IncidentHistory } from './incidents/incidentHistory.ts';
 import type { Feed } from './live/feed.ts';
 import type { Inspector } from './live/inspector.ts';
 import type { LongReads } from './messages/longReads.ts';
@@ -92,7 +92,7 @@ export interface Edge {
   readonly limits: HttpLimits;
   readonly metrics: HttpMetrics;
   readonly eventLoop: EventLoop;
-  readonly diary: IncidentHistory;
+  readonly incidentHistory: IncidentHistory;
   /** Authenticates callers and checks their rights. */
   readonly access: Access;
   /** Origins (`https://log.example`) whose pages may call this API, and whose host names this node answers to. */

@@ -28,7 +28,7 @@ import { Turns } from './connections/turns.ts';
 import { ClientRequest, createWebSockets, serveUpgrades } from './connections/upgrades.ts';
 import { version } from './docs/openapi/document.ts';
 import { defaultLimits, type Edge, type HttpLimits } from './edge.ts';
-import { IncidentHistory } from './incidents/diary.ts';
+import { IncidentHistory } from './incidents/incidentHistory.ts';
 import { Feed } from './live/feed.ts';
 import { type Inspect, Inspector } from './live/inspector.ts';
 import { maxWantBytes } from './live/want.ts';
@@ -67,7 +67,7 @@ export interface HttpOptions extends AccessOptions {
   /** The peers that recently failed the handshake because their secret differs. /health reports them. */
   readonly wrongSecretWith?: () => readonly number[];
   /** The node's incident history. The default is kept in memory only, and is not fed by log lines. */
-  readonly diary?: IncidentHistory;
+  readonly incidentHistory?: IncidentHistory;
   readonly dashboardFolder?: string;
   readonly limits?: Partial<HttpLimits>;
 }
@@ -90,8 +90,9 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const limits: HttpLimits = { ...defaultLimits, ...options.limits };
   const connections = new Connections();
   const chaos = options.kill && options.chaos;
-  const diary =
-    options.diary ?? new IncidentHistory({ nodeId: options.node.status().nodeId, release: version, file: null });
+  const incidentHistory =
+    options.incidentHistory ??
+    new IncidentHistory({ nodeId: options.node.status().nodeId, release: version, file: null });
   const access = new Access(options);
   const longTurns = new Turns();
   const longReads = new LongReads(longTurns);
@@ -101,7 +102,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     limits,
     metrics: new HttpMetrics(),
     eventLoop: new EventLoop(),
-    diary,
+    incidentHistory,
     access,
     allowedOrigins: options.allowedOrigins ?? [],
     kill: options.kill,
@@ -220,8 +221,8 @@ export function createHttpServer(options: HttpOptions): HttpServer {
       server.once('error', reject);
       server.listen({ port: options.port, host: options.host ?? '127.0.0.1', backlog: 1024 }, () => {
         server.removeListener('error', reject);
-        edge.eventLoop.watch((ms) => diary.paused(ms));
-        diary.start();
+        edge.eventLoop.watch((ms) => incidentHistory.paused(ms));
+        incidentHistory.start();
         edge.feed.start();
         resolve(server.address() as AddressInfo);
       });
@@ -252,7 +253,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const stop = (): Promise<void> =>
     new Promise((resolve) => {
       edge.eventLoop.stop();
-      diary.stop();
+      incidentHistory.stop();
       connections.leave();
       endLongLivedRequests();
       connections.closeSilent();

@@ -43,7 +43,9 @@ const shown = [
 const atBothEnds = [
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['http/cluster/clusterSteps.ts', 'http/cluster/clusterView.ts'],
-  ...['judge', 'reigns', 'causes', 'waits', 'troubles', 'changes', 'words'].map((name) => `http/incidents/${name}.ts`),
+  ...['judge', 'leaderTerms', 'causes', 'waits', 'problems', 'changes', 'words'].map(
+    (name) => `http/incidents/${name}.ts`,
+  ),
 ];
 /** The branches of the actor tree. They communicate by events, so each imports only itself and what all of them share. */
 const branches = ['ingress', 'reads', 'election', 'membership', 'replication', 'store', 'peers'].map(
@@ -213,8 +215,8 @@ Arrows('that break the layering are reported with both file names', () => {
     ['http/routes/deep.ts', "const s = await import('../../storage/fileDisk.ts');", ['storage/fileDisk.ts']],
     ['client/reader.ts', "import { x } from '../http/messages/json.ts';", ['http/messages/json.ts']],
     ['storage/fileDisk.ts', "import type { F } from '../actors/facade.ts';", ['actors/facade.ts']],
-    ['transport/links.ts', "import { x } from '../test/support/dice.ts';", ['test/support/dice.ts']],
-    ['scripts/serve.ts', "import { x } from '../test/support/dice.ts';", ['test/support/dice.ts']],
+    ['transport/links.ts', "import { x } from '../test/support/seededRandom.ts';", ['test/support/seededRandom.ts']],
+    ['scripts/serve.ts', "import { x } from '../test/support/seededRandom.ts';", ['test/support/seededRandom.ts']],
     ['scripts/serve.ts', "import { x } from 'echarts/core';", ['echarts/core']],
     ['scripts/experiment/load.ts', "import { x } from '../../actors/node.ts';", ['actors/node.ts']],
     ['scripts/experiment/pictures/chart.ts', "import { x } from 'echarts/core';", []],

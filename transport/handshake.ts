@@ -127,21 +127,21 @@ function readerOf(bytes: Buffer, kind: number): ByteReader {
   return reader;
 }
 
-export function proofOf(secret: string, role: Role, greeting: HandshakeTranscript): Buffer {
+export function proofOf(secret: string, role: Role, transcript: HandshakeTranscript): Buffer {
   const covered = new ByteWriter()
     .text(label)
-    .u8(greeting.version)
+    .u8(transcript.version)
     .u8(role === 'dialler' ? 1 : 2)
-    .u16(greeting.dialler)
-    .u16(greeting.listener)
-    .bytes(greeting.diallerNonce)
-    .bytes(greeting.listenerNonce);
-  if (greeting.channel) covered.bytes(greeting.channel);
+    .u16(transcript.dialler)
+    .u16(transcript.listener)
+    .bytes(transcript.diallerNonce)
+    .bytes(transcript.listenerNonce);
+  if (transcript.channel) covered.bytes(transcript.channel);
   return createHmac('sha256', secret).update(covered.finish()).digest();
 }
 
-const isProof = (secret: string, role: Role, greeting: HandshakeTranscript, proof: Buffer): boolean =>
-  proof.length === proofBytes && timingSafeEqual(proofOf(secret, role, greeting), proof);
+const isProof = (secret: string, role: Role, transcript: HandshakeTranscript, proof: Buffer): boolean =>
+  proof.length === proofBytes && timingSafeEqual(proofOf(secret, role, transcript), proof);
 
 /** This node's identity, and the nonce that it generated for this handshake. */
 export interface Self {
@@ -173,7 +173,7 @@ export function answerChallenge(
   self: Self,
   listener: NodeId,
   bytes: Buffer,
-): Verdict<{ readonly answer: Buffer; readonly greeting: HandshakeTranscript }> {
+): Verdict<{ readonly answer: Buffer; readonly transcript: HandshakeTranscript }> {
   const challenge = decodeChallenge(bytes);
   if (challenge === 'malformed') return refuse('malformed challenge: is this address a peer port?');
   const { version } = challenge;
@@ -185,10 +185,10 @@ export function answerChallenge(
     return refuse(`node ${listener} speaks TLS, and something on the way keeps it from this node`);
   }
   const nonces = { diallerNonce: self.nonce, listenerNonce: challenge.nonce };
-  const greeting = { version, dialler: self.id, listener, ...nonces, ...channelOf(self) };
-  const proof = proofOf(self.secret, 'dialler', greeting);
+  const transcript = { version, dialler: self.id, listener, ...nonces, ...channelOf(self) };
+  const proof = proofOf(self.secret, 'dialler', transcript);
   const answer = { version, dialler: self.id, listener, nonce: self.nonce, proof };
-  return { ok: true, answer: encodeAnswer(answer), greeting };
+  return { ok: true, answer: encodeAnswer(answer), transcript };
 }
 
 /** Verifies the dialler's answer on the listener's side. `version` is the one that the challenge named. */
@@ -215,20 +215,20 @@ function verifyDecodedAnswer(
   if (version !== agreed) return otherVersion(version, `${agreed} here`);
   if (listener !== self.id) return refuse(`this is node ${self.id}, not ${listener}`);
   const nonces = { diallerNonce: nonce, listenerNonce: self.nonce };
-  const greeting = { version, dialler, listener, ...nonces, ...channelOf(self) };
-  const secret = [self.secret, self.otherSecret].find((each) => each && isProof(each, 'dialler', greeting, proof));
+  const transcript = { version, dialler, listener, ...nonces, ...channelOf(self) };
+  const secret = [self.secret, self.otherSecret].find((each) => each && isProof(each, 'dialler', transcript, proof));
   if (secret === undefined) return refuse(wrongSecret);
   if (dialler === self.id) return refuse(`two nodes have the id ${self.id}`);
   // From version 3 on, any node that knows the secret may join. A joining node has to dial, because no member knows of it yet.
   if (version < 3 && !isPeer(dialler)) return refuse(`unknown id ${dialler}: not a peer of node ${self.id}`);
   if (version < 3 && dialler < self.id) return refuse(`the higher id dials, and ${dialler} is lower than ${self.id}`);
-  return { ok: true, dialler, welcome: encodeWelcome({ proof: proofOf(secret, 'listener', greeting) }) };
+  return { ok: true, dialler, welcome: encodeWelcome({ proof: proofOf(secret, 'listener', transcript) }) };
 }
 
 /** Verifies the listener's welcome on the dialler's side. */
-export function verifyWelcome(self: Self, greeting: HandshakeTranscript, bytes: Buffer): Verdict<object> {
+export function verifyWelcome(self: Self, transcript: HandshakeTranscript, bytes: Buffer): Verdict<object> {
   const welcome = decodeWelcome(bytes);
   if (welcome === 'malformed') return refuse('malformed welcome');
-  if (!isProof(self.secret, 'listener', greeting, welcome.proof)) return refuse(wrongSecret);
+  if (!isProof(self.secret, 'listener', transcript, welcome.proof)) return refuse(wrongSecret);
   return { ok: true };
 }

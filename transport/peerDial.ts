@@ -103,10 +103,10 @@ export class PeerDial {
       socket = response.socket;
       this.#handlers.socket(socket);
     });
-    webSocket.once('open', () => socket && this.#greet(webSocket, socket, inTurn[0]?.text ?? ''));
+    webSocket.once('open', () => socket && this.#handshake(webSocket, socket, inTurn[0]?.text ?? ''));
   }
 
-  #greet(webSocket: WebSocket, socket: Socket, secret: string): void {
+  #handshake(webSocket: WebSocket, socket: Socket, secret: string): void {
     const { self: id, process: name, peer, tls } = this.#options;
     const releaseLimit = limitBytes(socket);
     const self: Self = {
@@ -121,11 +121,11 @@ export class PeerDial {
       if (!answered.ok) return this.#giveUp(answered.refusal);
       webSocket.send(answered.answer);
       webSocket.once('message', (welcome: RawData) => {
-        const verdict = verifyWelcome(self, answered.greeting, welcome as Buffer);
+        const verdict = verifyWelcome(self, answered.transcript, welcome as Buffer);
         if (!verdict.ok) return this.#giveUp(verdict.refusal);
         this.#end();
         releaseLimit();
-        this.#handlers.opened({ webSocket, socket, version: answered.greeting.version });
+        this.#handlers.opened({ webSocket, socket, version: answered.transcript.version });
       });
     });
   }

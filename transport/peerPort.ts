@@ -101,10 +101,10 @@ export class PeerPort {
       for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) heard = Buffer.concat([heard, chunk]);
       if (heard.length === 0) return;
       const tls = isTls(heard) ? this.#tls : undefined;
-      const greeting = tls ? clientHelloIn(heard) : '';
-      if (greeting === null) return;
+      const clientHello = tls ? clientHelloIn(heard) : '';
+      if (clientHello === null) return;
       socket.off('readable', listen);
-      if (tls && !this.#knows(socket, greeting)) {
+      if (tls && !this.#knows(socket, clientHello)) {
         socket.end(unknownKey);
         socket.destroySoon();
         return;
@@ -116,8 +116,8 @@ export class PeerPort {
   }
 
   /** Whether the ClientHello names a known key. Checking this first spares us TLS handshakes with unknown callers. */
-  #knows(socket: Socket, greeting: string): boolean {
-    const caller = identified(greeting, this.#options.secrets);
+  #knows(socket: Socket, clientHello: string): boolean {
+    const caller = identified(clientHello, this.#options.secrets);
     if (caller?.secret) return true;
     if (caller && !caller.hasOther) {
       this.#options.refused(socket, caller.id, wrongSecret);

@@ -53,7 +53,7 @@ export class Refusals {
   dialled(peer: NodeId, reason: string): void {
     this.#note(peer, reason);
   }
-  greeted(peer: NodeId): void {
+  accepted(peer: NodeId): void {
     this.#wrongSecret.delete(peer);
   }
 

@@ -46,12 +46,12 @@ export interface WebSocketLinksOptions {
   readonly secret: string;
   /** Whether connections are encrypted. `preferred` uses TLS with every peer that supports it. */
   readonly tls?: PeerTls | undefined;
-  readonly greetingDeadlineMs?: number;
+  readonly handshakeTimeoutMs?: number;
   /** Must fit the largest batch (8 MiB) plus the peer message around it. */
   readonly maxFrameBytes?: number;
   /** The limits on sockets that have not finished the handshake: in total, and per address. */
-  readonly maxPendingGreetings?: number;
-  readonly maxPendingGreetingsPerAddress?: number;
+  readonly maxPendingHandshakes?: number;
+  readonly maxPendingHandshakesPerAddress?: number;
   /** Called for refused incoming connections. Rate-limited (refusals.ts). */
   readonly onRefused?: (refused: RefusedHandshake) => void;
   /** The limit on authenticated connections per peer; above it, the oldest is closed. A node normally keeps one. */
@@ -68,10 +68,10 @@ export interface LinkCounts {
 }
 
 const defaults = {
-  greetingDeadlineMs: 2_000,
+  handshakeTimeoutMs: 2_000,
   maxFrameBytes: 9 * 1024 * 1024,
-  maxPendingGreetings: 64,
-  maxPendingGreetingsPerAddress: 32,
+  maxPendingHandshakes: 64,
+  maxPendingHandshakesPerAddress: 32,
   maxConnectionsPerPeer: 8,
   onRefused: (_: RefusedHandshake): void => {},
   tls: 'preferred' as PeerTls,
@@ -105,11 +105,11 @@ export class WebSocketLinks implements Links {
       port: options.port,
       secrets: this.#secrets,
       speaksTls: this.#tls !== 'off',
-      capacity: this.#options.maxPendingGreetings,
-      capacityPerAddress: this.#options.maxPendingGreetingsPerAddress,
-      deadlineMs: this.#options.greetingDeadlineMs,
+      capacity: this.#options.maxPendingHandshakes,
+      capacityPerAddress: this.#options.maxPendingHandshakesPerAddress,
+      deadlineMs: this.#options.handshakeTimeoutMs,
       webSocket: this.#webSocketOptions(),
-      called: (call) => this.#greet(call),
+      called: (call) => this.#handshake(call),
       refused: (socket, id, refusal) => this.#refused(socket, this.#isPeer(id) ? id : null, refusal),
     });
   }
@@ -157,7 +157,7 @@ export class WebSocketLinks implements Links {
       process.nextTick(() => handlers.closed({ byThisSide: true, reason }));
       return;
     }
-    const { self, greetingDeadlineMs: deadlineMs } = this.#options;
+    const { self, handshakeTimeoutMs: deadlineMs } = this.#options;
     const [webSocket, secrets, tls] = [this.#dialOptions(), this.#secrets, this.#tls];
     const dial = new PeerDial(
       { self, process: this.#process, peer, address, secrets, tls, deadlineMs, webSocket },
@@ -183,7 +183,7 @@ export class WebSocketLinks implements Links {
   }
 
   /** Runs the listener's side of the handshake. The waiting room enforces the deadline. */
-  #greet({ webSocket, socket, request, admit }: Call): void {
+  #handshake({ webSocket, socket, request, admit }: Call): void {
     const random = randomBytes(nonceBytes);
     const self: Self = {
       id: this.#options.self,
@@ -227,17 +227,17 @@ export class WebSocketLinks implements Links {
   #connect(
     webSocket: WebSocket,
     socket: Socket,
-    greeted: Pick<PeerConnection, 'peer' | 'dialled' | 'caller' | 'address' | 'version'>,
+    authenticated: Pick<PeerConnection, 'peer' | 'dialled' | 'caller' | 'address' | 'version'>,
   ): PeerConnection {
     const { maxFrameBytes, maxConnectionsPerPeer } = this.#options;
-    const { peer } = greeted;
+    const { peer } = authenticated;
     const ofPeer = [...this.#connections].filter((connection) => connection.peer === peer);
     if (ofPeer.length >= maxConnectionsPerPeer)
       ofPeer[0]?.close(`more than ${maxConnectionsPerPeer} connections of one peer`);
     const onClosed = (closed: PeerConnection): void => void this.#connections.delete(closed);
-    const connection = new PeerConnection({ ...greeted, webSocket, socket, maxFrameBytes, onClosed });
+    const connection = new PeerConnection({ ...authenticated, webSocket, socket, maxFrameBytes, onClosed });
     this.#connections.add(connection);
-    this.#refusals.greeted(peer);
+    this.#refusals.accepted(peer);
     return connection;
   }
 
@@ -249,7 +249,7 @@ export class WebSocketLinks implements Links {
     return {
       ...this.#webSocketOptions(),
       headers: { [speaksHeader]: String(highestVersion) },
-      autoSelectFamilyAttemptTimeout: this.#options.greetingDeadlineMs / 4,
+      autoSelectFamilyAttemptTimeout: this.#options.handshakeTimeoutMs / 4,
     };
   }
 

@@ -5,7 +5,7 @@
  * nodes may report that they reach it. An observer can never be sure that a node is dead.
  */
 
-import type { StoryView } from '../actors/observation.ts';
+import type { EventView } from '../actors/observation.ts';
 import type { Epoch, NodeId } from '../actors/protocol/epoch.ts';
 import type { Role } from '../actors/status.ts';
 import type { LiveView } from '../http/live/protocol.ts';
@@ -101,9 +101,9 @@ export function disagreement(members: readonly Member[]): readonly Opinion[] {
  * Since when a node has been without a leader, by its own clock: since it lost the last one, or else since it started. Null while
  * it has a leader.
  */
-export function leaderlessSince(story: readonly StoryView[], { wallMs, status }: LiveView): number | null {
+export function leaderlessSince(events: readonly EventView[], { wallMs, status }: LiveView): number | null {
   if (status.leader !== null) return null;
-  const lost = story.findLast(({ event }) => event === 'lost the leader');
+  const lost = events.findLast(({ event }) => event === 'lost the leader');
   return Math.max(lost?.wallMs ?? 0, wallMs - status.uptimeSeconds * 1000);
 }
 

@@ -62,7 +62,7 @@ export class Feed {
   /** The current socket's generation. Callbacks from older sockets are ignored. */
   #life = 0;
   #attempt = 0;
-  #greeted = false;
+  #hasHello = false;
   #want: Want = nothing;
   #hidden = false;
   #heardAtMs = 0;
@@ -100,7 +100,7 @@ export class Feed {
   }
 
   #sayWant(): void {
-    if (this.#greeted) this.#socket?.send(JSON.stringify(this.#hidden ? nothing : this.#want));
+    if (this.#hasHello) this.#socket?.send(JSON.stringify(this.#hidden ? nothing : this.#want));
   }
 
   #become(connection: Connection): void {
@@ -113,7 +113,7 @@ export class Feed {
     this.#cancelRetry = undefined;
     const life = ++this.#life;
     const isCurrent = (): boolean => life === this.#life;
-    this.#greeted = false;
+    this.#hasHello = false;
     this.#heardAtMs = this.#ports.now();
     this.#socket = this.#ports.open({
       opened: () => undefined, // Only the hello proves that a node is there.
@@ -132,11 +132,11 @@ export class Feed {
     this.#heardAtMs = this.#ports.now();
     if (message.type === 'hello') {
       if (message.version !== understoodVersion) return this.#part(message.version);
-      this.#greeted = true;
+      this.#hasHello = true;
       this.#attempt = 0;
       this.#sayWant();
     }
-    if (!this.#greeted) return;
+    if (!this.#hasHello) return;
     if (this.#connection.kind !== 'live') this.#become({ kind: 'live' });
     this.#listener.received(message);
   }
@@ -168,7 +168,7 @@ export class Feed {
     this.#cancelWatch?.();
     this.#cancelWatch = this.#ports.later(500, () => {
       const silentMs = this.#ports.now() - this.#heardAtMs;
-      const isAwaited = !this.#greeted || (!this.#hidden && this.#want.everyMs > 0);
+      const isAwaited = !this.#hasHello || (!this.#hidden && this.#want.everyMs > 0);
       if (isAwaited && silentMs >= giveUpAfterMs) return this.#lose(); // The socket may be half-open.
       if (isAwaited && silentMs >= staleAfterMs && this.#connection.kind === 'live') {
         this.#become({ kind: 'stale', sinceMs: this.#heardAtMs });

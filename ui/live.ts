@@ -69,7 +69,7 @@ function sinceWhen(isSo: () => boolean): { readonly value: number | null } {
 /** How long the serving node has been without a leader. Null if it has one, or has not reported yet. */
 export const leaderlessMs = computed(() => {
   const view = own.value?.view;
-  const since = view ? leaderlessSince(state.stories.value.get(view.node) ?? [], view) : null;
+  const since = view ? leaderlessSince(state.events.value.get(view.node) ?? [], view) : null;
   return since === null ? null : Math.max(0, asOfNodeMs.value - since);
 });
 const splitSinceMs = sinceWhen(() => disagreement(members.value).length > 0);

@@ -65,7 +65,7 @@ function unheard(self: NodeId, { node, madeAtMs, heardBy }: Member): string {
   ].join(', ');
 }
 
-function Troubles() {
+function Problems() {
   const w = words.value;
   const self = state.hello.value?.node;
   if (self === undefined) return null;
@@ -77,9 +77,9 @@ function Troubles() {
       if (standing === 'unheard') {
         said.push(unheard(self, member));
       } else {
-        const trouble = view?.status.trouble;
-        if (trouble === 'IDENTITY_LOST') said.push(w.newDiskOf(node));
-        else if (trouble && trouble !== 'NOT_A_VOTER') said.push(w.troubleOf(node, trouble));
+        const problem = view?.status.trouble;
+        if (problem === 'IDENTITY_LOST') said.push(w.newDiskOf(node));
+        else if (problem && problem !== 'NOT_A_VOTER') said.push(w.problemOf(node, problem));
         if (view?.status.diskFull) said.push(w.diskFullOf(node));
       }
       return said;
@@ -116,7 +116,7 @@ export function Shell() {
         <Mismatch />
         <Old />
         <Split />
-        <Troubles />
+        <Problems />
         {needsSignIn.value ? <SignIn /> : <CurrentPage />}
       </main>
       <p class="unseen" role="status" aria-live="polite">

@@ -7,11 +7,11 @@ import { words } from './preferences.ts';
 export function SignIn() {
   const w = words.value;
   const token = useSignal('');
-  const trouble = useSignal<'wrong' | 'silent' | null>(null);
+  const failure = useSignal<'wrong' | 'silent' | null>(null);
   const enter = async (): Promise<void> => {
     const outcome = await signInWith(token.value);
     token.value = '';
-    trouble.value = outcome === 'in' ? null : outcome;
+    failure.value = outcome === 'in' ? null : outcome;
     if (outcome === 'in') feed.retryNow();
   };
   return (
@@ -47,7 +47,7 @@ export function SignIn() {
         </div>
         <div role="status">
           {mayNotRead.value !== null && <p class="bad">⚠ {w.mayNotRead(mayNotRead.value)}</p>}
-          {trouble.value !== null && <p class="bad">⚠ {trouble.value === 'wrong' ? w.tokenWrong : w.nodeSilent}</p>}
+          {failure.value !== null && <p class="bad">⚠ {failure.value === 'wrong' ? w.tokenWrong : w.nodeSilent}</p>}
         </div>
       </form>
     </section>

@@ -6,7 +6,7 @@
  *   a different log, or a known id has a different Lamport time.
  */
 import { batch, signal } from '@preact/signals';
-import type { MessageView, StoryView } from '../actors/observation.ts';
+import type { EventView, MessageView } from '../actors/observation.ts';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../actors/status.ts';
 import { unpackedMessages } from '../http/live/packedMessages.ts';
@@ -18,7 +18,7 @@ export const maxRows = 5000;
 const maxPoints = 600;
 /** A view older than this is stale, provided that the feed is running. */
 export const oldViewMs = 3000;
-const maxStories = 300;
+const maxEventsPerNode = 300;
 /** The feed ticks several times a second, so a longer silence means that it was suspended or disconnected. */
 const breakMs = 1000;
 
@@ -27,13 +27,13 @@ export interface SeenNode {
   /** When the view was produced, by the page's clock. */
   readonly madeAtMs: number;
 }
-export type Stories = ReadonlyMap<NodeId, readonly StoryView[]>;
+export type NodeEvents = ReadonlyMap<NodeId, readonly EventView[]>;
 
 export class LiveState {
   readonly connection = signal<Connection>({ kind: 'connecting', sinceMs: 0 });
   readonly hello = signal<Hello | null>(null);
   readonly nodes = signal<ReadonlyMap<NodeId, SeenNode>>(new Map());
-  readonly stories = signal<Stories>(new Map());
+  readonly events = signal<NodeEvents>(new Map());
   readonly faults = signal<readonly ActiveFault[]>([]);
   /** The cluster's membership as the serving node sees it, or null until it has reported. */
   readonly cluster = signal<ClusterStatus | null>(null);
@@ -65,7 +65,7 @@ export class LiveState {
     batch(() => {
       if (nowMs - this.heardAtMs.value > breakMs) this.heardSinceMs.value = nowMs;
       this.heardAtMs.value = nowMs;
-      if (message.type === 'hello') this.#greet(message, nowMs);
+      if (message.type === 'hello') this.#receiveHello(message, nowMs);
       else this.#tick(message, nowMs);
       for (const listener of this.#listeners) listener(message);
     });
@@ -76,11 +76,11 @@ export class LiveState {
     this.#show(rows);
   }
 
-  #greet(hello: Hello, nowMs: number): void {
+  #receiveHello(hello: Hello, nowMs: number): void {
     this.hello.value = hello;
     this.faults.value = hello.chaos?.active ?? [];
     this.#see(hello.views, nowMs);
-    for (const [node, story] of hello.history.stories) this.#tell(node, story);
+    for (const [node, events] of hello.history.stories) this.#addEvents(node, events);
     this.#show(unpackedMessages(hello.history.messages));
     this.points.replace(
       hello.history.points.map(([wallMs, perSecond, averageMs, p95Ms]) => ({ wallMs, perSecond, averageMs, p95Ms })),
@@ -91,7 +91,7 @@ export class LiveState {
   #tick(tick: Tick, nowMs: number): void {
     this.clockOffsetMs.value = tick.wallMs - nowMs;
     this.#see(tick.views, nowMs);
-    for (const [node, story] of tick.stories ?? []) this.#tell(node, story);
+    for (const [node, events] of tick.stories ?? []) this.#addEvents(node, events);
     if (tick.chaos !== undefined) this.faults.value = tick.chaos;
     if (tick.cluster !== undefined) this.cluster.value = tick.cluster;
   }
@@ -103,7 +103,7 @@ export class LiveState {
       const before = nodes.get(view.node)?.view;
       if (before !== undefined && !isNewer(view, before)) continue;
       nodes.set(view.node, { view, madeAtMs: nowMs - ageMs });
-      this.#tell(view.node, view.story);
+      this.#addEvents(view.node, view.story);
       if (view.node === this.hello.value?.node) this.#belongTo(view.status.log ?? null);
       this.#show(unpackedMessages(view.messages.shown));
       if (view.node === this.hello.value?.node && this.points.add(pointOf(view, leaderOf(view, nodes, nowMs))))
@@ -131,19 +131,21 @@ export class LiveState {
     return newest !== undefined && newest.id === row.id && newest.lamport !== row.lamport;
   }
 
-  #tell(node: NodeId, story: readonly StoryView[]): void {
-    const known = this.stories.value.get(node) ?? [];
+  #addEvents(node: NodeId, events: readonly EventView[]): void {
+    const known = this.events.value.get(node) ?? [];
     const keys = new Set(known.map(keyOf));
-    const fresh = story.filter((one) => !keys.has(keyOf(one)));
+    const fresh = events.filter((one) => !keys.has(keyOf(one)));
     if (fresh.length === 0) return;
-    const all = [...known, ...fresh].sort((a, b) => a.wallMs - b.wallMs || a.lamport - b.lamport).slice(-maxStories);
-    this.stories.value = new Map([...this.stories.value, [node, all]]);
+    const all = [...known, ...fresh]
+      .sort((a, b) => a.wallMs - b.wallMs || a.lamport - b.lamport)
+      .slice(-maxEventsPerNode);
+    this.events.value = new Map([...this.events.value, [node, all]]);
   }
 }
 
 const isNewer = (view: LiveView, before: LiveView): boolean =>
   view.boot > before.boot || (view.boot === before.boot && view.seq > before.seq);
-const keyOf = ({ wallMs, lamport, event, words }: StoryView): string => `${wallMs} ${lamport} ${event} ${words}`;
+const keyOf = ({ wallMs, lamport, event, words }: EventView): string => `${wallMs} ${lamport} ${event} ${words}`;
 /** The leader's view, which has the replication latency. Undefined if that view is stale. */
 function leaderOf({ status }: LiveView, nodes: ReadonlyMap<NodeId, SeenNode>, nowMs: number): LiveView | undefined {
   const leading = status.leader === null ? undefined : nodes.get(status.leader);

@@ -70,7 +70,7 @@ export const words = dictionary(
     unheard: (self: number, node: number) => `Node ${self} cannot reach ${node}`,
     heardByOthers: (others: string) => `but ${others} can: the node is up, so check the link`,
     lastHeard: (time: string) => `last update ${time}`,
-    troubleOf: (node: number, trouble: string) => `Node ${node} is not taking part in replication: ${trouble}`,
+    problemOf: (node: number, problem: string) => `Node ${node} is not taking part in replication: ${problem}`,
     newDiskOf: (node: number) => `Node ${node} has a different disk and cannot vote: see Cluster`,
     diskFullOf: (node: number) => `The disk on node ${node} is full: writes are rejected`,
 
@@ -96,7 +96,7 @@ export const words = dictionary(
     saidBack: 'Connection to the node restored',
     saidStale: 'The node has stopped sending data',
 
-    figures: 'Metrics for this node',
+    ownMetrics: 'Metrics for this node',
     sent: 'Messages sent',
     sentHint: 'accepted by this node',
     received: 'Messages received',
@@ -245,7 +245,7 @@ export const words = dictionary(
     unheard: (self: number, node: number) => `El nodo ${self} no tiene conexión con ${node}`,
     heardByOthers: (others: string) => `pero ${others} sí: el nodo funciona, revisa el enlace`,
     lastHeard: (time: string) => `últimos datos ${time}`,
-    troubleOf: (node: number, trouble: string) => `El nodo ${node} no participa en la replicación: ${trouble}`,
+    problemOf: (node: number, problem: string) => `El nodo ${node} no participa en la replicación: ${problem}`,
     newDiskOf: (node: number) => `El nodo ${node} tiene otro disco y no puede votar: consulta Clúster`,
     diskFullOf: (node: number) => `El disco del nodo ${node} está lleno: se rechazan las escrituras`,
 
@@ -271,7 +271,7 @@ export const words = dictionary(
     saidBack: 'Conexión con el nodo recuperada',
     saidStale: 'El nodo ha dejado de enviar datos',
 
-    figures: 'Métricas de este nodo',
+    ownMetrics: 'Métricas de este nodo',
     sent: 'Mensajes enviados',
     sentHint: 'aceptados por este nodo',
     received: 'Mensajes recibidos',

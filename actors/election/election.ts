@@ -124,12 +124,12 @@ const chart = setup({
         Math.max(event.frame.leading, event.frame.confirmEpoch),
         now({ context }),
       ),
-    isDrainedPeer: ({ context, event }) => 'peer' in event && event.peer === context.office.drainingFor,
+    isDrainedPeer: ({ context, event }) => 'peer' in event && event.peer === context.leadership.drainingFor,
     isDrainedOffice: ({ context, event }) =>
       event.type === 'office.drained' &&
       event.epoch === context.ballot.promised &&
-      event.peer === context.office.drainingFor &&
-      !context.office.handoverSent,
+      event.peer === context.leadership.drainingFor &&
+      !context.leadership.handoverSent,
   },
   actions: {
     // ----------------------------------------------------------------------------------------------- any role
@@ -159,7 +159,7 @@ const chart = setup({
     noteNear: ({ context }, { peer, near }: { peer: NodeId; near: boolean }) =>
       context.ballot.handover.noteNear(peer, near, now({ context })),
     noteConnected: ({ context: { ballot } }, { peer, hello }: { peer: NodeId; hello: Hello }) =>
-      ballot.table.greeted(peer, hello.priority, hello.incarnation),
+      ballot.table.noteHello(peer, hello.priority, hello.incarnation),
     noteDisconnected,
     noteDisk: ({ context, self, system }, full: boolean) => {
       context.ballot.diskFull = full;
@@ -229,7 +229,7 @@ const chart = setup({
     wake: new Wake(input.clock, () => self.send({ type: 'wake.due' })),
     held: [],
     timers: { heartbeatAt: 0 },
-    office: { drainingFor: null, handoverSent: false, vacancy: null },
+    leadership: { drainingFor: null, handoverSent: false, vacancy: null },
     full: { gateway: false, pipeline: false },
   }),
   initial: 'follower',
@@ -338,6 +338,7 @@ const chart = setup({
         ],
       },
     },
+    // The leader role.
     inOffice: {
       entry: 'lead',
       initial: 'establishing',

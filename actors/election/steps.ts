@@ -36,7 +36,7 @@ export interface ElectionContext extends ElectionInput {
   /** APPENDs that are waiting for the promise to their epoch to become durable. */
   readonly held: FrameReceived<'append'>[];
   readonly timers: { heartbeatAt: number };
-  readonly office: { drainingFor: NodeId | null; handoverSent: boolean; vacancy: Vacancy | null };
+  readonly leadership: { drainingFor: NodeId | null; handoverSent: boolean; vacancy: Vacancy | null };
   /** The last disk state announced: whether this node refuses client writes, and whether no leader could commit a write. */
   readonly full: { gateway: boolean; pipeline: boolean };
 }
@@ -51,7 +51,10 @@ export const isPrepare = (event: Events): event is FrameReceived<'prepare'> => e
 const maxHeld = 512;
 
 export const follows: Standing = { leads: false, drainingFor: null };
-export const leads = (context: ElectionContext): Standing => ({ leads: true, drainingFor: context.office.drainingFor });
+export const leads = (context: ElectionContext): Standing => ({
+  leads: true,
+  drainingFor: context.leadership.drainingFor,
+});
 
 export function announceLeader({ context, self, system }: Args, established = false): void {
   const { ballot } = context;
@@ -65,19 +68,19 @@ export function announceLeader({ context, self, system }: Args, established = fa
     context.log.write('info', 'leader_elected', `node ${leader.id} leads in epoch ${leader.epoch}`, {
       leader: leader.id,
       epoch: leader.epoch,
-      ...(established && electionFields(ballot, context.office.vacancy, now({ context }))),
+      ...(established && electionFields(ballot, context.leadership.vacancy, now({ context }))),
     });
   }
   if (!leader) tell({ self, system }, 'metrics', { type: 'leader.missed' });
 }
 
 /** Forgets the current leader and logs why. The caller must announce the change. */
-function loseLeader({ ballot, clock, office, log }: ElectionContext, why: Loss): void {
+function loseLeader({ ballot, clock, leadership, log }: ElectionContext, why: Loss): void {
   const { leader, leaderHeardAt } = ballot;
   const at = clock.now();
   ballot.loseLeader(at);
   if (leader === null) return;
-  office.vacancy = { lost: leader.id, why, since: why === 'silent' ? leaderHeardAt : at };
+  leadership.vacancy = { lost: leader.id, why, since: why === 'silent' ? leaderHeardAt : at };
   const unheardMs = why === 'silent' ? Math.round(at - leaderHeardAt) : 0;
   log.write('warn', 'leader_lost', sayLoss[why](leader.id), {
     lost: leader.id,
@@ -349,39 +352,39 @@ export function adopt({ context, self, system }: Acting): void {
 }
 
 export function lead({ context, self, system }: Acting): void {
-  const { ballot, office } = context;
-  office.drainingFor = null;
+  const { ballot, leadership } = context;
+  leadership.drainingFor = null;
   ballot.beginLeading(now({ context }));
   tell({ self, system }, 'replicator', { type: 'office.leading', epoch: ballot.promised });
   announceLeader({ context, self, system });
 }
 
 export function drain({ context, self, system }: Acting): void {
-  const { ballot, office, log } = context;
+  const { ballot, leadership, log } = context;
   const peer = ballot.successor(now({ context }));
-  office.drainingFor = peer;
-  office.handoverSent = false;
+  leadership.drainingFor = peer;
+  leadership.handoverSent = false;
   if (peer === null) return;
   log.write('info', 'handover_started', `hands the lead over to node ${peer}`, { peer, epoch: ballot.promised });
   tell({ self, system }, 'replicator', { type: 'office.draining', peer });
 }
 
 export function sendHandover({ context, self, system }: Acting): void {
-  const { ballot, office, failpoints } = context;
-  office.handoverSent = true;
-  if (office.drainingFor !== null)
-    send({ self, system }, office.drainingFor, { kind: 'handover', epoch: ballot.promised });
+  const { ballot, leadership, failpoints } = context;
+  leadership.handoverSent = true;
+  if (leadership.drainingFor !== null)
+    send({ self, system }, leadership.drainingFor, { kind: 'handover', epoch: ballot.promised });
   failpoints.reach('handover.sent');
 }
 
 export function resume({ context, self, system }: Acting): void {
-  const { ballot, office, log } = context;
-  if (office.drainingFor !== null) {
-    ballot.handover.noteFailure(office.drainingFor);
-    log.write('warn', 'handover_failed', `node ${office.drainingFor} did not take the lead in time`, {
-      peer: office.drainingFor,
+  const { ballot, leadership, log } = context;
+  if (leadership.drainingFor !== null) {
+    ballot.handover.noteFailure(leadership.drainingFor);
+    log.write('warn', 'handover_failed', `node ${leadership.drainingFor} did not take the lead in time`, {
+      peer: leadership.drainingFor,
     });
   }
-  office.drainingFor = null;
+  leadership.drainingFor = null;
   tell({ self, system }, 'replicator', { type: 'office.resumed' });
 }

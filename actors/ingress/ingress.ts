@@ -168,7 +168,7 @@ export class Ingress {
     const waitsFor = request.lamportTime ?? 0;
     const bytes = request.contents.reduce((sum, content) => sum + content.length, 0);
     const lane = this.#laneOf(request.lane);
-    const refusal = lane?.trouble ?? this.refusal(bytes, Math.max(waitsFor, request.keySince ?? 0));
+    const refusal = lane?.failure ?? this.refusal(bytes, Math.max(waitsFor, request.keySince ?? 0));
     if (refusal) {
       lane?.failed(refusal);
       return settle(refusal);
@@ -254,9 +254,9 @@ export class Ingress {
     };
     for (const pending of this.#held.inOrder()) {
       const { lane } = pending;
-      const trouble = lane?.trouble;
-      if (trouble) {
-        this.#settle(pending, trouble);
+      const failure = lane?.failure;
+      if (failure) {
+        this.#settle(pending, failure);
         continue;
       }
       if (this.#mustWait(pending, now) || (lane && (late.has(lane) || !lane.isFree(way)))) {

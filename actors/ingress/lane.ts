@@ -19,7 +19,7 @@ export interface Route {
 export class Lane {
   #unresolved = 0;
   #way: Route | null = null;
-  #trouble: RequestError | null = null;
+  #failure: RequestError | null = null;
 
   isFree(way: Route): boolean {
     const taken = this.#way;
@@ -34,12 +34,12 @@ export class Lane {
     this.#unresolved--;
   }
 
-  failed(trouble: RequestError): void {
-    this.#trouble ??= trouble;
+  failed(failure: RequestError): void {
+    this.#failure ??= failure;
   }
   /** The error for all writes after the one that failed. */
-  get trouble(): RequestError | null {
-    const first = this.#trouble;
+  get failure(): RequestError | null {
+    const first = this.#failure;
     return first && { ...first, outcome: 'not_done', detail: `an earlier write of its stream failed: ${first.detail}` };
   }
 }

@@ -1,5 +1,5 @@
 /** The errors that a client gets when its write failed or has an unknown outcome. */
-import type { RequestError, TroubleCode } from '../facade.ts';
+import type { RequestError, RequestErrorCode } from '../facade.ts';
 import type { Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Refusal } from '../protocol/formats/frames.ts';
 import { notCaughtUp } from '../runtime/lamportToken.ts';
@@ -7,8 +7,8 @@ import type { Pending } from './pending.ts';
 
 export const shortRetryAfterMs = 1000;
 
-const trouble = (
-  code: TroubleCode,
+const requestError = (
+  code: RequestErrorCode,
   outcome: RequestError['outcome'],
   detail: string,
   retryAfterMs?: number,
@@ -19,39 +19,47 @@ const trouble = (
   detail,
   ...(retryAfterMs !== undefined && { retryAfterMs }),
 });
-export const notDone = (code: TroubleCode, detail: string, retryAfterMs?: number): RequestError =>
-  trouble(code, 'not_done', detail, retryAfterMs);
+export const notDone = (code: RequestErrorCode, detail: string, retryAfterMs?: number): RequestError =>
+  requestError(code, 'not_done', detail, retryAfterMs);
 
 export const stopping: RequestError = notDone('STOPPING', 'this node is stopping');
 export const stopped = ({ send }: Pending): RequestError =>
-  trouble('STOPPING', send ? 'unknown' : 'not_done', 'this node has stopped');
+  requestError('STOPPING', send ? 'unknown' : 'not_done', 'this node has stopped');
 
 /** The error for a write that the leader refused. Unless the leader is `certain`, an earlier attempt may be in the log. */
 export function refused(reason: Exclude<Refusal, 'notLeader'>, certain: boolean): RequestError {
   const outcome = certain ? 'not_done' : 'unknown';
   switch (reason) {
     case 'overloaded':
-      return trouble('OVERLOADED', outcome, 'too many writes are waiting at the leader', shortRetryAfterMs);
+      return requestError('OVERLOADED', outcome, 'too many writes are waiting at the leader', shortRetryAfterMs);
     case 'diskFull':
-      return trouble('DISK_FULL', outcome, 'too few nodes have disk space: /health shows which disks are full');
+      return requestError('DISK_FULL', outcome, 'too few nodes have disk space: /health shows which disks are full');
     case 'keyReused':
-      return trouble('KEY_REUSED', outcome, 'this Idempotency-Key was already used with a different body');
+      return requestError('KEY_REUSED', outcome, 'this Idempotency-Key was already used with a different body');
     case 'keysFull':
-      return trouble(
+      return requestError(
         'TOO_MANY_KEYS',
         outcome,
         'new keys are arriving too fast to remember each one for ten minutes',
         shortRetryAfterMs,
       );
     case 'keyExpired':
-      return trouble('KEY_EXPIRED', outcome, 'the first attempt with this key is too old for its outcome to be known');
+      return requestError(
+        'KEY_EXPIRED',
+        outcome,
+        'the first attempt with this key is too old for its outcome to be known',
+      );
   }
 }
 
 /** The error for a write that has reached its deadline. */
 export function tooLate({ send, waitsFor }: Pending, leader: NodeId | null, commitLamport: Lamport): RequestError {
   if (send)
-    return trouble('OUTCOME_UNKNOWN', 'unknown', `node ${send.to} was asked to append it and did not answer in time`);
+    return requestError(
+      'OUTCOME_UNKNOWN',
+      'unknown',
+      `node ${send.to} was asked to append it and did not answer in time`,
+    );
   if (waitsFor > commitLamport) return notCaughtUp(waitsFor, commitLamport);
   if (leader === null) return notDone('NO_LEADER', 'no leader has been elected by a majority', shortRetryAfterMs);
   return notDone(

@@ -106,6 +106,6 @@ export class AdminRequests {
   }
 }
 
-export const council: ServiceLogic<AdminRequestsEvent, AdminRequestsInput> = service(
+export const adminRequests: ServiceLogic<AdminRequestsEvent, AdminRequestsInput> = service(
   (input: AdminRequestsInput, scope) => new AdminRequests(input, scope),
 );

@@ -42,7 +42,7 @@ export interface FormationInput {
   readonly log: LogLines;
 }
 
-interface Greeting {
+interface Handshake {
   readonly hello: Hello;
   readonly key: ConnectionKey;
 }
@@ -55,7 +55,7 @@ export interface FormationContext extends FormationInput {
   readonly hasLeader: boolean;
   readonly clusterId: string | null;
   readonly roster: Roster | null;
-  readonly greetings: ReadonlyMap<NodeId, Greeting>;
+  readonly handshakes: ReadonlyMap<NodeId, Handshake>;
   /** Peers whose last HELLO named different voters or a different cluster. */
   readonly mismatched: ReadonlySet<NodeId>;
   /** Why and when each peer's last HELLO was refused. It is only reported, and decides nothing. */
@@ -66,7 +66,7 @@ export interface FormationContext extends FormationInput {
   readonly told: IdentityProblem | null;
 }
 
-export function identityTrouble({
+export function identityProblem({
   isSecond,
   roster,
   identity: { nodeId, incarnation },
@@ -169,12 +169,12 @@ const isLostEverywhere = ({
   configuration: { voters },
   damaged,
   memoryLost,
-  greetings,
+  handshakes,
 }: FormationContext): boolean =>
   damaged &&
   memoryLost &&
   voters.every(({ id, disk }) => {
-    const hello = greetings.get(id)?.hello;
+    const hello = handshakes.get(id)?.hello;
     return id === nodeId || (hello?.memoryLost === true && hello.incarnation === disk);
   });
 
@@ -199,7 +199,7 @@ export const formation = setup({
       return (
         membership[0] === nodeId &&
         membership.length % 2 === 1 &&
-        membership.every((id) => id === nodeId || context.greetings.get(id)?.hello.clusterId === null)
+        membership.every((id) => id === nodeId || context.handshakes.get(id)?.hello.clusterId === null)
       );
     },
   },
@@ -233,24 +233,24 @@ export const formation = setup({
         const mismatched = new Set(context.mismatched);
         if (judgement.kind === 'refuse' && judgement.because === 'mismatch') mismatched.add(peer);
         else mismatched.delete(peer);
-        const greetings = new Map(context.greetings);
+        const handshakes = new Map(context.handshakes);
         // A refused peer must not count towards forming a cluster.
-        if (judgement.kind === 'refuse') greetings.delete(peer);
-        else greetings.set(peer, { hello: frame, key: connection });
+        if (judgement.kind === 'refuse') handshakes.delete(peer);
+        else handshakes.set(peer, { hello: frame, key: connection });
         const refused = new Map(context.refused);
         if (judgement.kind === 'refuse') {
           const cause = causeOfRefusal(judgement.because, context.clusterId, frame);
           refused.set(peer, { id: peer, cause, at: context.clock.now() });
         } else refused.delete(peer);
-        return { mismatched, greetings, refused };
+        return { mismatched, handshakes, refused };
       },
     ),
     /** A peer with different PEERS may join now that the cluster exists. A peer from another cluster will be refused again. */
     forgetMismatches: assign({ mismatched: new Set<NodeId>(), refused: new Map(), told: null }),
     forgetGreeting: assign(({ context }, peer: NodeId) => {
-      const greetings = new Map(context.greetings);
-      greetings.delete(peer);
-      return { greetings };
+      const handshakes = new Map(context.handshakes);
+      handshakes.delete(peer);
+      return { handshakes };
     }),
     answerGreeting: (
       { context, self, system },
@@ -275,9 +275,9 @@ export const formation = setup({
         tellLink({ self, system }, peer, { type: 'hello.refused', key: connection, reason: judgement.reason });
     },
     draw: enqueueActions(({ context, enqueue, self, system }) => {
-      const { identity, random, greetings } = context;
+      const { identity, random, handshakes } = context;
       const roster: Roster = new Map(
-        identity.membership.map((id) => [id, greetings.get(id)?.hello.incarnation ?? identity.incarnation]),
+        identity.membership.map((id) => [id, handshakes.get(id)?.hello.incarnation ?? identity.incarnation]),
       );
       const clusterId = drawId(() => random.next());
       enqueue.assign({ clusterId, roster });
@@ -291,7 +291,7 @@ export const formation = setup({
     proposeAndRenew: ({ context, self, system }) => {
       const { clusterId, roster } = context;
       if (clusterId === null || roster === null) return;
-      for (const peer of context.greetings.keys()) {
+      for (const peer of context.handshakes.keys()) {
         send({ self, system }, peer, { kind: 'proposal', clusterId, roster });
         tellLink({ self, system }, peer, { type: 'link.renew', reason: 'the cluster was formed' });
       }
@@ -306,7 +306,7 @@ export const formation = setup({
       for (const name of ['pipeline', 'election', 'directory'] as const)
         tell({ self, system }, name, { type: 'node.bound', roster });
     },
-    noteTold: assign({ told: ({ context }) => identityTrouble(context) }),
+    noteTold: assign({ told: ({ context }) => identityProblem(context) }),
     noteConfiguration: assign((_, configuration: Configuration) => ({ configuration })),
     noteCleared: assign(({ context }) => ({ damaged: false, memoryLost: context.memoryLost && !context.hasLeader })),
     noteLeader: assign(({ context }, leader: NodeId | null) => ({
@@ -314,7 +314,7 @@ export const formation = setup({
       memoryLost: context.memoryLost && (context.damaged || leader === null),
     })),
     logTrouble: ({ context }) => {
-      const code = identityTrouble(context);
+      const code = identityProblem(context);
       if (code && code !== context.told)
         context.log.write('error', code.toLowerCase(), problemMessages[code], { code });
     },
@@ -336,7 +336,7 @@ export const formation = setup({
     roster: input.identity.roster,
     damaged: input.identity.damaged,
     hasLeader: false,
-    greetings: new Map(),
+    handshakes: new Map(),
     mismatched: new Set(),
     refused: new Map(),
     isSecond: false,
@@ -361,6 +361,7 @@ export const formation = setup({
   },
   states: {
     booting: { always: [{ guard: 'hasRoster', target: 'bound' }, { target: 'virgin' }] },
+    // This node belongs to no cluster yet.
     virgin: {
       always: { guard: 'isDrawer', target: 'binding', actions: 'draw' },
       on: {

@@ -6,13 +6,13 @@ import type { ActorCounts } from './actorCounts.ts';
 import { activeStates } from './chart.ts';
 import type { StateReader } from './stateReader.ts';
 
-type Figures = ActorView['figures'];
-const none: Figures = {};
+type ActorMetrics = ActorView['figures'];
+const none: ActorMetrics = {};
 
-const byActor: Readonly<Record<string, (look: StateReader, peer: number, counts: ActorCounts) => Figures>> = {
+const byActor: Readonly<Record<string, (look: StateReader, peer: number, counts: ActorCounts) => ActorMetrics>> = {
   node: (look, _, counts) => ({ boot: look.boot, queue: counts.waiting }),
   clock: (look) => ({ time: look.standing.lamport }),
-  writer: (look) => look.inside('writer')?.figures ?? none,
+  writer: (look) => look.inside('writer')?.metrics ?? none,
   formation: (look) => {
     const { context } = look.chart('formation') ?? {};
     return context ? { cluster: context.clusterId, damaged: context.damaged } : none;
@@ -32,7 +32,8 @@ const byActor: Readonly<Record<string, (look: StateReader, peer: number, counts:
     const pipeline = look.inside('pipeline');
     if (!pipeline) return none;
     const { log } = pipeline.core;
-    return { office: pipeline.office.kind, last: log.last.index, durable: log.durable, commit: log.commit };
+    // The role is published as `office`.
+    return { office: pipeline.role.kind, last: log.last.index, durable: log.durable, commit: log.commit };
   },
   ingress: (look) => ({ waiting: look.inside('ingress')?.waiting ?? 0 }),
   sessions: (look) => {

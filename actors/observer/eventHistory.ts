@@ -2,10 +2,16 @@
  * The node's event history, for the dashboard. It wraps the logger and keeps the lines about elections, leaders and faults.
  * That way an actor reports each event once, and needs no extra event to have it displayed.
  *
- * It always records, and keeps the newest `maxStories` events. Every line is passed on to the logger unchanged.
+ * It always records, and keeps the newest `maxNodeEvents` events. Every line is passed on to the logger unchanged.
  */
 
-import { type ElectionView, maxStories, type StoryEvent, type StoryView, type TraceEvent } from '../observation.ts';
+import {
+  type ElectionView,
+  type EventView,
+  maxNodeEvents,
+  type NodeEventName,
+  type TraceEvent,
+} from '../observation.ts';
 import type { LogFields, LogLines, WallClock } from '../ports.ts';
 import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
 
@@ -21,11 +27,11 @@ export interface Standing {
 export type Group = TraceEvent['group'];
 
 interface Told {
-  readonly event: StoryEvent;
+  readonly event: NodeEventName;
   readonly group: 'election' | 'fault';
 }
-const election = (event: StoryEvent): Told => ({ event, group: 'election' });
-const fault = (event: StoryEvent): Told => ({ event, group: 'fault' });
+const election = (event: NodeEventName): Told => ({ event, group: 'election' });
+const fault = (event: NodeEventName): Told => ({ event, group: 'fault' });
 /** Maps log events to their names in the event history. */
 const told: ReadonlyMap<string, Told> = new Map([
   ['node_started', fault('started')],
@@ -68,8 +74,8 @@ export class EventHistory implements LogLines {
   readonly #lines: LogLines;
   readonly #wallClock: WallClock;
   readonly #standing: () => Standing;
-  readonly #heard: (story: StoryView, group: Group) => void;
-  readonly #stories: StoryView[] = [];
+  readonly #heard: (view: EventView, group: Group) => void;
+  readonly #events: EventView[] = [];
   #told = 0;
   readonly #connected = new Set<NodeId>();
   /** Why each peer was last refused. A refused peer keeps retrying, and only a new reason is recorded. */
@@ -83,7 +89,7 @@ export class EventHistory implements LogLines {
     self: NodeId,
     ports: { readonly log: LogLines; readonly wallClock: WallClock },
     standing: () => Standing,
-    heard: (story: StoryView, group: Group) => void,
+    heard: (view: EventView, group: Group) => void,
   ) {
     this.#self = self;
     this.#lines = ports.log;
@@ -92,17 +98,17 @@ export class EventHistory implements LogLines {
     this.#heard = heard;
   }
 
-  get stories(): readonly StoryView[] {
-    return [...this.#stories];
+  get events(): readonly EventView[] {
+    return [...this.#events];
   }
   /** The number of events since boot, including those that are no longer kept. */
   get told(): number {
     return this.#told;
   }
   /** Returns the events after the first `told` ones, as far as they are still kept. */
-  since(told: number): readonly StoryView[] {
-    const fresh = Math.min(this.#stories.length, this.#told - told);
-    return this.#stories.slice(this.#stories.length - fresh);
+  since(told: number): readonly EventView[] {
+    const fresh = Math.min(this.#events.length, this.#told - told);
+    return this.#events.slice(this.#events.length - fresh);
   }
   get wantsDebug(): boolean {
     return this.#lines.wantsDebug ?? false;
@@ -113,17 +119,17 @@ export class EventHistory implements LogLines {
     const entry = told.get(event);
     if (!entry || !this.#isNews(event, message, fields)) return;
     const isOwn = event === 'leader_elected' && fields?.leader === this.#self;
-    const story = {
+    const view = {
       ...this.#standing(),
       wallMs: this.#wallClock.now(),
       event: isOwn ? 'leads' : entry.event,
       words: message.slice(0, maxWords),
       ...(isOwn && { election: electionIn(fields) }),
     };
-    this.#stories.push(story);
+    this.#events.push(view);
     this.#told++;
-    if (this.#stories.length > maxStories) this.#stories.shift();
-    this.#heard(story, entry.group);
+    if (this.#events.length > maxNodeEvents) this.#events.shift();
+    this.#heard(view, entry.group);
   }
 
   /** The peer is connected, so errors from failed attempts no longer apply. Only the last real break is still shown. */

@@ -246,7 +246,7 @@ export class Observer {
 
   #view(now: number): NodeView {
     const { ports, nodeId, record } = this.#input;
-    const { trace, counts, story } = record;
+    const { trace, counts, history } = record;
     const look = this.#look;
     counts.turn(now);
     return {
@@ -254,9 +254,9 @@ export class Observer {
       boot: look.boot,
       seq: ++this.#seq,
       wallMs: ports.wallClock.now(),
-      ...look.views(look.status, story.errors),
+      ...look.views(look.status, history.errors),
       metrics: this.#metrics(now),
-      story: this.#story(now),
+      story: this.#eventsToSend(now),
       messages: this.#sample.take(),
       ...(trace.isOn && { trace: trace.take() }),
       ...(counts.delivered && { actors: actorViews(look, counts) }),
@@ -264,12 +264,12 @@ export class Observer {
   }
 
   /** Returns the full event history when that is due, and otherwise the events since it was last sent. */
-  #story(now: number): NodeView['story'] {
-    const { story } = this.#input.record;
-    if (now < this.#wholeAt) return story.since(this.#wholeUntil);
+  #eventsToSend(now: number): NodeView['story'] {
+    const { history } = this.#input.record;
+    if (now < this.#wholeAt) return history.since(this.#wholeUntil);
     this.#wholeAt = now + fullHistoryEveryMs;
-    this.#wholeUntil = story.told;
-    return story.stories;
+    this.#wholeUntil = history.told;
+    return history.events;
   }
 
   #metrics(now: number): MetricsView {

@@ -122,9 +122,9 @@ export class Recall {
 
   asked(peer: NodeId, { nonce, part, question }: FrameOf<'recall'>): void {
     const heardAt = this.#input.wallClock.now();
-    const telling = this.#outgoing.get(peer);
+    const transfer = this.#outgoing.get(peer);
     if (part > 0) {
-      if (telling?.nonce === nonce) this.#tellPart(peer, nonce, part, heardAt);
+      if (transfer?.nonce === nonce) this.#tellPart(peer, nonce, part, heardAt);
       return;
     }
     const found = (bytes: Buffer): void =>

@@ -6,15 +6,15 @@ import { EventHistory, type Standing } from './eventHistory.ts';
 import { Trace } from './trace.ts';
 
 export interface NodeRecord {
-  readonly story: EventHistory;
+  readonly history: EventHistory;
   readonly trace: Trace;
   readonly counts: ActorCounts;
 }
 
 export function makeRecord(self: NodeId, ports: Ports, standing: () => Standing): NodeRecord {
   const trace = new Trace(self, ports.wallClock);
-  const story = new EventHistory(self, ports, standing, (told, group) => {
-    if (trace.isOn) trace.happened(told, group);
+  const history = new EventHistory(self, ports, standing, (told, group) => {
+    if (trace.isOn) trace.noteEvent(told, group);
   });
-  return { story, trace, counts: new ActorCounts(ports.wallClock) };
+  return { history, trace, counts: new ActorCounts(ports.wallClock) };
 }

@@ -7,7 +7,7 @@ import type { LamportClock } from '../clock.ts';
 import type { election } from '../election/election.ts';
 import type { MetricsReading, RequestError } from '../facade.ts';
 import type { Ingress } from '../ingress/ingress.ts';
-import { type formation, identityTrouble, refusedLately } from '../membership/formation.ts';
+import { type formation, identityProblem, refusedLately } from '../membership/formation.ts';
 import { type LinkView, maxLinks, type StatusView } from '../observation.ts';
 import type { DuplicateNodes } from '../peers/duplicateNodes.ts';
 import type { link } from '../peers/link.ts';
@@ -137,12 +137,12 @@ export class StateReader {
   }
 
   /** Why this node cannot serve requests, or null. Every write checks this, so a null is cached until either snapshot changes. */
-  get trouble(): RequestError | null {
+  get refusal(): RequestError | null {
     const node = this.chart('node');
     const formation = this.chart('formation');
     if (node && node === this.#servingSnapshots.node && formation === this.#servingSnapshots.formation) return null;
     if (!this.is('working')) return this.is('recovering') ? starting : stopped;
-    const why = formation ? identityTrouble(formation.context) : null;
+    const why = formation ? identityProblem(formation.context) : null;
     if (why !== 'IDENTITY_LOST' && why !== 'NOT_A_VOTER') {
       this.#servingSnapshots = { node, formation };
       return null;
@@ -189,7 +189,7 @@ export class StateReader {
     const refused = formation ? refusedLately(formation) : [];
     // A mismatch ends when the peer that caused it stops calling.
     const mismatched = new Set(refused.map(({ id }) => id).filter((id) => formation?.mismatched.has(id)));
-    const cannotVote = formation ? identityTrouble({ ...formation, mismatched }) : null;
+    const cannotVote = formation ? identityProblem({ ...formation, mismatched }) : null;
     return {
       nodeId,
       priority: this.#ballot?.table.priorityOf(nodeId) ?? 0,
@@ -199,7 +199,7 @@ export class StateReader {
       epoch,
       lamportTime: lamport,
       uptimeSeconds: (this.#settings.ports.clock.now() - this.#startedAt) / 1000,
-      serving: this.trouble === null,
+      serving: this.refusal === null,
       diskFull: this.chart('store')?.matches({ ready: 'full' }) ?? false,
       diskUsed: this.inside('metrics')?.diskUsed ?? null,
       logBytes: this.inside('writer')?.bytes ?? null,
@@ -232,9 +232,9 @@ export class StateReader {
     const nodes = [...newest.voters, ...learners.map(({ id, disk }) => ({ id, disk }))].map((node): ClusterNode => {
       const { id, disk } = node;
       const isSelf = id === core.self && disk === core.disk;
-      const greeting = core.greetings.get(id);
-      const about = isSelf ? core.about : greeting?.incarnation === disk ? greeting.about : null;
-      const isHeard = isSelf || greeting?.incarnation === disk;
+      const hello = core.hellos.get(id);
+      const about = isSelf ? core.about : hello?.incarnation === disk ? hello.about : null;
+      const isHeard = isSelf || hello?.incarnation === disk;
       const end = isSelf ? last.index : (ballot.table.positionOf(id)?.index ?? null);
       return {
         id,
@@ -242,7 +242,7 @@ export class StateReader {
         role: 'isNow' in node ? roleOf(node) : 'copies',
         isLeader: isHeard && this.standing.leader === id,
         release: about?.release || null,
-        format: isSelf ? newestFormat : greeting?.incarnation === disk ? formatOf(greeting) : null,
+        format: isSelf ? newestFormat : hello?.incarnation === disk ? formatOf(hello) : null,
         address: about?.address || ('address' in node && node.address) || null,
         isUp: isSelf || (isHeard && up.includes(id)),
         missing: isHeard && end !== null ? longest - end : null,
@@ -279,8 +279,8 @@ export class StateReader {
     const pipeline = this.inside('pipeline');
     const now = this.#settings.ports.clock.now();
     const lag =
-      pipeline?.office instanceof Leading
-        ? pipeline.office.leader.followers.lag.of(id, pipeline.core.log.last.index, now)
+      pipeline?.role instanceof Leading
+        ? pipeline.role.leader.followers.lag.of(id, pipeline.core.log.last.index, now)
         : null;
     const wire = this.inside(`wire:${id}`);
     return {

@@ -8,7 +8,7 @@
  * - All other events are kept, and take precedence when a view cannot hold everything.
  * - Callers check `isOn` first, so none of this runs while tracing is off.
  */
-import { maxTraceEvents, type StoryView, type TraceEvent } from '../observation.ts';
+import { type EventView, maxTraceEvents, type TraceEvent } from '../observation.ts';
 import type { WallClock } from '../ports.ts';
 import type { Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
@@ -85,7 +85,7 @@ export class Trace {
   received(peer: NodeId, frame: Frame, sentAt: Lamport, lamport: Lamport): void {
     this.#note('receive', peer, frame, `${peer}>${this.#self}:${sentAt}`, sentAt, lamport);
   }
-  happened({ event, lamport, wallMs, epoch }: StoryView, group: Group): void {
+  noteEvent({ event, lamport, wallMs, epoch }: EventView, group: Group): void {
     this.#keep({
       seq: ++this.#seq,
       lamport,

@@ -1,7 +1,14 @@
 /**
  * Encodes and decodes views as JSON. A peer's view is validated before use, because a malformed one would break the dashboard.
  */
-import { maxLinks, maxShownMessages, maxStories, maxTraceEvents, maxViewBytes, type NodeView } from '../observation.ts';
+import {
+  maxLinks,
+  maxNodeEvents,
+  maxShownMessages,
+  maxTraceEvents,
+  maxViewBytes,
+  type NodeView,
+} from '../observation.ts';
 
 export interface FittedView {
   readonly view: NodeView;
@@ -71,7 +78,7 @@ const anyOf =
 /** These limits are far above what a real node has. */
 const maxActors = 100;
 const maxStates = 50;
-const maxFigures = 50;
+const maxActorMetrics = 50;
 const maxLast = 8;
 
 const traceEvent = record({
@@ -87,12 +94,12 @@ const traceEvent = record({
   epoch: maybe(whole),
   violation: maybe(bool),
 });
-const figure = orNull(anyOf(number, text, bool));
+const actorMetric = orNull(anyOf(number, text, bool));
 const actor = record({
   id: text,
   parent: orNull(text),
   states: maybe(list(maxStates, text)),
-  figures: (value) => isObject(value) && list(maxFigures, figure)(Object.values(value)),
+  figures: (value) => isObject(value) && list(maxActorMetrics, actorMetric)(Object.values(value)),
   events: whole,
   perSecond: number,
   last: list(maxLast, record({ event: text, from: orNull(text), wallMs: number, times: maybe(whole) })),
@@ -104,7 +111,7 @@ const election = record({
   why: orNull(text),
   leaderlessMs: orNull(number),
 });
-const story = record({
+const eventView = record({
   wallMs: number,
   lamport: whole,
   event: text,
@@ -154,7 +161,7 @@ const nodeView = record({
     p95Ms: number,
     perSecond: number,
   }),
-  story: list(maxStories, story),
+  story: list(maxNodeEvents, eventView),
   messages: record({
     count: whole,
     shown: list(

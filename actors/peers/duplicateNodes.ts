@@ -31,7 +31,7 @@ const recentMs = 15_000;
 export class DuplicateNodes {
   readonly #input: DuplicateNodesInput;
   readonly #scope: Scope;
-  readonly #known = new Map<NodeId, { readonly double: DuplicateNode; readonly until: number }>();
+  readonly #known = new Map<NodeId, { readonly duplicate: DuplicateNode; readonly until: number }>();
 
   constructor(input: DuplicateNodesInput, scope: Scope) {
     this.#input = input;
@@ -41,14 +41,14 @@ export class DuplicateNodes {
   /** The recently seen duplicates of this node and of other nodes. */
   get known(): readonly DuplicateNode[] {
     const now = this.#input.clock.now();
-    return [...this.#known.values()].flatMap(({ double, until }) => (until >= now ? [double] : []));
+    return [...this.#known.values()].flatMap(({ duplicate, until }) => (until >= now ? [duplicate] : []));
   }
 
   receive(event: DuplicateNodesEvent): void {
     if (event.type === 'double.found') {
-      const { double } = event;
-      this.#note(double);
-      for (const peer of this.#input.peers) send(this.#scope, peer, { kind: 'doubled', ...double, toSecond: false });
+      const { duplicate } = event;
+      this.#note(duplicate);
+      for (const peer of this.#input.peers) send(this.#scope, peer, { kind: 'doubled', ...duplicate, toSecond: false });
       return;
     }
     const { node, first, second, toSecond } = event.frame;
@@ -58,11 +58,11 @@ export class DuplicateNodes {
     tell(this.#scope, 'writer', { type: 'voice.lost' });
   }
 
-  #note(double: DuplicateNode, forGood = false): void {
-    const { node, first, second } = double;
+  #note(duplicate: DuplicateNode, forGood = false): void {
+    const { node, first, second } = duplicate;
     const isNews = !this.known.some((known) => known.node === node);
     const until = forGood ? Number.POSITIVE_INFINITY : this.#input.clock.now() + recentMs;
-    this.#known.set(node, { double, until: Math.max(until, this.#known.get(node)?.until ?? 0) });
+    this.#known.set(node, { duplicate, until: Math.max(until, this.#known.get(node)?.until ?? 0) });
     if (!isNews) return;
     const words =
       `two processes run as node ${node}: the first at ${first}, the second at ${second}. The second takes no part. ` +
@@ -71,6 +71,6 @@ export class DuplicateNodes {
   }
 }
 
-export const doubles: ServiceLogic<DuplicateNodesEvent, DuplicateNodesInput> = service(
+export const duplicateNodes: ServiceLogic<DuplicateNodesEvent, DuplicateNodesInput> = service(
   (input: DuplicateNodesInput, scope) => new DuplicateNodes(input, scope),
 );

@@ -128,6 +128,7 @@ export const link = base.createMachine({
         },
       },
       states: {
+        // The handshake is in progress.
         greeting: {
           entry: 'attachWire',
           after: {

@@ -20,7 +20,7 @@ export interface LinkInput {
   readonly log: LogLines;
   /** Returns the next connection key of this boot. */
   readonly nextKey: () => ConnectionKey;
-  readonly greetingMs: number;
+  readonly handshakeTimeoutMs: number;
 }
 
 /** A connection that a peer dialled. */
@@ -63,7 +63,7 @@ export function handlersFor(scope: Scope, peer: NodeId, key: ConnectionKey): Con
 
 const maxCopies = 8;
 const placeOf = (connection: Connection | undefined | null): string => connection?.caller?.place ?? 'an unknown place';
-const doubleOf = ({ peer, connection, rival }: LinkContext): DuplicateNode => ({
+const duplicateOf = ({ peer, connection, rival }: LinkContext): DuplicateNode => ({
   node: peer,
   first: placeOf(connection),
   second: placeOf(rival?.connection),
@@ -78,7 +78,7 @@ const isCurrent = ({ context, event }: { context: LinkContext; event: LinkEvent 
 export const base = setup({
   types: { input: {} as LinkInput, context: {} as LinkContext, events: {} as LinkEvent },
   delays: {
-    greeting: ({ context }) => context.greetingMs,
+    greeting: ({ context }) => context.handshakeTimeoutMs,
     patience: ({ context }) => patienceMs * (1 + context.random.next()),
     // The jitter keeps two nodes that lost their connection from redialling in lockstep.
     backoff: ({ context }) =>
@@ -120,14 +120,14 @@ export const base = setup({
       tellWire({ self, system }, context.peer, { type: 'rival.came', key }),
     noteCopy: assign(({ context }) => {
       const process = context.rival?.connection.caller?.process ?? '';
-      return { copies: new Map([...context.copies, [process, doubleOf(context)] as const].slice(-maxCopies)) };
+      return { copies: new Map([...context.copies, [process, duplicateOf(context)] as const].slice(-maxCopies)) };
     }),
     refuseCopy: ({ context, self, system }, connection: Connection | undefined) => {
-      const double = context.copies.get(connection?.caller?.process ?? '');
-      if (!connection || !double) return;
-      connection.send(encodeFrame({ kind: 'doubled', ...double, toSecond: true }, 0));
+      const duplicate = context.copies.get(connection?.caller?.process ?? '');
+      if (!connection || !duplicate) return;
+      connection.send(encodeFrame({ kind: 'doubled', ...duplicate, toSecond: true }, 0));
       connection.close('another process runs as this node');
-      tell({ self, system }, 'doubles', { type: 'double.found', double });
+      tell({ self, system }, 'doubles', { type: 'double.found', duplicate });
     },
     dropRival: ({ context: { rival } }, reason: string) => rival?.connection.close(reason),
     admitRival: assign(({ context: { rival } }) => ({

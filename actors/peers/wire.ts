@@ -70,8 +70,8 @@ export class Wire {
   #receivedBytes = 0;
   #isPinged = false;
   #theirSentAt = -1;
-  #hasGreeted = false;
-  #isGreeted = false;
+  #hasSentHello = false;
+  #isHandshakeDone = false;
   #theirSentAtSince = 0;
   /** The number of pings sent since the last echo on this connection. */
   #unanswered = 0;
@@ -112,8 +112,8 @@ export class Wire {
         this.#heardAt = this.#input.clock.now();
         this.#receivedBytes = event.connection.receivedBytes;
         this.#theirSentAt = -1;
-        this.#hasGreeted = false;
-        this.#isGreeted = false;
+        this.#hasSentHello = false;
+        this.#isHandshakeDone = false;
         this.#unanswered = 0;
         this.#healthLog.connected();
         return this.#admit(event.key);
@@ -121,7 +121,7 @@ export class Wire {
         this.#rival = { key: event.key, since: this.#input.clock.now(), hello: null };
         return this.#checkForDeadPeer();
       case 'wire.accept':
-        this.#isGreeted = event.key === this.#key;
+        this.#isHandshakeDone = event.key === this.#key;
         return;
       case 'outbox.due':
         return this.#outbox?.flush();
@@ -142,8 +142,8 @@ export class Wire {
 
   #out({ frame, lamport }: Extract<WireEvent, { type: 'frame.out' }>): void {
     const connection = this.#connection;
-    this.#hasGreeted ||= frame.kind === 'hello';
-    if (!connection || !this.#hasGreeted) return;
+    this.#hasSentHello ||= frame.kind === 'hello';
+    if (!connection || !this.#hasSentHello) return;
     if ((frame.kind === 'ask' || frame.kind === 'told') && connection.version < 3) return;
     if (frame.kind === 'voters' && connection.version < 5) return;
     if ((frame.kind === 'recall' || frame.kind === 'recalled') && connection.version < 6) return;
@@ -203,7 +203,7 @@ export class Wire {
 
   /** Whether data, but no ping, has arrived since our last ping. Then the peer is alive, and its pings are queued behind data. */
   #isReceiving({ receivedBytes }: Connection): boolean {
-    const isReceiving = this.#isGreeted && !this.#isPinged && receivedBytes > this.#receivedBytes;
+    const isReceiving = this.#isHandshakeDone && !this.#isPinged && receivedBytes > this.#receivedBytes;
     this.#receivedBytes = receivedBytes;
     this.#isPinged = false;
     return isReceiving;
@@ -221,7 +221,7 @@ export class Wire {
     this.#heardAt = clock.now();
     const { lamport } = received;
     const frame = located(received.frame, this.#connection);
-    if (!this.#isGreeted && !handshakeFrames.has(frame.kind)) {
+    if (!this.#isHandshakeDone && !handshakeFrames.has(frame.kind)) {
       this.#drop();
       return;
     }

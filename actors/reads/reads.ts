@@ -225,12 +225,12 @@ export class Sessions {
   }
 
   #tooLate({ index, request }: Waiting): RequestError {
-    const trouble = { kind: 'trouble', outcome: 'not_done', retryAfterMs: 200 } as const;
+    const failure = { kind: 'trouble', outcome: 'not_done', retryAfterMs: 200 } as const;
     if (index === null && this.#leader === null)
-      return { ...trouble, code: 'NO_LEADER', detail: 'no majority has a leader' };
+      return { ...failure, code: 'NO_LEADER', detail: 'no majority has a leader' };
     if (index === null)
       return {
-        ...trouble,
+        ...failure,
         code: 'NOT_LINEARIZABLE',
         detail: `node ${this.#leader} did not confirm that it still leads`,
       };

@@ -47,7 +47,7 @@ export class Core {
   readonly keyAge: KeyAge;
   readonly scope: Scope;
   /** What each peer said in its latest HELLO. */
-  readonly greetings = new Map<NodeId, Pick<Hello, 'boot' | 'incarnation' | 'about'>>();
+  readonly hellos = new Map<NodeId, Pick<Hello, 'boot' | 'incarnation' | 'about'>>();
   /**
    * The newest format that every founder of the cluster knew (R40). Only a process that saw the cluster form can tell. One that
    * started later takes the format that its folder is already bound to, because an older release may have run there before.
@@ -97,22 +97,22 @@ export class Core {
   get configuration(): Configuration {
     return this.log.configurations.newest;
   }
-  noteGreeting(peer: NodeId, hello: Hello): void {
+  noteHello(peer: NodeId, hello: Hello): void {
     const { boot, incarnation, about } = hello;
-    this.greetings.set(peer, { boot, incarnation, about });
+    this.hellos.set(peer, { boot, incarnation, about });
     this.foundersFormat = Math.min(this.foundersFormat, formatOf(hello));
   }
   /** Whether the node with this id is the given voter. The disk must match as well as the id (R31). */
   isVoter(id: NodeId, voter: Voter): boolean {
     if (voter.id !== id) return false;
-    return voter.disk === (id === this.self ? this.disk : this.greetings.get(id)?.incarnation);
+    return voter.disk === (id === this.self ? this.disk : this.hellos.get(id)?.incarnation);
   }
   votes(peer: NodeId): boolean {
-    return this.configuration.hasVoter(peer, this.greetings.get(peer)?.incarnation);
+    return this.configuration.hasVoter(peer, this.hellos.get(peer)?.incarnation);
   }
   /** Every peer that has connected since boot, including learners. */
   get peers(): Iterable<NodeId> {
-    return this.greetings.keys();
+    return this.hellos.keys();
   }
   /** The nodes that could become voters: this node and its connected peers. */
   candidates(connected: Iterable<NodeId>, near: ReadonlySet<NodeId>): readonly Candidate[] {
@@ -120,7 +120,7 @@ export class Core {
     const address = about.address.startsWith(':') ? '' : about.address; // Only its peers know this node's host.
     const candidates: Candidate[] = [{ id: self, disk, address, format: newestFormat, isNear: true }];
     for (const id of connected) {
-      const hello = this.greetings.get(id);
+      const hello = this.hellos.get(id);
       if (!hello) continue;
       candidates.push({
         id,

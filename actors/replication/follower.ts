@@ -43,7 +43,7 @@ export class Follower extends Role {
     super(core);
     this.epoch = epoch;
     this.leader = leader;
-    this.#disk = core.greetings.get(leader)?.incarnation;
+    this.#disk = core.hellos.get(leader)?.incarnation;
   }
 
   override receive(event: PipelineEvent): void {
@@ -76,7 +76,7 @@ export class Follower extends Role {
   }
 
   #isLedBy(peer: NodeId): boolean {
-    return peer === this.leader && this.core.greetings.get(peer)?.incarnation === this.#disk;
+    return peer === this.leader && this.core.hellos.get(peer)?.incarnation === this.#disk;
   }
 
   append(received: FrameReceived<'append'>): void {

@@ -33,7 +33,7 @@ export interface PipelineInput extends CoreInput {
 
 export class Pipeline {
   readonly core: Core;
-  office: Role;
+  role: Role;
   readonly #donor: Donor;
   /** The peers whose handshake has been accepted. */
   readonly #connected = new Set<NodeId>();
@@ -43,12 +43,12 @@ export class Pipeline {
     const { identity } = recovered;
     const log = new LogicalLog(recovered.log, input.tailBytes, identity.roster);
     this.core = new Core(input, log, recovered.keys, identity, scope);
-    this.office = new Role(this.core);
+    this.role = new Role(this.core);
     this.#donor = new Donor(this.core);
   }
 
   receive(event: PipelineEvent): void {
-    const { core, office } = this;
+    const { core, role } = this;
     // These cases apply in every role. After a `break`, the role sees the event too.
     switch (event.type) {
       case 'log.persisted':
@@ -91,7 +91,7 @@ export class Pipeline {
         if (event.isNew) tell(core.scope, 'writer', { type: 'promise.persist', epoch: event.promised, to: event.to });
         return;
       case 'office.following':
-        if (!(office instanceof Follower && office.epoch === event.epoch))
+        if (!(role instanceof Follower && role.epoch === event.epoch))
           this.#replaceRole(new Follower(core, event.epoch, event.leader));
         break;
       case 'office.adopting':
@@ -99,13 +99,13 @@ export class Pipeline {
       case 'office.leading':
         return this.#replaceRole(new Leading(core, event.epoch, this.#connected));
     }
-    this.office.receive(event);
+    this.role.receive(event);
   }
 
   #replaceRole(next: Role): void {
-    this.office.end();
+    this.role.end();
     this.#donor.serves = 0;
-    this.office = next;
+    this.role = next;
   }
 
   #readMessages({ afterId, maxBytes, reply }: Extract<PipelineEvent, { type: 'messages.read' }>): void {

@@ -53,7 +53,7 @@ export class Role {
   end(): void {}
 
   protected answerHello({ peer, hello }: PeerConnected, epoch: Epoch, appended: number): void {
-    this.core.noteGreeting(peer, hello);
+    this.core.noteHello(peer, hello);
     this.core.send(peer, { kind: 'greeted', epoch, appended, last: this.core.log.last.index });
   }
 

@@ -139,7 +139,7 @@ export type DirectoryEvent =
 
 export type DuplicateNodesEvent =
   /** A link has found two live processes that run as its peer. */
-  { readonly type: 'double.found'; readonly double: DuplicateNode } | FrameReceived<'doubled'>;
+  { readonly type: 'double.found'; readonly duplicate: DuplicateNode } | FrameReceived<'doubled'>;
 
 // --------------------------------------------------------------------------------------------------------- election
 
@@ -191,7 +191,10 @@ export type LeaderChanged = {
 
 // ----------------------------------------------------------------------------------------------- replicator, pipeline
 
-/** Role changes. The election sends them to the replicator, which passes them to the pipeline. */
+/**
+ * Role changes. The election sends them to the replicator, which passes them to the pipeline. Event names say `office` for
+ * role. They are part of the statecharts that /live publishes.
+ */
 export type RoleEvent =
   /**
    * There is no leader. `promised` is the newest promised epoch, and that epoch's candidate may fetch this node's log. The
@@ -487,6 +490,7 @@ export interface Mailboxes {
   readonly clock: ClockEvent;
   readonly formation: FormationEvent;
   readonly directory: DirectoryEvent;
+  /** Detects duplicate nodes. */
   readonly doubles: DuplicateNodesEvent;
   readonly election: ElectionEvent;
   readonly replicator: ReplicatorEvent;
@@ -496,6 +500,7 @@ export interface Mailboxes {
   readonly gateway: GatewayEvent;
   readonly ingress: IngressEvent;
   readonly sessions: SessionsEvent;
+  /** Forwards admin requests. */
   readonly council: AdminRequestsEvent;
   readonly metrics: MetricsEvent;
   readonly observer: ObserverEvent;

@@ -63,9 +63,10 @@ export const store = setup({
       );
     }),
     writer,
+    // The scrubber.
     keeper: fromCallback<StoreEvent, ScrubberInput>(({ input: { segments, keys, clock, log } }) => {
-      const keeper = new Scrubber(segments, keys, clock, log);
-      return () => keeper.stop();
+      const scrubber = new Scrubber(segments, keys, clock, log);
+      return () => scrubber.stop();
     }),
   },
   guards: {

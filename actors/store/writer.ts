@@ -74,7 +74,7 @@ export class Writer {
   get damageFound(): boolean {
     return this.#input.queue.segments.damageFound;
   }
-  get figures() {
+  get metrics() {
     const { queue } = this.#input;
     return { waiting: queue.length, written: queue.segments.last.index };
   }

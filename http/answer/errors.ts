@@ -4,7 +4,7 @@
  * - An error is a value, `Refusal`. Parsers and readers return it, and routes send it. Nothing here throws.
  * - A client sees a stable `code`, the `outcome` of its write, and a hint. It never sees a stack trace.
  */
-import type { RequestError, TroubleCode } from '../../actors/facade.ts';
+import type { RequestError, RequestErrorCode } from '../../actors/facade.ts';
 
 interface ErrorEntry {
   readonly status: number;
@@ -225,7 +225,7 @@ export const errors = {
     hint: 'Fetch GET /cluster again, and send the new revision as If-Match.',
   },
   INTERNAL: { status: 500, error: 'Internal error', hint: "This is a bug. See the node's log output for details." },
-} as const satisfies Record<TroubleCode, ErrorEntry> & Record<string, ErrorEntry>;
+} as const satisfies Record<RequestErrorCode, ErrorEntry> & Record<string, ErrorEntry>;
 
 export type ErrorCode = keyof typeof errors;
 export type ErrorFields = Readonly<Record<string, string | number>>;
@@ -243,13 +243,13 @@ export class Refusal {
     code: ErrorCode,
     detail?: string,
     fields?: ErrorFields,
-    trouble?: Pick<RequestError, 'outcome' | 'retryAfterMs'>,
+    failure?: Pick<RequestError, 'outcome' | 'retryAfterMs'>,
   ) {
     this.code = code;
     this.detail = detail;
     this.fields = fields;
-    if (trouble) this.outcome = trouble.outcome;
-    this.retryAfterMs = trouble?.retryAfterMs ?? (errors[code] as ErrorEntry).retryAfterMs;
+    if (failure) this.outcome = failure.outcome;
+    this.retryAfterMs = failure?.retryAfterMs ?? (errors[code] as ErrorEntry).retryAfterMs;
   }
 
   get status(): number {
@@ -271,5 +271,5 @@ export class Refusal {
   }
 }
 
-export const refusalOf = (trouble: RequestError): Refusal =>
-  new Refusal(trouble.code, trouble.detail, undefined, trouble);
+export const refusalOf = (failure: RequestError): Refusal =>
+  new Refusal(failure.code, failure.detail, undefined, failure);

@@ -3,15 +3,15 @@ import type { Context } from 'koa';
 import type { NodeStatus } from '../../actors/status.ts';
 import { jsonType, send, sendJson, textType } from '../answer/answer.ts';
 import { rescueView } from './clusterView.ts';
-import { type HealthNeeds, type HealthTrouble, troublesOf } from './troubles.ts';
+import { type HealthNeeds, type HealthProblem, problemsOf } from './problems.ts';
 
 /** 200 when this node serves, knows a leader, and has no certificate that clients would refuse. */
 export function getHealth(edge: HealthNeeds, ctx: Context): void {
   const status = edge.node.status();
   const { nodeId, leaderId, identityTrouble, role } = status;
-  const troubles = troublesOf(status, edge);
+  const problems = problemsOf(status, edge);
   const rescue = rescueView(edge.node.cluster().rescue);
-  const strangers = troubles.find(({ code }) => code === 'WRONG_SECRET')?.nodes;
+  const strangers = problems.find(({ code }) => code === 'WRONG_SECRET')?.nodes;
   const common = {
     node_id: nodeId,
     leader_id: leaderId,
@@ -20,21 +20,21 @@ export function getHealth(edge: HealthNeeds, ctx: Context): void {
     uptime: status.uptimeSeconds,
     ...(status.diskFull && { disk_full: true }),
     ...(strangers && { wrong_secret: strangers }),
-    ...(troubles.length > 0 && { troubles }),
+    ...(problems.length > 0 && { troubles: problems }),
     ...(rescue && { rescue }),
   };
   const token = ['Lamport-Time', String(status.lastLamport)];
-  const reason = unhealthyReason(status, troubles);
+  const reason = unhealthyReason(status, problems);
   if (reason === null) return sendJson(ctx, 200, { status: 'healthy', ...common }, token);
-  const hint = troubles[0] && { hint: troubles[0].hint };
+  const hint = problems[0] && { hint: problems[0].hint };
   const trouble = identityTrouble !== null && { trouble: identityTrouble };
   sendJson(ctx, 503, { status: 'unhealthy', reason, ...trouble, ...hint, role, ...common }, token);
 }
 
-function unhealthyReason(status: NodeStatus, troubles: readonly HealthTrouble[]): string | null {
+function unhealthyReason(status: NodeStatus, problems: readonly HealthProblem[]): string | null {
   if (status.identityTrouble !== null) return 'no_id';
   if (!status.serving || status.leaderId === null) return 'no_leader';
-  return troubles.some(({ code }) => code === 'CERTIFICATE_INVALID') ? 'certificate' : null;
+  return problems.some(({ code }) => code === 'CERTIFICATE_INVALID') ? 'certificate' : null;
 }
 
 export const isLeader = ({ leaderId, nodeId }: NodeStatus): boolean => leaderId === nodeId;

@@ -16,7 +16,7 @@ export class Listener {
   validity: Validity | null = null;
   readonly #secure: TlsServer | undefined;
   /** Connections that have not finished the TLS handshake. */
-  readonly #greeting = new Set<Socket>();
+  readonly #handshaking = new Set<Socket>();
 
   constructor(options: ServerOptions, certificate: Certificate | undefined) {
     if (certificate === undefined) {
@@ -28,8 +28,8 @@ export class Listener {
     this.validity = validityOf(certificate);
     this.server = secure as unknown as Server; // It has every member of a plain server.
     secure.on('connection', (socket: Socket) => {
-      this.#greeting.add(socket);
-      socket.on('close', () => this.#greeting.delete(socket));
+      this.#handshaking.add(socket);
+      socket.on('close', () => this.#handshaking.delete(socket));
     });
   }
 
@@ -43,7 +43,7 @@ export class Listener {
     this.server.off(event, take);
     this.server.on(event, (socket: Socket) => {
       const plain = plainSocketOf(socket);
-      if (plain) this.#greeting.delete(plain);
+      if (plain) this.#handshaking.delete(plain);
       enter(socket);
     });
     return (socket) => take.call(this.server, socket);
@@ -58,7 +58,7 @@ export class Listener {
 
   /** Closes connections that are still in the TLS handshake, for shutdown. They cannot have sent a request. */
   closeHandshakes(): void {
-    for (const socket of this.#greeting) socket.destroy();
+    for (const socket of this.#handshaking) socket.destroy();
   }
 }
 

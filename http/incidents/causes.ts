@@ -5,7 +5,7 @@
  * cannot distinguish a dead process from a dead network, so this file does not try to.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { isHeard, overlap, pastOf, type Span, votersAt } from './reigns.ts';
+import { isHeard, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import type { Cause, NodePast, PastEvent } from './view.ts';
 
 /** Tolerance for clock differences and the heartbeat interval. */

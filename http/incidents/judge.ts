@@ -2,15 +2,15 @@
  * Derives incidents and their causes from the nodes' histories. Pure, so it runs on nodes and in browsers. `GET /incidents`, the
  * command line and the dashboard all show its result.
  *
- *   nodes --reigns.ts--> leader terms --causes.ts--> why there was no leader --waits.ts--> why clients waited
+ *   nodes --leaderTerms.ts--> leader terms --causes.ts--> why there was no leader --waits.ts--> why clients waited
  *
  * We never claim anything that an unreachable node could disprove when it returns. A cause without evidence is `unknown`.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { leaderlessCause, unknown } from './causes.ts';
 import { changesIn } from './changes.ts';
-import { isHeard, leaderTermsIn, overlap, pastOf, type Span } from './reigns.ts';
-import { problemsIn } from './troubles.ts';
+import { isHeard, leaderTermsIn, overlap, pastOf, type Span } from './leaderTerms.ts';
+import { problemsIn } from './problems.ts';
 import type { Cause, Incident, IncidentsView, Judgement, LeaderTerm, NodePast, Slice } from './view.ts';
 import { type Calls, type Known, waitsAt, whyWaited } from './waits.ts';
 
@@ -18,7 +18,7 @@ type Vacancy = Extract<Incident, { kind: 'no_leader' }>;
 
 export function judge(nodes: readonly NodePast[], from: number, until: number): Judgement {
   const leaders = leaderTermsIn(nodes, from, until);
-  const vacancies = leaders.flatMap((reign, i) => vacancyIn(nodes, leaders, reign, i, until));
+  const vacancies = leaders.flatMap((term, i) => vacancyIn(nodes, leaders, term, i, until));
   const known: Known = { nodes, leaders, vacancies };
   const heard = nodes.filter(isHeard);
   const incidents = [

@@ -6,7 +6,7 @@ import { deflateRaw, inflateRaw } from 'node:zlib';
 import type { PastOfPeer } from '../../actors/facade.ts';
 import type { Past } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { IncidentHistory, KeptPast } from './diary.ts';
+import type { IncidentHistory, KeptPast } from './incidentHistory.ts';
 import type { NodePast } from './view.ts';
 
 /** The limit that `actors/` puts on a response (watching.ts). */
@@ -18,12 +18,12 @@ export const historyRequest = (from: number, to: number, now: number): string =>
   JSON.stringify([Math.round(now - from), Math.round(now - to)]);
 
 /** Answers the requests of this node's peers. */
-export const historyResponder = (diary: IncidentHistory, now: () => number = Date.now): Past => ({
+export const historyResponder = (history: IncidentHistory, now: () => number = Date.now): Past => ({
   recall: (question, done) => {
     const ago = agoIn(question);
     if (!ago) return done(nothing);
     const [from, to] = ago.map((ms) => now() - ms) as [number, number];
-    pack(diary.past(from, to), done);
+    pack(history.past(from, to), done);
   },
 });
 

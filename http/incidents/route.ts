@@ -9,7 +9,7 @@ import { historyRequest, pastIn } from './recalled.ts';
 import { spanIn } from './span.ts';
 import type { IncidentsView, NodePast } from './view.ts';
 
-type Needs = Pick<Edge, 'node' | 'diary'>;
+type Needs = Pick<Edge, 'node' | 'incidentHistory'>;
 
 /** Noticing a silent leader (PROTOCOL §5, TS) and reporting it takes this long, plus `roundTrips` round trips. */
 const noticedMs = 350;
@@ -23,10 +23,15 @@ export async function getIncidents(edge: Needs, ctx: Context): Promise<void> {
   sendJson(ctx, 200, await incidentsIn(edge, span.from, span.to));
 }
 
-async function incidentsIn({ node, diary }: Needs, from: number, to: number): Promise<IncidentsView> {
+async function incidentsIn({ node, incidentHistory }: Needs, from: number, to: number): Promise<IncidentsView> {
   const told = await node.recall(historyRequest(from, to, Date.now()));
   const { nodeId, peers } = node.status();
-  const own: NodePast = { id: nodeId, heard: 'itself', clock: { ahead_ms: 0, within_ms: 0 }, ...diary.past(from, to) };
+  const own: NodePast = {
+    id: nodeId,
+    heard: 'itself',
+    clock: { ahead_ms: 0, within_ms: 0 },
+    ...incidentHistory.past(from, to),
+  };
   const nodes = [own, ...(await Promise.all(told.map(pastIn)))].sort((a, b) => a.id - b.id);
   const farthestMs = Math.max(0, ...peers.map(({ rttMs }) => rttMs ?? 0));
   const until = Math.min(to, Date.now() - noticedMs - Math.ceil(roundTrips * farthestMs));

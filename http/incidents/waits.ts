@@ -6,7 +6,7 @@
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { cutsOf, lasting, unknown } from './causes.ts';
-import { overlap, pastOf, type Span, votersAt } from './reigns.ts';
+import { overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import type { Cause, Incident, LeaderTerm, NodePast, Slice, Waits } from './view.ts';
 
 export type Calls = 'writes' | 'reads';
@@ -83,10 +83,10 @@ function reasonsFor({ nodes, leaders, vacancies }: Known, node: NodePast, during
     const own = cause.kind === 'paused' && cause.node === node.id; // The node's own pause was already added above.
     if (!own) add({ kind: 'no_leader', ms: Math.round(to - from), because: cause }, overlap({ from, to }, during));
   }
-  for (const reign of leaders) {
-    const time = { from: Math.max(reign.from, during.from), to: Math.min(reign.to, during.to) };
-    if (time.to > time.from && reign.leader !== null)
-      for (const { cause, explainsMs } of underLeader(nodes, node, reign.leader, time)) add(cause, explainsMs);
+  for (const term of leaders) {
+    const time = { from: Math.max(term.from, during.from), to: Math.min(term.to, during.to) };
+    if (time.to > time.from && term.leader !== null)
+      for (const { cause, explainsMs } of underLeader(nodes, node, term.leader, time)) add(cause, explainsMs);
   }
   const { peers, ms } = isolationOf(nodes, node, during);
   add({ kind: 'cut_off', node: node.id, peers }, ms);

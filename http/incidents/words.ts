@@ -2,13 +2,13 @@
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Cause, Incident, OfKind } from './view.ts';
 
-type Sayings<Kinds extends { readonly kind: string }> = {
+type Texts<Kinds extends { readonly kind: string }> = {
   /** `say` describes a nested cause in the same language. */
   readonly [K in Kinds['kind']]: (one: OfKind<Kinds, K>, say: (cause: Cause) => string) => string;
 };
 export interface Words {
-  readonly what: Sayings<Incident>;
-  readonly why: Sayings<Cause>;
+  readonly what: Texts<Incident>;
+  readonly why: Texts<Cause>;
   /** Joins an incident's description with its cause. */
   readonly because: (what: string, why: string) => string;
 }

@@ -36,7 +36,7 @@ export interface FeedSettings {
 interface CachedHello {
   readonly at: number;
   readonly frame: Buffer;
-  readonly storiesTold: number;
+  readonly eventCount: number;
 }
 
 export class Feed {
@@ -98,8 +98,8 @@ export class Feed {
     this.#viewers.add(viewer);
     viewer.owedFaults = true; // The cached hello may be slightly out of date.
     if (this.#watch === undefined) this.#forgetOld();
-    const { frame, storiesTold } = this.#helloNow();
-    viewer.storiesHeard = storiesTold;
+    const { frame, eventCount } = this.#helloNow();
+    viewer.eventCount = eventCount;
     outlet.send(frame);
     return viewer;
   }
@@ -161,9 +161,9 @@ export class Feed {
   #tick(): void {
     const now = nowMs();
     const { node, chaos, maxUnreadBytes } = this.#settings;
-    const { storiesTold } = this.#history;
+    const { eventCount } = this.#history;
     const cluster = () => node.cluster();
-    const owed = { cluster, faults: chaos?.active(), stories: () => this.#history.stories, storiesTold };
+    const owed = { cluster, faults: chaos?.active(), events: () => this.#history.events, eventCount };
     for (const group of this.#groups.all) {
       if (group.isDue(now)) this.skipped += group.tick(now, owed, maxUnreadBytes);
     }
@@ -174,7 +174,7 @@ export class Feed {
     const now = nowMs();
     if (this.#hello !== undefined && now - this.#hello.at < tickMs) return this.#hello;
     const frame = Buffer.from(JSON.stringify(this.#sayHello(now)));
-    this.#hello = { at: now, frame, storiesTold: this.#history.storiesTold };
+    this.#hello = { at: now, frame, eventCount: this.#history.eventCount };
     return this.#hello;
   }
 

@@ -4,25 +4,25 @@
  * The chart points (four numbers a second, for ten minutes) are always recorded. Everything else comes from views, so it is only
  * recorded while there are viewers.
  */
-import type { MessageView, NodeView, StoryView, TraceEvent } from '../../actors/observation.ts';
+import type { EventView, MessageView, NodeView, TraceEvent } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isViolation, newest, rareFirst } from './newest.ts';
 import { packedMessages } from './packedMessages.ts';
 import { packed } from './packedTrace.ts';
-import { type Hello, historyMessages, historyPoints, historyTraceEvents, type StoriesOf } from './protocol.ts';
+import { type EventsByNode, type Hello, historyMessages, historyPoints, historyTraceEvents } from './protocol.ts';
 
 type Point = Hello['history']['points'][number];
 
-const storiesMax = 200;
+const maxEventsPerNode = 200;
 
 export class History {
   readonly #self: NodeId;
   readonly #points: Point[] = [];
   #messages: readonly MessageView[] = [];
   /** The events of each node, across restarts. */
-  readonly #stories = new Map<NodeId, readonly StoryView[]>();
+  readonly #events = new Map<NodeId, readonly EventView[]>();
   /** The total number of events recorded, for all nodes. */
-  storiesTold = 0;
+  eventCount = 0;
   /** Each node's trace since its last start, because sequence numbers restart with every boot. */
   readonly #traces = new Map<NodeId, { readonly boot: number; readonly events: readonly TraceEvent[] }>();
 
@@ -54,23 +54,23 @@ export class History {
       });
     }
     if (view.story.length === 0) return view;
-    const known = this.#stories.get(view.node) ?? [];
+    const known = this.#events.get(view.node) ?? [];
     const keys = new Set(known.map(keyOf));
     const story = view.story.filter((one) => !keys.has(keyOf(one)));
-    this.#stories.set(view.node, newest(storiesMax, known, story));
-    this.storiesTold += story.length;
+    this.#events.set(view.node, newest(maxEventsPerNode, known, story));
+    this.eventCount += story.length;
     return { ...view, story };
   }
 
-  get stories(): StoriesOf {
-    return [...this.#stories];
+  get events(): EventsByNode {
+    return [...this.#events];
   }
 
   read(): Hello['history'] {
     return {
       points: this.#points,
       messages: packedMessages(this.#messages),
-      stories: this.stories,
+      stories: this.events,
       trace: [...this.#traces].map(([node, { boot, events }]) => [node, { boot, ...packed(node, events) }]),
     };
   }
@@ -86,4 +86,4 @@ const isRare = ({ group, violation }: TraceEvent): boolean =>
   (group !== 'replication' && group !== 'client') || violation === true;
 
 /** A node may report two events at the same time, but never two identical ones. */
-const keyOf = ({ wallMs, lamport, event, words }: StoryView): string => `${wallMs} ${lamport} ${event} ${words}`;
+const keyOf = ({ wallMs, lamport, event, words }: EventView): string => `${wallMs} ${lamport} ${event} ${words}`;

@@ -1,11 +1,11 @@
 /** Merges consecutive views of one node, for a viewer that receives them less often than they are produced. Pure. */
-import { maxShownMessages, maxStories, maxTraceEvents, type NodeView } from '../../actors/observation.ts';
+import { maxNodeEvents, maxShownMessages, maxTraceEvents, type NodeView } from '../../actors/observation.ts';
 import { newestEvents } from './history.ts';
 import { isViolation, newest, rareFirst } from './newest.ts';
 
 /** Takes the numbers from the later view, and concatenates the lists within their usual limits. */
 export function mergeViews(earlier: NodeView, later: NodeView): NodeView {
-  const story = newest(maxStories, earlier.story, later.story);
+  const story = newest(maxNodeEvents, earlier.story, later.story);
   if (earlier.boot !== later.boot) return { ...later, story };
   const trace = later.trace && mergeTraces(earlier.trace, later.trace);
   return {

@@ -12,7 +12,7 @@
  *
  * The client sends `want` whenever what it shows changes. A hidden page subscribes to nothing.
  */
-import type { ChartView, NodeView, StoryView, Wanted } from '../../actors/observation.ts';
+import type { ChartView, EventView, NodeView, Wanted } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../../actors/status.ts';
 import type { PackedMessage } from './packedMessages.ts';
@@ -58,14 +58,15 @@ export interface Hello {
       p95Ms: number | null,
     ])[];
     readonly messages: readonly PackedMessage[];
-    readonly stories: StoriesOf;
+    /** The event history of each node. */
+    readonly stories: EventsByNode;
     /** `boot` identifies the run of the node that the events belong to. */
     readonly trace: readonly (readonly [node: NodeId, trace: PackedEvents & { readonly boot: number }])[];
   };
 }
 
 /** The newest events of each node: at most 200, oldest first. */
-export type StoriesOf = readonly (readonly [node: NodeId, story: readonly StoryView[]])[];
+export type EventsByNode = readonly (readonly [node: NodeId, events: readonly EventView[]])[];
 
 export interface Tick {
   readonly type: 'tick';
@@ -74,7 +75,8 @@ export interface Tick {
   readonly missed: number;
   /** Only new views. A node that is missing here has reported nothing new. */
   readonly views: readonly SeenView[];
-  readonly stories?: StoriesOf;
+  /** The event histories, for a client that may have missed some events. */
+  readonly stories?: EventsByNode;
   readonly chaos?: readonly ActiveFault[];
   /** The cluster as the serving node sees it, sent once a second. Older releases omit it. */
   readonly cluster?: ClusterStatus;

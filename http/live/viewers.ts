@@ -11,7 +11,7 @@ import type { ClusterStatus } from '../../actors/status.ts';
 import { mergeViews } from './mergeViews.ts';
 import { packedMessages } from './packedMessages.ts';
 import { packed } from './packedTrace.ts';
-import type { ActiveFault, LiveView, SeenView, StoriesOf, Want } from './protocol.ts';
+import type { ActiveFault, EventsByNode, LiveView, SeenView, Want } from './protocol.ts';
 import { paceOf } from './want.ts';
 
 /** The part of a WebSocket that a viewer needs. */
@@ -29,7 +29,7 @@ export class Viewer {
   /** Whether the active faults have changed since this viewer last received them. */
   owedFaults = false;
   /** The total number of events when this viewer was last brought up to date. */
-  storiesHeard = 0;
+  eventCount = 0;
   /** Whether it has just joined its group, and so may have missed events. */
   hasMoved = false;
 
@@ -62,9 +62,9 @@ export type { Arrived };
 export interface Owed {
   readonly cluster: () => ClusterStatus;
   readonly faults: readonly ActiveFault[] | undefined;
-  readonly stories: () => StoriesOf;
+  readonly events: () => EventsByNode;
   /** The total number of events recorded. */
-  readonly storiesTold: number;
+  readonly eventCount: number;
 }
 
 /** What the viewers of a group have in common, apart from their interval. */
@@ -103,14 +103,14 @@ export class Group {
   }
 
   /** Sends a tick even if nothing is new, to show that the node is alive. Returns how many viewers were skipped. */
-  tick(now: number, { cluster, faults, stories, storiesTold }: Owed, maxUnreadBytes: number): number {
+  tick(now: number, { cluster, faults, events, eventCount }: Owed, maxUnreadBytes: number): number {
     this.#sentAt = now;
     const views = JSON.stringify([...this.#pending.values()].map((arrived) => asSeen(arrived, now)));
     this.#pending = new Map();
     const frames = new Map<string, Buffer>();
     const known = this.#isClusterDue(now) ? `,"cluster":${JSON.stringify(cluster())}` : '';
     const head = `{"type":"tick","wallMs":${Date.now()}${known}`;
-    let allStories: string | undefined;
+    let allEvents: string | undefined;
     let passedOver = 0;
     for (const viewer of this.members) {
       if (viewer.outlet.bufferedAmount > maxUnreadBytes) {
@@ -120,16 +120,16 @@ export class Group {
       }
       const { missed } = viewer;
       const chaos = faults && viewer.owedFaults ? `,"chaos":${JSON.stringify(faults)}` : '';
-      const isOwedStories = (viewer.hasMoved || missed > 0) && viewer.storiesHeard !== storiesTold;
-      if (isOwedStories) allStories ??= JSON.stringify(stories());
-      const told = isOwedStories ? `,"stories":${allStories}` : '';
-      const key = `${missed}${chaos}${isOwedStories}`;
+      const isOwedEvents = (viewer.hasMoved || missed > 0) && viewer.eventCount !== eventCount;
+      if (isOwedEvents) allEvents ??= JSON.stringify(events());
+      const told = isOwedEvents ? `,"stories":${allEvents}` : '';
+      const key = `${missed}${chaos}${isOwedEvents}`;
       const frame = frames.get(key) ?? Buffer.from(`${head},"missed":${missed}${chaos}${told},"views":${views}}`);
       frames.set(key, frame);
       viewer.missed = 0;
       viewer.owedFaults = false;
       viewer.hasMoved = false;
-      viewer.storiesHeard = storiesTold;
+      viewer.eventCount = eventCount;
       viewer.outlet.send(frame);
     }
     return passedOver;

@@ -61,8 +61,8 @@ function settingsOf(node: NodeFacade, req: IncomingMessage): StreamSettings | Re
 /** An overloaded node still accepts a stream, because a stream can wait. */
 function settingsNow({ node, streams, limits }: Needs, req: IncomingMessage): StreamSettings | Refusal {
   if (!opensWrites(req)) return new Refusal('UPGRADE_REQUIRED');
-  const trouble = node.writeRefusal();
-  if (trouble && trouble.code !== 'OVERLOADED') return refusalOf(trouble);
+  const failure = node.writeRefusal();
+  if (failure && failure.code !== 'OVERLOADED') return refusalOf(failure);
   if (streams.size >= limits.maxStreams) return new Refusal('TOO_MANY_STREAMS', `this node has ${streams.size} open`);
   return settingsOf(node, req);
 }

@@ -22,7 +22,10 @@ import { utf8Of } from '../request/text.ts';
 import { checkForReplacedLog } from './lamportTime.ts';
 import { maxMessageBytes, parseBatch } from './requests.ts';
 
-export type AppendStreamNeeds = Pick<Edge, 'node' | 'log' | 'limits' | 'metrics' | 'eventLoop' | 'diary' | 'turns'>;
+export type AppendStreamNeeds = Pick<
+  Edge,
+  'node' | 'log' | 'limits' | 'metrics' | 'eventLoop' | 'incidentHistory' | 'turns'
+>;
 
 export interface StreamSettings {
   /** `text`: a frame is a message. `ndjson`: a frame is a batch, and one write. */
@@ -170,7 +173,7 @@ export class AppendStream {
   #gather(contents: Buffer[], bytes: number): void {
     const n = this.#next;
     const arrivedAt = this.#edge.eventLoop.arrivedAt(performance.now(), this);
-    this.#edge.diary.waits.writes.begin(arrivedAt);
+    this.#edge.incidentHistory.waits.writes.begin(arrivedAt);
     this.#gathered.push({ first: n, last: n, contents, bytes, arrivedAt });
   }
 
@@ -218,9 +221,9 @@ export class AppendStream {
         this.#turnSoon();
         break;
       }
-      const trouble = this.#edge.node.writeRefusal(write.bytes);
+      const failure = this.#edge.node.writeRefusal(write.bytes);
       const leftMs = this.#settings.timeoutMs - (performance.now() - write.arrivedAt);
-      if (trouble?.code === 'OVERLOADED' && leftMs > 0) {
+      if (failure?.code === 'OVERLOADED' && leftMs > 0) {
         this.#waitForNode();
         break;
       }
@@ -272,7 +275,7 @@ export class AppendStream {
         arrivedAt,
         outcome,
       }));
-      for (let more = parts.length - 1; more > 0; more--) this.#edge.diary.waits.writes.begin(arrivedAt);
+      for (let more = parts.length - 1; more > 0; more--) this.#edge.incidentHistory.waits.writes.begin(arrivedAt);
       this.#asked.splice(this.#asked.indexOf(asked), 1, ...parts);
     }
     this.#turnNowIfAlone();
@@ -293,7 +296,7 @@ export class AppendStream {
       if (outcome?.kind !== 'done') break;
       this.#frames -= asked.last - asked.first + 1;
       this.#bytes -= asked.bytes;
-      this.#edge.diary.waits.writes.end(asked.arrivedAt, now, true);
+      this.#edge.incidentHistory.waits.writes.end(asked.arrivedAt, now, true);
       if (count > 0 && (outcome.firstId !== firstId + count || outcome.firstLamport !== firstLamport + count)) {
         lines += lineOf(last, firstId, count, firstLamport);
         count = 0;
@@ -313,11 +316,11 @@ export class AppendStream {
     if (failed?.outcome?.kind === 'trouble') this.#endFor(failed.first, failed.outcome);
   }
 
-  #endFor(n: number, trouble: RequestError): void {
+  #endFor(n: number, failure: RequestError): void {
     const end = (known: RequestError): void => this.#endNow({ n, refusal: this.#refusalOfFailed(known) });
-    if (trouble.code === 'LOG_NOT_CAUGHT_UP')
-      void checkForReplacedLog(this.#edge.node, this.#lamportTime, trouble).then(end);
-    else end(trouble);
+    if (failure.code === 'LOG_NOT_CAUGHT_UP')
+      void checkForReplacedLog(this.#edge.node, this.#lamportTime, failure).then(end);
+    else end(failure);
   }
 
   /** Called when acknowledgements have been flushed, which may allow reading to resume. */
@@ -326,9 +329,9 @@ export class AppendStream {
   };
 
   /** The error covers all later frames too, so it is `not_done` only if every write in flight is known to be. */
-  #refusalOfFailed(trouble: RequestError): Refusal {
+  #refusalOfFailed(failure: RequestError): Refusal {
     const isSure = this.#asked.every(({ outcome }) => outcome?.kind === 'trouble' && outcome.outcome === 'not_done');
-    return refusalOf(isSure ? trouble : { ...trouble, outcome: 'unknown' });
+    return refusalOf(isSure ? failure : { ...failure, outcome: 'unknown' });
   }
 
   #refusalOfBroken(error: Error & { code?: string }): Refusal {
@@ -371,7 +374,7 @@ export class AppendStream {
     // Client errors are not the node's failures. If the client disconnected instead, its pending writes count as failed.
     const isFault = (this.refusal?.status ?? 499) < 499;
     for (const { arrivedAt } of [...this.#asked, ...this.#gathered])
-      this.#edge.diary.waits.writes.end(arrivedAt, now, isFault ? null : false);
+      this.#edge.incidentHistory.waits.writes.end(arrivedAt, now, isFault ? null : false);
     this.#gathered = [];
     this.#asked = [];
     clearTimeout(this.#lookAgain);

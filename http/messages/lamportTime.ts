@@ -42,11 +42,11 @@ const judgementMs = 500;
 export async function checkForReplacedLog(
   node: NodeFacade,
   lamportTime: Lamport | undefined,
-  trouble: RequestError,
+  failure: RequestError,
 ): Promise<RequestError> {
-  if (trouble.code !== 'LOG_NOT_CAUGHT_UP' || lamportTime === undefined) return trouble;
+  if (failure.code !== 'LOG_NOT_CAUGHT_UP' || lamportTime === undefined) return failure;
   const now = await node.readPoint({ linearizable: true, timeoutMs: judgementMs });
-  if (now.kind === 'trouble' || now.lastLamport >= lamportTime) return trouble;
+  if (now.kind === 'trouble' || now.lastLamport >= lamportTime) return failure;
   const detail = `you have seen Lamport-Time ${lamportTime}, but this log has only reached ${now.lastLamport}`;
   return { kind: 'trouble', code: 'LOG_REPLACED', outcome: 'not_done', detail };
 }

@@ -127,5 +127,5 @@ async function roundTrip(url: string): Promise<number> {
 const tableOf = (rows: readonly Row[]): string =>
   aligned([
     ['', 'clients', 'count', 'per second', 'median ms', 'p99 ms', 'slowest ms'],
-    ...rows.map(({ what, ...figures }) => [what, ...Object.values(figures).map(String)]),
+    ...rows.map(({ what, ...results }) => [what, ...Object.values(results).map(String)]),
   ]);

@@ -74,8 +74,8 @@ async function ask({ urls, auth, timeoutMs }: CommandContext['target'], query: s
 function tableOf({ incidents: found, leaders, nodes, from, to, known_until }: IncidentsView): string {
   const rows = found.map((one) => [timeOf(one.from), sentence(one)]);
   const led = new Map<number, number>();
-  for (const { leader, ...reign } of leaders)
-    if (leader !== null) led.set(leader, (led.get(leader) ?? 0) + reign.to - reign.from);
+  for (const { leader, ...term } of leaders)
+    if (leader !== null) led.set(leader, (led.get(leader) ?? 0) + term.to - term.from);
   const shares = [...led].map(([id, ms]) => `${id} for ${duration(ms)}`).join(', ');
   const silent = nodes.flatMap((node) => missing(node, from));
   return [

@@ -14,6 +14,7 @@ export interface Health {
   readonly uptime: number;
   /** Present while the node is unhealthy. */
   readonly role?: string;
+  /** The problems that the node reports. */
   readonly troubles?: readonly { readonly code: string; readonly nodes?: readonly number[]; readonly hint: string }[];
 }
 export interface NodeAnswer {
@@ -47,7 +48,7 @@ export const hasLeader = (nodes: readonly NodeAnswer[]): boolean => nodes.some(k
 
 /** Whether the node reports this problem about itself. */
 const reports = ({ health }: NodeAnswer, code: string): boolean =>
-  health?.troubles?.some((trouble) => trouble.code === code && trouble.nodes === undefined) ?? false;
+  health?.troubles?.some((problem) => problem.code === code && problem.nodes === undefined) ?? false;
 
 const isLeftBehind = (node: NodeAnswer): boolean => reports(node, 'LEFT_BEHIND');
 

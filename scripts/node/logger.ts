@@ -79,7 +79,7 @@ export function createLogger(options: LoggerOptions): Logger {
           path: join(folder, `node_${nodeId}.log`),
           maxBytes: options.maxBytes ?? maxBytesByDefault,
           maxFiles: options.maxFiles ?? maxFilesByDefault,
-          onTrouble: (message) => aboutFile('error', 'log_file_failed', `logging to stdout only: ${message}`),
+          onError: (message) => aboutFile('error', 'log_file_failed', `logging to stdout only: ${message}`),
           onRecovered: (lost) =>
             aboutFile(
               'warn',

@@ -4,7 +4,7 @@
  *
  * - Rotation never splits or loses a line: lines wait in memory while files are renamed. If a full disk or a kill has truncated a
  *   line, the next one starts on a new line.
- * - File errors (disk full, directory removed) never reach the caller. Lines are counted and dropped, `onTrouble` is called once,
+ * - File errors (disk full, directory removed) never reach the caller. Lines are counted and dropped, `onError` is called once,
  *   and `onRecovered` is called when writing works again.
  * - If the file cannot be renamed, as on Windows while it is being read, it keeps growing. We retry after another `maxBytes`.
  * - At most `waitingBytesMax` are queued in memory. Further lines are dropped and reported like file errors.
@@ -18,7 +18,7 @@ export interface RotatingFileOptions {
   readonly maxBytes: number;
   /** The number of files, including the current one. */
   readonly maxFiles: number;
-  onTrouble(message: string): void;
+  onError(message: string): void;
   onRecovered(lostLines: number): void;
 }
 
@@ -46,7 +46,7 @@ export class RotatingFile {
   write(line: string): boolean {
     const bytes = Buffer.from(line);
     if (this.#waitingBytes + bytes.length > waitingBytesMax) {
-      this.#trouble(1, `more than ${waitingBytesMax} bytes of log lines are waiting`);
+      this.#fail(1, `more than ${waitingBytesMax} bytes of log lines are waiting`);
       return true;
     }
     this.#waiting.push(bytes);
@@ -113,7 +113,7 @@ export class RotatingFile {
       this.#recovered();
     } else {
       this.#close(); // The next line reopens the path, in case the directory was replaced.
-      this.#trouble(linesIn(chunk), explainDiskError(error, dirname(this.#options.path)));
+      this.#fail(linesIn(chunk), explainDiskError(error, dirname(this.#options.path)));
     }
     this.#advance();
   }
@@ -185,11 +185,11 @@ export class RotatingFile {
     this.#bytes = 0;
   }
 
-  #trouble(lines: number, message: string): void {
+  #fail(lines: number, message: string): void {
     this.#lostLines += lines;
     if (this.#failing) return;
     this.#failing = true;
-    this.#options.onTrouble(message);
+    this.#options.onError(message);
   }
 
   #recovered(): void {

@@ -12,7 +12,7 @@ import { resolve } from 'node:path';
 import type { NodeFacade } from '../../actors/facade.ts';
 import { createNode } from '../../actors/node.ts';
 import { inspectActors } from '../../actors/observer/inspection.ts';
-import { IncidentHistory } from '../../http/incidents/diary.ts';
+import { IncidentHistory } from '../../http/incidents/incidentHistory.ts';
 import { historyResponder } from '../../http/incidents/recalled.ts';
 import { createHttpServer } from '../../http/server.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
@@ -27,7 +27,7 @@ import { NodeChaos } from './chaos.ts';
 import { type Config, loopbackSecret } from './config.ts';
 import { CredentialFiles, clearTextWarning } from './credentialFiles.ts';
 import { CuttableLinks } from './cuttableLinks.ts';
-import { HistoryInFolder } from './diaryFile.ts';
+import { HistoryInFolder } from './historyFile.ts';
 import type { Logger } from './logger.ts';
 import { messageOf } from './messageOf.ts';
 import { roomForClients } from './openFiles.ts';
@@ -130,9 +130,9 @@ export async function serve(
   await step('peer_port_refused', () => links.start(), ' (PEER_HOST, PEER_PORT)');
   closers.push(() => links.stop());
 
-  const diaryFile = config.memory ? null : new HistoryInFolder(dataDir, config.nodeId, logger);
-  closers.push(() => diaryFile?.close());
-  const diary = new IncidentHistory({ nodeId: config.nodeId, release, file: diaryFile });
+  const historyFile = config.memory ? null : new HistoryInFolder(dataDir, config.nodeId, logger);
+  closers.push(() => historyFile?.close());
+  const incidentHistory = new IncidentHistory({ nodeId: config.nodeId, release, file: historyFile });
   const cuttable = config.chaos ? new CuttableLinks(links) : undefined;
   const flushLog = (): void => logger.flushSync();
   const chaos =
@@ -147,7 +147,7 @@ export async function serve(
     segmentBytes: config.segmentBytes,
     memory: config.memory,
     failed: on.failed,
-    past: historyResponder(diary),
+    past: historyResponder(incidentHistory),
     ports: {
       clock: realClock,
       wallClock: realWallClock,
@@ -155,7 +155,7 @@ export async function serve(
       failpoints: noFailpoints,
       disk: config.memory ? logInMemory(disk) : disk,
       links: cuttable ?? links,
-      log: diary.listening(logger),
+      log: incidentHistory.listening(logger),
     },
   });
   on.made(node.facade);
@@ -173,7 +173,7 @@ export async function serve(
     nodeUrls: config.nodeUrls,
     wrongSecretWith: () => links.wrongSecretWith,
     limits: { ...room, keepAliveMs: config.keepAliveMs },
-    diary,
+    incidentHistory,
     apiToken: config.apiToken ?? undefined,
     tokens: credentials.tokens,
     tokenFor: config.tokenFor,
@@ -194,7 +194,7 @@ export async function serve(
   closers.push(() => http.leave());
 
   const stop = (): Promise<void> => {
-    diary.stopping();
+    incidentHistory.stopping();
     return close();
   };
   return { facade: node.facade, stop };

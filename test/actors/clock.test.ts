@@ -6,8 +6,8 @@ import { Trace } from '../../actors/observer/trace.ts';
 import type { Frame } from '../../actors/protocol/formats/frames.ts';
 import type { WireEvent } from '../../actors/runtime/events.ts';
 import { aScope, type EventRecorder } from '../support/actorWorld.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { aPing } from '../support/pipelineWorld.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 
 const Clock = suite('Lamport clock');
 
@@ -112,12 +112,12 @@ Clock('routes each frame to the actor that handles it', () => {
     for (const kind of kinds) {
       const { clock, ear } = aClock();
       receiveIt(clock, { kind } as Frame, 1);
-      assert.equal(ear.story, [`${actor}:${kind}.received`]);
+      assert.equal(ear.history, [`${actor}:${kind}.received`]);
     }
   }
   const { clock, ear } = aClock();
   receiveIt(clock, greeted, 1);
-  assert.equal(ear.story, [], 'the link has it already');
+  assert.equal(ear.history, [], 'the link has it already');
 });
 
 Clock.run();

@@ -66,13 +66,13 @@ for (const [what, second, words] of [
     `appendFrom fails if its source ${what} while the stream is changing connections`,
     inWorld(async ({ url, node }) => {
       const stopping = { kind: 'trouble', code: 'STOPPING', outcome: 'not_done', detail: '' } as const;
-      node.writeTrouble = stopping;
+      node.writeError = stopping;
       let hasFailed: () => void = () => {};
       const connectionFailed = new Promise<void>((resolve) => (hasFailed = resolve));
       async function* source(): AsyncGenerator<string> {
         yield 'first';
         await connectionFailed;
-        node.writeTrouble = undefined;
+        node.writeError = undefined;
         yield second();
       }
       const error = await errorOf(connect(url, { notice: hasFailed }).appendFrom(source(), { session: 's' }));

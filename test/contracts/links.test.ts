@@ -6,12 +6,12 @@ import * as assert from 'uvu/assert';
 import type { CloseReason, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { SeededRandom } from '../support/dice.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { SimulatedNetwork } from '../support/simulatedNetwork.ts';
 import { VirtualClock } from '../support/virtualClock.ts';
 
 const maxFrameBytes = 2 * 1024 * 1024;
-const greetingDeadlineMs = 2_000;
+const handshakeTimeoutMs = 2_000;
 
 interface World {
   links(id: NodeId): Promise<Links>;
@@ -28,7 +28,7 @@ interface World {
 function simulatedWorld(): World {
   const clock = new VirtualClock();
   const random = new SeededRandom('contract');
-  const network = new SimulatedNetwork({ clock, random, maxFrameBytes, greetingDeadlineMs });
+  const network = new SimulatedNetwork({ clock, random, maxFrameBytes, handshakeTimeoutMs });
   const boundMs = 10_000;
   return {
     links: async (id) => network.linksFor(id),
@@ -37,7 +37,7 @@ function simulatedWorld(): World {
     until: async (condition, what) => {
       while (!condition()) if (clock.now() > boundMs || !clock.runNext()) throw new Error(`never: ${what}`);
     },
-    settle: async () => clock.advance(2 * greetingDeadlineMs),
+    settle: async () => clock.advance(2 * handshakeTimeoutMs),
     end: async () => {},
   };
 }
@@ -50,7 +50,7 @@ function realWorld(): World {
   for (const id of [1, 2, 3]) addresses.set(id, { host: '127.0.0.1', port: 1 }); // Nothing listens on port 1.
   return {
     links: async (self) => {
-      const options = { self, peers: addresses, host: '127.0.0.1', port: 0, secret: 'a secret', greetingDeadlineMs };
+      const options = { self, peers: addresses, host: '127.0.0.1', port: 0, secret: 'a secret', handshakeTimeoutMs };
       const links = new WebSocketLinks({ ...options, maxFrameBytes });
       running.set(self, links);
       addresses.set(self, await links.start());
@@ -360,7 +360,7 @@ function contract(name: string, aWorld: () => World): void {
     two.dial(1, near);
     await world.until(() => near.closes.length > 0, 'closed');
     await world.settle();
-    assert.equal(near.closes, [{ byThisSide: true, reason: `no answer within ${greetingDeadlineMs} ms` }]);
+    assert.equal(near.closes, [{ byThisSide: true, reason: `no answer within ${handshakeTimeoutMs} ms` }]);
     assert.is(near.connection, undefined);
   });
 

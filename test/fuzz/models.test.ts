@@ -328,7 +328,7 @@ Peers('count as up only by round trips, and electable ones are ranked by priorit
             if (view) views.set(each.peer, { ...unseen, priority: view.priority });
             break;
           case 'greeted':
-            table.greeted(each.peer, each.priority, aDisk);
+            table.noteHello(each.peer, each.priority, aDisk);
             views.set(each.peer, { ...(view ?? unseen), priority: each.priority });
         }
         const isUp = (id: NodeId): boolean => now - (views.get(id) ?? unseen).roundTripSentAt <= suspectMs;

@@ -1,7 +1,7 @@
 /** Generates hundreds of valid histories. The checkers must accept all of them, and must detect every mutation. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SeededRandom } from '../support/dice.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { invariants, judge } from './checkers.ts';
 import type { Violation } from './history.ts';
 import { mutations, type World } from './mutations.ts';

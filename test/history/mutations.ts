@@ -2,7 +2,7 @@
  * Mutations that make a valid history invalid, one for each anomaly that a checker must detect. Each picks a place where the
  * change certainly violates the invariant as stated, or returns undefined if there is none.
  */
-import type { SeededRandom } from '../support/dice.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import type { Append, Event, List, Outcome, Read, ShownMessage, Told } from './history.ts';
 
 export interface World {

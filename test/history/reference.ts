@@ -4,7 +4,7 @@
  * Each call takes effect at one instant between its start and its end (its linearization point), so calls overlap and their
  * responses are correct by construction. Times are integers, so that one call often ends exactly when another begins.
  */
-import type { SeededRandom } from '../support/dice.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import type { Append, Event, FinalLogs, History, Outcome, Read, ShownMessage, Tail } from './history.ts';
 
 interface Client {

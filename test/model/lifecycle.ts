@@ -17,12 +17,12 @@ import type { Model, Take } from './checker.ts';
 import { changeSteps } from './lifecycle/changes.ts';
 import { replicationSteps } from './lifecycle/copying.ts';
 import { electionSteps } from './lifecycle/elections.ts';
+import { faultSteps } from './lifecycle/faults.ts';
 import { violationOf } from './lifecycle/invariants.ts';
 import type { LifecycleRules, LifecycleWorld } from './lifecycle/rules.ts';
 import { name, Setting } from './lifecycle/setting.ts';
 import { candidate, decodeWorld, emptyWorld, encodeWorld, leading, lost, type World } from './lifecycle/state.ts';
 import { trimmingSteps } from './lifecycle/trimming.ts';
-import { faultSteps } from './lifecycle/troubles.ts';
 import { showEpoch } from './logs.ts';
 import type { StateReader, StateWriter } from './stateStore.ts';
 

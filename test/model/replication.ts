@@ -11,6 +11,7 @@ import { ownerOf } from '../../actors/protocol/epoch.ts';
 import type { Model, Take } from './checker.ts';
 import { replicationSteps } from './replication/copying.ts';
 import { electionSteps } from './replication/elections.ts';
+import { faultSteps } from './replication/faults.ts';
 import { violationOf } from './replication/invariants.ts';
 import { readSteps } from './replication/reads.ts';
 import type { ReplicationRules, ReplicationWorld } from './replication/rules.ts';
@@ -29,7 +30,6 @@ import {
   showWorld,
   type World,
 } from './replication/state.ts';
-import { faultSteps } from './replication/troubles.ts';
 import type { StateReader, StateWriter } from './stateStore.ts';
 
 export class ReplicationModel implements Model<World> {

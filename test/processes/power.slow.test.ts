@@ -5,10 +5,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isDone } from '../history/checkers.ts';
 import type { Append } from '../history/history.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { type Load, startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
 import { pause, printNote, type RealCluster } from '../support/realCluster.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { type Disks, reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 import { reasonAgainstTracing, slowLateSyncs } from '../torture/root/tracing.ts';
 

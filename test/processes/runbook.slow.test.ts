@@ -3,7 +3,7 @@ import { renameSync, rmSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { run } from '../command/running.ts';
-import { commandIn, healthSays, statusSays, succeeds, troublesAt, urlsOf } from '../support/operator.ts';
+import { commandIn, healthSays, problemsAt, statusSays, succeeds, urlsOf } from '../support/operator.ts';
 import { longTimeouts, type RealNode, untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
 const Runbook = suite('the runbook');
@@ -63,7 +63,7 @@ Runbook('leads from one lost disk to voters, and from two to a rescue and back t
     for (const node of [two, three]) {
       await healthSays(node, 'LEFT_BEHIND', /rescued without this node.*empty/);
       assert.equal(
-        (await troublesAt(node)).map(({ code }) => code),
+        (await problemsAt(node)).map(({ code }) => code),
         ['LEFT_BEHIND'],
       );
     }

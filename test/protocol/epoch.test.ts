@@ -13,7 +13,7 @@ import {
   samePosition,
   start,
 } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from '../support/dice.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 
 const Epochs = suite('epochs (PROTOCOL §2)');
 

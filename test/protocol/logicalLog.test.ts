@@ -5,8 +5,8 @@ import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts'
 import { InvariantViolation, LogicalLog, logStart } from '../../actors/protocol/logicalLog.ts';
 import { Configuration, formedWith } from '../../actors/protocol/membership/configuration.ts';
 import { aBatch, aLogOf, at, aWrite, type Before, e, emptyLog, nothingBefore } from '../support/actorWorld.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { runsOf } from '../support/pipelineWorld.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 
 const Logs = suite('logical log (PROTOCOL §2)');
 

@@ -2,8 +2,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 

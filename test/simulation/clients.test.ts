@@ -3,9 +3,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Appended, AppendRequest, RequestError } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';
 
 const Clients = suite('clients');

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five } from '../support/scenes.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';
 
 /** Tests which node leads and when, from the first election to nodes that leave and return (PROTOCOL §5). */

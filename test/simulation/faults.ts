@@ -16,7 +16,7 @@
  */
 import type { FailpointName } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { SeededRandom } from '../support/dice.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { loseAllButOne } from './disaster.ts';
 

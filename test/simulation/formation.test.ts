@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 import type { ClusterOptions, SimulatedCluster } from '../support/simulatedCluster.ts';
 

@@ -4,10 +4,10 @@ import * as assert from 'uvu/assert';
 import type { Index, NodeId } from '../../actors/protocol/epoch.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { isSummary } from '../support/crashDisk.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { PlatterAudit } from '../support/platterAudit.ts';
 import { Scenario } from '../support/scenario.ts';
-import { assertAgrees, calm, serves, troubleOf } from '../support/scenes.ts';
+import { assertAgrees, calm, errorOf, serves } from '../support/scenes.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { type FaultContext, faults } from './faults.ts';
 import { runSimulation } from './run.ts';
 
@@ -63,14 +63,14 @@ Harness('lets a node start from summaries over a rotten segment, and heal once i
   const scenario = hiddenRot();
   const { cluster } = scenario;
   startAndAcknowledge(scenario, 1);
-  assert.is(troubleOf(scenario, 1), null);
+  assert.is(errorOf(scenario, 1), null);
   assert.is(cluster.startsOverRot, 1);
 
   assert.ok(cluster.runUntil(() => scenario.lines('log_damaged').length > 0));
   cluster.kill(1);
   cluster.start(1);
   serves(scenario, 1);
-  assert.is(troubleOf(scenario, 1), 'DAMAGED');
+  assert.is(errorOf(scenario, 1), 'DAMAGED');
   assert.is(cluster.startsOverRot, 1);
   assertAgrees(scenario, 'healed');
 });
@@ -81,7 +81,7 @@ Harness('follows a node that finds the rot at once, because the summary has rott
   for (const name of summariesOf(scenario)) cluster.disk(1).flip(name, 20);
   cluster.start(1);
   serves(scenario, 1);
-  assert.is(troubleOf(scenario, 1), 'DAMAGED');
+  assert.is(errorOf(scenario, 1), 'DAMAGED');
   assert.is(cluster.startsOverRot, 0);
   assertAgrees(scenario, 'healed');
 });

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { type HistoryFile, IncidentHistory } from '../../http/incidents/diary.ts';
+import { type HistoryFile, IncidentHistory } from '../../http/incidents/incidentHistory.ts';
 import { judge } from '../../http/incidents/judge.ts';
 import type { Incident, Judgement, NodePast } from '../../http/incidents/view.ts';
 import { Scenario } from '../support/scenario.ts';
@@ -31,7 +31,7 @@ class MemoryHistoryFile implements HistoryFile {
 
 class RecordedCluster {
   readonly scenario: Scenario;
-  readonly #diaries = new Map<NodeId, IncidentHistory>();
+  readonly #histories = new Map<NodeId, IncidentHistory>();
   readonly #papers = new Map<NodeId, MemoryHistoryFile>();
   readonly #lines = new Map<NodeId, LogLines>();
   /** The intermediate reports, made while the scenario was running. */
@@ -56,9 +56,9 @@ class RecordedCluster {
   #open(id: NodeId): void {
     const paper = this.#papers.get(id) ?? new MemoryHistoryFile();
     this.#papers.set(id, paper);
-    const diary = new IncidentHistory({ nodeId: id, release: '0.6.0', file: paper, now: () => this.#at });
-    this.#diaries.set(id, diary);
-    this.#lines.set(id, diary.listening({ write: () => {} }));
+    const history = new IncidentHistory({ nodeId: id, release: '0.6.0', file: paper, now: () => this.#at });
+    this.#histories.set(id, history);
+    this.#lines.set(id, history.listening({ write: () => {} }));
   }
 
   /** Runs the cluster and makes a report at every heartbeat. `heard` lists the nodes whose history is reachable. */
@@ -66,7 +66,7 @@ class RecordedCluster {
     for (let left = ms; left > 0; left -= heartbeatMs) {
       this.scenario.run(Math.min(left, heartbeatMs));
       this.#at = this.scenario.now;
-      for (const id of heard) if (this.scenario.cluster.isUp(id)) this.#diaries.get(id)?.tick();
+      for (const id of heard) if (this.scenario.cluster.isUp(id)) this.#histories.get(id)?.tick();
       if (heard.length > 0) this.#said.push(this.judge(...heard));
     }
   }
@@ -75,7 +75,7 @@ class RecordedCluster {
     const since = this.now;
     cluster.pause(id);
     this.run(ms, ...heard);
-    this.#diaries.get(id)?.paused(this.now - since);
+    this.#histories.get(id)?.paused(this.now - since);
     cluster.resume(id);
   }
   restart(id: NodeId): void {
@@ -85,10 +85,10 @@ class RecordedCluster {
 
   judge(...heard: readonly NodeId[]): Judgement {
     const from = this.begunAt;
-    const nodes = [...this.#diaries].map(([id, diary]): NodePast => {
+    const nodes = [...this.#histories].map(([id, history]): NodePast => {
       if (!heard.includes(id))
         return { id, heard: 'unreachable', clock: null, since: null, events: [], slices: [], absences: [] };
-      return { id, heard: 'answered', clock: { ahead_ms: 0, within_ms: 0 }, ...diary.past(from, this.now) };
+      return { id, heard: 'answered', clock: { ahead_ms: 0, within_ms: 0 }, ...history.past(from, this.now) };
     });
     return judge(nodes, from, Math.max(from, this.now - noticedMs));
   }

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
-import { assertAgrees, busyDisks, serves, three, troubleOf } from '../support/scenes.ts';
+import { assertAgrees, busyDisks, errorOf, serves, three } from '../support/scenes.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 
 /** Tests logs that are kept in memory, so that a restart loses the node's log (--memory, R-D3). */
@@ -18,8 +18,8 @@ Memory('recovers each log from the peers in a rolling restart (--memory, R-D3)',
     scenario.run(300);
     cluster.start(id);
     serves(scenario, id);
-    assert.is(troubleOf(scenario, id), 'DAMAGED');
-    const healed = cluster.runUntil(() => troubleOf(scenario, id) === null, 20_000);
+    assert.is(errorOf(scenario, id), 'DAMAGED');
+    const healed = cluster.runUntil(() => errorOf(scenario, id) === null, 20_000);
     assert.ok(healed, scenario.withLogLines(`node ${id} does not heal`));
     scenario.run(1000);
     assert.is(cluster.node(id).facade.logId(), log);
@@ -79,7 +79,7 @@ function assertBeginsAnew(scenario: Scenario, what: string): void {
   const { cluster } = scenario;
   cluster.network.heal();
   assert.is.not(cluster.settleLeader(undefined, 20_000), null, scenario.withLogLines(`${what}: no leader for ever`));
-  const areWell = (): boolean => three.every((id) => troubleOf(scenario, id) === null);
+  const areWell = (): boolean => three.every((id) => errorOf(scenario, id) === null);
   assert.ok(cluster.runUntil(areWell, 10_000), scenario.withLogLines(`${what}: a node stays damaged`));
   assert.is(scenario.written(1).kind, 'done', what);
 }

@@ -4,13 +4,13 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { EventObject } from 'xstate';
 import type { NodeFacade } from '../../actors/facade.ts';
-import type { NodeView, SeenView, StoryView, TraceEvent, Wanted } from '../../actors/observation.ts';
+import type { EventView, NodeView, SeenView, TraceEvent, Wanted } from '../../actors/observation.ts';
 import type { Observer } from '../../actors/observer/observer.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { CausalGraph } from '../../ui/trace/causal.ts';
 import type { Traced } from '../../ui/trace/record.ts';
-import { sayWhy } from '../../ui/trace/sayings.ts';
 import { sceneOf } from '../../ui/trace/scene.ts';
+import { sayWhy } from '../../ui/trace/texts.ts';
 import { traceWords } from '../../ui/trace/words.ts';
 import { Scenario } from '../support/scenario.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
@@ -34,7 +34,7 @@ class Viewer {
   newest(node: NodeId): SeenView | undefined {
     return this.seen.at(-1)?.findLast(({ view }) => view.node === node);
   }
-  story(node: NodeId): readonly StoryView[] {
+  story(node: NodeId): readonly EventView[] {
     return this.newest(node)?.view.story ?? [];
   }
   trace(node: NodeId): TraceEvent[] {
@@ -229,7 +229,7 @@ Observation(
     assert.is(graph.relations(first)(second), 'concurrent', 'neither knew of the other');
     const size = { width: 800, height: 600 };
     const window = graph.order.slice(-30);
-    const scene = sceneOf({ graph, window, nodes: [1, 2, 3], reigns: [], axis: 'lamport', selected: null, size });
+    const scene = sceneOf({ graph, window, nodes: [1, 2, 3], leaderTerms: [], axis: 'lamport', selected: null, size });
     const yOf = ({ id }: Traced): number => scene.dots.find(({ event }) => event.id === id)?.y ?? Number.NaN;
     assert.ok(yOf(first) < yOf(second));
     assert.not(scene.arrows.some(({ backwards, violation }) => backwards || violation));

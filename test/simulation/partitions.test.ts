@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from '../support/dice.ts';
 import type { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five, three } from '../support/scenes.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 
 /** Tests partial and asymmetric partitions, in which nodes see different peers: chain, hub, ring, one-way cuts (R12-R16). */

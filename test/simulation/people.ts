@@ -12,7 +12,7 @@ import type { Node } from '../../actors/node.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Change, VoterChoice } from '../../actors/protocol/membership/changes.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
-import type { SeededRandom } from '../support/dice.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 
 interface SentRequest {

@@ -9,7 +9,7 @@
 import type { KeyMemory } from '../../actors/protocol/dedup/keyTable.ts';
 import { defaultTiming, type TimingConfig } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { SeededRandom } from '../support/dice.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import type { WireShape } from '../support/simulatedNetwork.ts';
 import { type FaultName, faultNames } from './faults.ts';
 

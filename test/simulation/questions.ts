@@ -20,7 +20,7 @@ import type { Node } from '../../actors/node.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { ShownMessage } from '../history/history.ts';
-import type { SeededRandom } from '../support/dice.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import { messagesIn, type SimulatedCluster } from '../support/simulatedCluster.ts';
 
 /** One request to one incarnation of a node. */

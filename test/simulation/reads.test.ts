@@ -5,9 +5,9 @@ import type { ReadPoint, RequestError } from '../../actors/facade.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 

@@ -2,8 +2,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { publishedLinks, type Region, regions, rttMs } from '../../scripts/wan/regions.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 
 /** Tests three regions with the same latencies as `npm run wan` and the cloud deployment (PROTOCOL §5). */

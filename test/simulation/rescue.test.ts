@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 import { order } from './orders.ts';
 

@@ -6,7 +6,7 @@ import { findFrames, frameHeaderBytes } from '../../actors/protocol/formats/reco
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { isSummary } from '../support/crashDisk.ts';
 import { Scenario } from '../support/scenario.ts';
-import { assertAgrees, busyDisks, serves, three, troubleOf } from '../support/scenes.ts';
+import { assertAgrees, busyDisks, errorOf, serves, three } from '../support/scenes.ts';
 import { seeds, someOf } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
@@ -81,7 +81,7 @@ Rot('in any kind of record loses nothing: the node heals and is elected with the
     cluster.start(3);
     serves(scenario, 3);
     assert.is(scenario.lines('log_damaged').length, verdict === 'damaged' ? 1 : 0, scenario.withLogLines(what));
-    assert.is(troubleOf(scenario, 3), verdict === 'damaged' ? 'DAMAGED' : null, what);
+    assert.is(errorOf(scenario, 3), verdict === 'damaged' ? 'DAMAGED' : null, what);
     const { lastIndex } = cluster.node(3).facade.status();
     if (verdict === 'harmless')
       assert.ok(lastIndex >= 41, `${what}: 40 messages and a barrier were cut to ${lastIndex}`);
@@ -105,7 +105,7 @@ Rot('marks the log as damaged, and the node catches up and votes again (R-D3)', 
       const what = `node ${victim}, offset ${offset}`;
       assert.is(scenario.lines('log_damaged').length, 1, scenario.withLogLines(what));
       assert.ok(
-        cluster.runUntil(() => troubleOf(scenario, victim) === null, 20_000),
+        cluster.runUntil(() => errorOf(scenario, victim) === null, 20_000),
         scenario.withLogLines(`${what}: not healed`),
       );
       // The node votes again, so it forms a majority with any other node.
@@ -130,7 +130,7 @@ Rot('in a segment that startup skipped is found by the scrubber, and healed by t
   cluster.start(3);
   serves(scenario, 3);
   cluster.disk(3).flip(oldest, 1500);
-  assert.is(troubleOf(scenario, 3), null);
+  assert.is(errorOf(scenario, 3), null);
   const isReported = (): boolean => cluster.node(3).facade.status().damageFound;
   assert.is(isReported(), false);
   const told = (): number => scenario.lines('log_damaged').length;
@@ -144,7 +144,7 @@ Rot('in a segment that startup skipped is found by the scrubber, and healed by t
   serves(scenario, 3);
   assert.is(told(), 2);
   assert.ok(
-    cluster.runUntil(() => troubleOf(scenario, 3) === null, 20_000),
+    cluster.runUntil(() => errorOf(scenario, 3) === null, 20_000),
     scenario.withLogLines('not healed'),
   );
   assertAgrees(scenario, 'healed');
@@ -186,7 +186,7 @@ Rot('keeps the node damaged and without a vote, across restarts, until it has he
     for (let life = 0; life < 3; life++) {
       cluster.start(victim);
       serves(scenario, victim);
-      assert.is(troubleOf(scenario, victim), 'DAMAGED', `life ${life}`);
+      assert.is(errorOf(scenario, victim), 'DAMAGED', `life ${life}`);
       scenario.run(100);
       if (life === 1) cluster.crash(victim);
       else cluster.kill(victim);
@@ -198,7 +198,7 @@ Rot('keeps the node damaged and without a vote, across restarts, until it has he
     cluster.start(victim);
     scenario.run(15_000);
     assert.is(cluster.leader, null, scenario.withLogLines(`node ${victim} is damaged, ${dead} is dead`));
-    assert.is(troubleOf(scenario, victim), 'DAMAGED');
+    assert.is(errorOf(scenario, victim), 'DAMAGED');
     assertAgrees(scenario, `node ${victim}`);
     assert.is(cluster.messages(victim).length, 41);
   }
@@ -231,7 +231,7 @@ Rot('keeps the acknowledgements of a damaged node from counting towards a commit
   serves(scenario, 1);
   cluster.kill(2);
   const told = scenario.write(3, { timeoutMs: 30_000 });
-  while (troubleOf(scenario, 1) === 'DAMAGED' && scenario.now < 60_000) {
+  while (errorOf(scenario, 1) === 'DAMAGED' && scenario.now < 60_000) {
     assert.is.not(told.answer?.kind, 'done', 'acknowledged by a leader and a learner');
     scenario.run(1);
     if (scenario.now > 20_000) break;
@@ -257,7 +257,7 @@ Rot('keeps a damaged node from establishing a leader (R-D3, R6)', () => {
       null,
       scenario.withLogLines('the barrier was committed by one voter'),
     );
-    assert.is(troubleOf(scenario, 1), 'DAMAGED', 'healed by a leader that has no majority');
+    assert.is(errorOf(scenario, 1), 'DAMAGED', 'healed by a leader that has no majority');
     assertAgrees(scenario, `seed ${seed}`);
     assert.is(cluster.messages(1).length, 41);
   }

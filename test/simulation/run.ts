@@ -15,14 +15,14 @@ import type { CommitAdvanced } from '../../actors/runtime/events.ts';
 import { judge } from '../history/checkers.ts';
 import type { ShownMessage } from '../history/history.ts';
 import { withoutGap } from '../history/rescued.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { type Broken, epochWords } from '../support/invariants.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { type Ending, type LogLine, SimulatedCluster } from '../support/simulatedCluster.ts';
 import { type FaultContext, type FaultName, faults, partitions, type Wire } from './faults.ts';
 import { Operators } from './people.ts';
 import { drawPlan, operatorFaults, type Plan, type PlanOptions } from './plan.ts';
 import { SimulatedClients } from './simulatedClients.ts';
-import { EventTrace } from './story.ts';
+import { EventTrace } from './spaceTime.ts';
 
 export interface RunOptions extends PlanOptions {
   readonly seed: string | number;

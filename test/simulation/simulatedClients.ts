@@ -8,7 +8,7 @@
 import type { AppendRequest, ReadPoint, ReadRequest } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Append, Event, Outcome, ShownMessage } from '../history/history.ts';
-import type { SeededRandom } from '../support/dice.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 import type { ClientPlan } from './plan.ts';
 import { ClientRequests } from './questions.ts';

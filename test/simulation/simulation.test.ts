@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SeededRandom } from '../support/dice.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { parseArguments, replayCommand } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, three } from '../support/scenes.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { seeds } from '../support/seeds.ts';
 
 /** Tests wrong timers, wrong clocks and distant links. Timing never decides what is committed (PROTOCOL §1, §5). */

@@ -46,7 +46,7 @@ export class EventRecorder {
     return this.frames(peer).filter((frame): frame is FrameOf<K> => frame.kind === kind);
   }
   /** The recorded events as 'name:event', and frames as 'kind>peer'. */
-  get story(): string[] {
+  get history(): string[] {
     return this.told.map(({ to, event }) => {
       const { type } = event;
       if (type !== 'frame.send') return `${to}:${type}`;

@@ -143,7 +143,7 @@ export class Invariants {
   readonly #now: () => number;
   /** When each batch was first committed, by its last index. */
   readonly #committedAt = new Map<Index, number>();
-  readonly #offices = new Map<string, { readonly node: NodeId; readonly life: number }>();
+  readonly #epochHolders = new Map<string, { readonly node: NodeId; readonly life: number }>();
 
   readonly #onBroken: (broken: Broken) => void;
 
@@ -256,29 +256,29 @@ export class Invariants {
     const witness = this.#witness(id);
     if (witness.isStranger) return;
     const words = (): string => `node ${id} sends ${what.toUpperCase()} of epoch ${epochWords(epoch)}`;
-    const isInOffice = what === 'prepare' || what === 'append';
+    const usesEpoch = what === 'prepare' || what === 'append';
     const mayLead = !witness.isLearner || this.#named.has(this.#disk(witness) ?? '');
-    this.check(mayLead || !isInOffice, 'I14', words);
+    this.check(mayLead || !usesEpoch, 'I14', words);
     this.check(epoch >= witness.told, 'I7', () => `${words()} after it told of ${epochWords(witness.told)}`);
     witness.told = Math.max(witness.told, epoch);
     // Two disks with the same node id may open the same epoch without knowing of each other, but only one may lead in it (R31).
-    if (isInOffice) this.#inOffice(witness, epoch, `${epoch} on ${this.#disk(witness)}`, words);
-    if (what === 'append') this.#inOffice(witness, epoch, `${epoch}`, words);
+    if (usesEpoch) this.#checkSoleHolder(witness, epoch, `${epoch} on ${this.#disk(witness)}`, words);
+    if (what === 'append') this.#checkSoleHolder(witness, epoch, `${epoch}`, words);
     if (epoch === witness.toldDurable) return; // Promises on disk never go back, so one check per epoch is enough.
     const onPlatter = durable();
     this.check(onPlatter >= epoch, 'I8', () => `${words()}, its platter promises ${epochWords(onPlatter)}`);
     witness.toldDurable = epoch;
   }
 
-  #inOffice({ id, nodeId, life }: ObservedNode, epoch: Epoch, what: string, words: () => string): void {
-    const office = this.#offices.get(what);
-    if (!office) this.#offices.set(what, { node: id, life });
+  #checkSoleHolder({ id, nodeId, life }: ObservedNode, epoch: Epoch, what: string, words: () => string): void {
+    const holder = this.#epochHolders.get(what);
+    if (!holder) this.#epochHolders.set(what, { node: id, life });
     this.check(ownerOf(epoch) === nodeId, 'I1', words);
-    if (office)
+    if (holder)
       this.check(
-        office.node === id && office.life === life,
+        holder.node === id && holder.life === life,
         'I1',
-        () => `${words()}; node ${office.node} had it, in another life`,
+        () => `${words()}; node ${holder.node} had it, in another life`,
       );
   }
 
@@ -326,7 +326,7 @@ export class Invariants {
     witness.disk = undefined; // The rescue gives the disk a new incarnation.
     const kept = this.#committed.findIndex((batch) => batch.endIndex > begin && !holds(log, batch));
     // The lost nodes may have led in epochs, and written at indexes, that the new cluster will use again.
-    this.#offices.clear();
+    this.#epochHolders.clear();
     this.#written.clear();
     this.#ends.clear();
     for (const batch of log) {

@@ -14,7 +14,7 @@ import {
   type WriteOutcome,
 } from '../../actors/store/segments/segments.ts';
 import { CrashDisk, type CrashDiskOptions } from './crashDisk.ts';
-import { SeededRandom } from './dice.ts';
+import { SeededRandom } from './seededRandom.ts';
 import { VirtualClock } from './virtualClock.ts';
 
 export interface DiskWorld {

@@ -16,9 +16,9 @@ import type {
   ReadPoint,
   ReadRequest,
   RequestError,
+  RequestErrorCode,
   RunOutcomes,
   RunRequest,
-  TroubleCode,
   ViewListener,
   Watching,
 } from '../../actors/facade.ts';
@@ -31,7 +31,7 @@ import { Configuration, type ConfigurationFields } from '../../actors/protocol/m
 import { Configurations, type Ids } from '../../actors/protocol/membership/configurations.ts';
 import type { ClusterStatus, NodeStatus } from '../../actors/status.ts';
 
-export const trouble = (code: TroubleCode, more: Partial<RequestError> = {}): RequestError => ({
+export const requestError = (code: RequestErrorCode, more: Partial<RequestError> = {}): RequestError => ({
   kind: 'trouble',
   code,
   outcome: 'not_done',
@@ -64,8 +64,8 @@ export class MemoryFacade implements NodeFacade {
   /** The incident history that its peers report. */
   pasts: readonly PastOfPeer[] = [];
   /** If set, later appends (or read points) fail with this error. */
-  writeTrouble: RequestError | undefined;
-  readTrouble: RequestError | undefined;
+  writeError: RequestError | undefined;
+  readError: RequestError | undefined;
   /** If set, appends wait for `release()`. */
   holding = false;
   /** If set, every write is refused before its body is read. */
@@ -140,7 +140,7 @@ export class MemoryFacade implements NodeFacade {
     if (this.bug) throw this.bug;
     if (this.holding) await new Promise<void>((resolve) => this.#held.push(resolve));
     const refused =
-      this.writeTrouble ??
+      this.writeError ??
       (await this.#reach(request)) ??
       (request.lane && this.#lanes.get(request.lane)) ??
       this.judge?.(request);
@@ -151,7 +151,7 @@ export class MemoryFacade implements NodeFacade {
     const { key } = request;
     const known = key && this.#keys.get(key.key);
     if (key && known) {
-      return known.bodyHash.equals(key.bodyHash) ? { ...known.done, repeated: true } : trouble('KEY_REUSED');
+      return known.bodyHash.equals(key.bodyHash) ? { ...known.done, repeated: true } : requestError('KEY_REUSED');
     }
     const done = this.#commit(request.contents);
     if (key) this.#keys.set(key.key, { bodyHash: key.bodyHash, done });
@@ -203,14 +203,14 @@ export class MemoryFacade implements NodeFacade {
 
   async readPoint(request: ReadRequest): Promise<ReadPoint | RequestError> {
     this.reads.push(request);
-    return this.readTrouble ?? (await this.#reach(request)) ?? (await this.#confirm(request)) ?? this.point;
+    return this.readError ?? (await this.#reach(request)) ?? (await this.#confirm(request)) ?? this.point;
   }
 
   /** Waits for the leader's commit point, as a linearizable read does (read index). */
   async #confirm({ linearizable }: ReadRequest): Promise<RequestError | undefined> {
     if (!linearizable) return undefined;
     const { leaderLastId } = this;
-    if (leaderLastId === null) return trouble('NO_LEADER');
+    if (leaderLastId === null) return requestError('NO_LEADER');
     if (this.#lastId < leaderLastId)
       await new Promise<void>((resolve) => {
         const end = this.onCommit(({ lastId }) => {
@@ -231,7 +231,7 @@ export class MemoryFacade implements NodeFacade {
     timeoutMs: number;
   }): Promise<RequestError | undefined> {
     if (lamportTime <= this.#lamport) return Promise.resolve(undefined);
-    if (lamportTime > this.#lamport + 2 ** 32) return Promise.resolve(trouble('LAMPORT_TIME_ABSURD'));
+    if (lamportTime > this.#lamport + 2 ** 32) return Promise.resolve(requestError('LAMPORT_TIME_ABSURD'));
     return new Promise((resolve) => {
       const finish = (outcome: RequestError | undefined): void => {
         clearTimeout(deadline);
@@ -241,7 +241,7 @@ export class MemoryFacade implements NodeFacade {
       const end = this.onCommit(({ lastLamport }) => {
         if (lamportTime <= lastLamport) finish(undefined);
       });
-      const late = trouble('LOG_NOT_CAUGHT_UP', {
+      const late = requestError('LOG_NOT_CAUGHT_UP', {
         detail: `you have seen ${lamportTime}, this node has ${this.#lamport}`,
       });
       const deadline = setTimeout(() => finish(late), timeoutMs);

@@ -39,7 +39,7 @@ export class ObserverWorld {
       }),
       clock: () => ({ context: { time: 7 } }),
       sessions: () => ({ context: sessions }),
-      pipeline: () => ({ context: { office: {}, core: { log: this.#emptyLog } } }),
+      pipeline: () => ({ context: { role: {}, core: { log: this.#emptyLog } } }),
     };
     for (const peer of [2, 3]) {
       snapshots[`link:${peer}`] = () => ({

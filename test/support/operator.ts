@@ -1,6 +1,6 @@
 /** An operator at a real cluster, who reads what `status` and `/health` say and runs the commands that they print. */
 import * as assert from 'uvu/assert';
-import type { HealthTrouble } from '../../http/cluster/troubles.ts';
+import type { HealthProblem } from '../../http/cluster/problems.ts';
 import { type Ran, run } from '../command/running.ts';
 import type { RealNode } from './realNode.ts';
 import { until } from './waiting.ts';
@@ -26,16 +26,16 @@ export async function statusSays(nodes: readonly RealNode[], advice: RegExp): Pr
   });
 }
 
-export async function troublesAt(node: RealNode): Promise<readonly HealthTrouble[]> {
-  return ((await node.health())?.json.troubles ?? []) as readonly HealthTrouble[];
+export async function problemsAt(node: RealNode): Promise<readonly HealthProblem[]> {
+  return ((await node.health())?.json.troubles ?? []) as readonly HealthProblem[];
 }
 
 /** Waits until the node's `/health` lists this trouble with such a hint, and resolves with all its hints. */
-export function healthSays(node: RealNode, code: HealthTrouble['code'], hint = /./): Promise<string> {
+export function healthSays(node: RealNode, code: HealthProblem['code'], hint = /./): Promise<string> {
   const look = async (): Promise<string | undefined> => {
-    const troubles = await troublesAt(node);
-    const isListed = troubles.some((trouble) => trouble.code === code && hint.test(trouble.hint));
-    return isListed ? troubles.map((trouble) => trouble.hint).join('\n') : undefined;
+    const problems = await problemsAt(node);
+    const isListed = problems.some((problem) => problem.code === code && hint.test(problem.hint));
+    return isListed ? problems.map((problem) => problem.hint).join('\n') : undefined;
   };
   return until(`${code} ${hint} at node ${node.id}`, look, 60_000, 100);
 }

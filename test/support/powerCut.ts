@@ -9,8 +9,8 @@
 
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from './dice.ts';
 import { Scenario } from './scenario.ts';
+import { SeededRandom } from './seededRandom.ts';
 
 /** The moments at which the power can be cut. */
 export const moments = ['in writes', 'in a change of segment', 'in an election', 'in the formation'] as const;
@@ -126,10 +126,10 @@ function votesOf(scenario: Scenario): readonly string[] {
   const told = voters.map((id) => scenario.write(id));
   scenario.cluster.runUntil(() => told.every(({ answer }) => answer !== null), 5000);
   return voters.flatMap((id, i) => {
-    const trouble = scenario.cluster.node(id).facade.status().identityTrouble;
+    const problem = scenario.cluster.node(id).facade.status().identityTrouble;
     const answer = told[i]?.answer;
     return [
-      ...(trouble === null ? [] : [`node ${id}: ${trouble}`]),
+      ...(problem === null ? [] : [`node ${id}: ${problem}`]),
       ...(answer?.kind === 'done' ? [] : [`node ${id} answered ${JSON.stringify(answer)}`]),
     ];
   });

@@ -22,7 +22,7 @@ export function busy(options: ClusterOptions = {}, everyMs = 50, ms = 1200): Sce
 /** Like `busy`, but with more writes for the disks. */
 export const busyDisks = (options: ClusterOptions = {}): Scenario => busy(options, 25, 1000);
 
-export const troubleOf = (scenario: Scenario, id: NodeId): string | null =>
+export const errorOf = (scenario: Scenario, id: NodeId): string | null =>
   scenario.cluster.node(id).facade.status().identityTrouble;
 
 export function serves(scenario: Scenario, ...ids: readonly NodeId[]): void {
@@ -52,7 +52,7 @@ export function assertAgrees(scenario: Scenario, what: string): void {
   serves(scenario, ...scenario.cluster.voters);
   assert.is(scenario.written(1).kind, 'done', scenario.withLogLines(what));
   assert.equal(scenario.verdict(), [], what);
-  const areWell = (): boolean => scenario.cluster.voters.every((id) => troubleOf(scenario, id) === null);
+  const areWell = (): boolean => scenario.cluster.voters.every((id) => errorOf(scenario, id) === null);
   assert.ok(scenario.cluster.runUntil(areWell, 5000), scenario.withLogLines(`${what}: a node is in trouble`));
 }
 

@@ -11,7 +11,7 @@
  */
 import type { Caller, Clock, CloseReason, Connection, ConnectionHandlers } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { SeededRandom } from './dice.ts';
+import type { SeededRandom } from './seededRandom.ts';
 import type { SimulatedProcess } from './simulatedProcess.ts';
 
 /** The one-way path from one host to another. All connections between the two share it. */

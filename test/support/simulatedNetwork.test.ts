@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { SeededRandom } from './dice.ts';
+import { SeededRandom } from './seededRandom.ts';
 import { type NetworkOptions, SimulatedNetwork } from './simulatedNetwork.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
 import { VirtualClock } from './virtualClock.ts';
@@ -221,7 +221,7 @@ Network('holds the frames and timers of a paused node, and fills the buffers of 
 });
 
 Network('times out a dial to an unresponsive node, and never opens it later', () => {
-  const { clock, network, boot, taken } = aNetwork({ greetingDeadlineMs: 300 });
+  const { clock, network, boot, taken } = aNetwork({ handshakeTimeoutMs: 300 });
   boot(1);
   const { links } = boot(2);
   network.pause(1);

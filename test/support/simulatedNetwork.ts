@@ -20,7 +20,7 @@
 
 import type { Clock, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { SeededRandom } from './dice.ts';
+import type { SeededRandom } from './seededRandom.ts';
 import { End, Pipe, type Wire } from './simulatedConnection.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
 
@@ -41,7 +41,7 @@ export interface NetworkOptions extends WireShape {
   readonly random: SeededRandom;
   /** How many bytes the kernels at both ends buffer before `bufferedBytes` starts to grow. */
   readonly windowBytes?: number;
-  readonly greetingDeadlineMs?: number;
+  readonly handshakeTimeoutMs?: number;
   readonly maxFrameBytes?: number;
   /** Called for each frame when its receiver reads it. */
   readonly onFrame?: (from: NodeId, to: NodeId, frame: Buffer) => void;
@@ -62,7 +62,7 @@ const defaults = {
   jitterMs: 0.1,
   bytesPerSecond: Number.POSITIVE_INFINITY,
   windowBytes: 256 * 1024,
-  greetingDeadlineMs: 2_000,
+  handshakeTimeoutMs: 2_000,
   maxFrameBytes: 9 * 1024 * 1024,
   onFrame: (): void => {},
   onSend: (): void => {},
@@ -195,7 +195,7 @@ export class SimulatedNetwork {
     process: SimulatedProcess,
     handlers: ConnectionHandlers & { opened(connection: Connection): void },
   ): void {
-    const { clock, windowBytes, maxFrameBytes, greetingDeadlineMs, onFrame, onSend } = this.#options;
+    const { clock, windowBytes, maxFrameBytes, handshakeTimeoutMs, onFrame, onSend } = this.#options;
     let listener: End | undefined;
 
     const there: Pipe = new Pipe(clock, this.#wire(from, to), (segment) => {
@@ -224,8 +224,8 @@ export class SimulatedNetwork {
     this.#ends.push(dialler);
     there.push({ kind: 'open' });
     process.clock.setTimeout(() => {
-      if (dialler.isOpening) dialler.close(`no answer within ${greetingDeadlineMs} ms`);
-    }, greetingDeadlineMs);
+      if (dialler.isOpening) dialler.close(`no answer within ${handshakeTimeoutMs} ms`);
+    }, handshakeTimeoutMs);
   }
 
   /** Creates the listening host's end of a connection, or refuses the connection. */

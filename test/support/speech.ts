@@ -5,7 +5,7 @@ import type { BindingFrameKind } from './invariants.ts';
 
 const position = { epoch: 1, index: 1 };
 /** The frame kinds of interest, by their first byte (the frame code). */
-const speeches = new Map<number | undefined, BindingFrameKind>(
+const bindingKinds = new Map<number | undefined, BindingFrameKind>(
   (
     [
       { kind: 'prepare', epoch: 1, handover: null },
@@ -25,7 +25,7 @@ const epochAt = 13;
 export function bindingFrameIn(
   frame: Buffer,
 ): { readonly what: BindingFrameKind; readonly epoch: Epoch; readonly match?: Index } | null {
-  const what = speeches.get(frame[0]);
+  const what = bindingKinds.get(frame[0]);
   if (!what) return null;
   const epoch: Epoch = frame.readDoubleBE(epochAt);
   if (what !== 'ack') return { what, epoch };

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createActor, createMachine } from 'xstate';
-import { SeededRandom } from './dice.ts';
+import { SeededRandom } from './seededRandom.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
 import { VirtualClock } from './virtualClock.ts';
 

@@ -91,7 +91,7 @@ export class Voter {
       .filter(({ frame }) => frame.kind === kind)
       .map(({ peer, frame }) => [peer, frame as FrameOf<K>] as const);
   }
-  get offices(): string[] {
+  get roleEvents(): string[] {
     return this.ear.to('replicator').map(({ type }) => type);
   }
 

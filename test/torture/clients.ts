@@ -9,9 +9,9 @@
  */
 import { Agent } from 'node:http';
 import type { Append, Outcome } from '../history/history.ts';
-import type { SeededRandom } from '../support/dice.ts';
 import { now, type Target } from '../support/loadClient.ts';
 import { call, type HttpAnswer, type HttpCall, pause } from '../support/realCluster.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import { type CallKind, drawnText, type Recorder } from './recorder.ts';
 
 /** What all clients share. */

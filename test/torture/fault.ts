@@ -8,8 +8,8 @@
  *   runs.
  */
 
-import type { SeededRandom } from '../support/dice.ts';
 import type { RealCluster } from '../support/realCluster.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 
 /** A node's state, as shown in the chart of the run. */
 export type NodeState = 'up' | 'down' | 'paused' | 'cut' | 'slow' | 'disk';

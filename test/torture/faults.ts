@@ -6,8 +6,8 @@
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import type { RequestError } from '../../scripts/wan/cable.ts';
-import type { SeededRandom } from '../support/dice.ts';
 import type { NodeEnd } from '../support/realCluster.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import { broken, type Fault, type NodeState, type Skipped, seconds, type World } from './fault.ts';
 import { rootFaults } from './root/faults.ts';
 import { packetFaults } from './root/packetFaults.ts';

@@ -9,8 +9,8 @@
  */
 import { connect } from '../../client/node.ts';
 import type { Log } from '../../client/types.ts';
-import type { SeededRandom } from '../support/dice.ts';
 import { pause } from '../support/realCluster.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SharedClientState } from './clients.ts';
 import { LibraryUser } from './libraryUser.ts';
 

@@ -13,7 +13,7 @@ import type {
   Tally,
 } from '../../client/types.ts';
 import { judge } from '../history/checkers.ts';
-import { SeededRandom } from '../support/dice.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { pause } from '../support/waiting.ts';
 import { judgePromises } from './accounts.ts';
 import { LibraryUser } from './libraryUser.ts';

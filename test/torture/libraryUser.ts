@@ -10,8 +10,8 @@ import { LogError } from '../../client/errors.ts';
 import type { CallOptions, Log, Message, Position, ReadOptions, Session } from '../../client/types.ts';
 import { errors } from '../../http/answer/errors.ts';
 import type { Append, List, Outcome, Read, ShownMessage } from '../history/history.ts';
-import type { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import { type CallKind, drawnText, type Recorder } from './recorder.ts';
 
 const triesMax = 4;

@@ -5,8 +5,8 @@
  * - Long texts are abbreviated: `name:length:` followed by dots is stored as `name:length`. Any other text is stored in full.
  */
 import type { Event, ShownMessage } from '../history/history.ts';
-import type { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 
 /** The last two kinds are library calls, each including its retries. */
 export const callKinds = ['append', 'batch', 'read', 'linearizable', 'tail', 'libraryWrite', 'libraryRead'] as const;

@@ -19,10 +19,10 @@
 
 import { judge } from '../history/checkers.ts';
 import type { FaultWindow, FinalLogs, History, ShownMessage, Violation } from '../history/history.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
 import { pause, RealCluster, type RealNode, until } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { judgeAnswers, judgeCounters, judgeDeadlines, judgePromises, judgeRestart, judgeSilence } from './accounts.ts';
 import { Client, type SharedClientState } from './clients.ts';
 import type { Fault, Skipped } from './fault.ts';

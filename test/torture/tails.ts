@@ -5,9 +5,9 @@
  */
 import { request } from 'node:http';
 import type { ShownMessage } from '../history/history.ts';
-import type { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
 import { pause } from '../support/realCluster.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import type { SharedClientState } from './clients.ts';
 
 export class TailClient {

@@ -2,9 +2,9 @@
  * The state of a torture run: which nodes faults hold, each node's state and the leader. It polls the nodes and records changes.
  */
 
-import type { SeededRandom } from '../support/dice.ts';
 import { now } from '../support/loadClient.ts';
 import { pause, type RealCluster } from '../support/realCluster.ts';
+import type { SeededRandom } from '../support/seededRandom.ts';
 import type { NodeState, Skipped, World } from './fault.ts';
 
 export interface Mark {

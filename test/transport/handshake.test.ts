@@ -18,7 +18,7 @@ import {
   verifyAnswer,
   verifyWelcome,
 } from '../../transport/handshake.ts';
-import { SeededRandom } from '../support/dice.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 
 const Handshake = suite('handshake');
 
@@ -31,7 +31,10 @@ const isPeer = (id: number): boolean => id <= 3;
 const challengeOf = (listener: Self): Buffer =>
   encodeChallenge({ version: highestVersion, listener: listener.id, nonce: listener.nonce });
 
-function answerOf(dialler: Self, listener: Self): { readonly answer: Buffer; readonly greeting: HandshakeTranscript } {
+function answerOf(
+  dialler: Self,
+  listener: Self,
+): { readonly answer: Buffer; readonly transcript: HandshakeTranscript } {
   const answered = answerChallenge(dialler, listener.id, challengeOf(listener));
   if (!answered.ok) throw new Error(answered.refusal);
   return answered;
@@ -41,10 +44,10 @@ const refusalOf = (verdict: { readonly ok: true } | { readonly ok: false; readon
   verdict.ok ? 'accepted' : verdict.refusal;
 
 Handshake('lets two nodes with the same secret authenticate each other', () => {
-  const { answer, greeting } = answerOf(aDialler(), aListener());
+  const { answer, transcript } = answerOf(aDialler(), aListener());
   const verdict = verifyAnswer(aListener(), isPeer, answer);
   assert.ok(verdict.ok && verdict.dialler === 2);
-  assert.is(refusalOf(verifyWelcome(aDialler(), greeting, verdict.welcome)), 'accepted');
+  assert.is(refusalOf(verifyWelcome(aDialler(), transcript, verdict.welcome)), 'accepted');
 });
 
 Handshake('identifies the dialling process to the listener, unless the dialler is an older release', () => {
@@ -64,9 +67,9 @@ Handshake('refuses a dialler with another secret', () => {
 });
 
 Handshake('refuses a listener with another secret', () => {
-  const { greeting } = answerOf(aDialler(), aListener());
-  const proof = proofOf('guess', 'listener', greeting);
-  assert.is(refusalOf(verifyWelcome(aDialler(), greeting, encodeWelcome({ proof }))), 'wrong cluster secret');
+  const { transcript } = answerOf(aDialler(), aListener());
+  const proof = proofOf('guess', 'listener', transcript);
+  assert.is(refusalOf(verifyWelcome(aDialler(), transcript, encodeWelcome({ proof }))), 'wrong cluster secret');
 });
 
 Handshake('refuses an answer replayed from another handshake', () => {
@@ -78,15 +81,15 @@ Handshake('refuses a welcome replayed from another handshake', () => {
   const old = answerOf(aDialler({ nonce: nonce(7) }), aListener());
   const verdict = verifyAnswer(aListener(), isPeer, old.answer);
   assert.ok(verdict.ok);
-  const { greeting } = answerOf(aDialler(), aListener());
-  assert.is(refusalOf(verifyWelcome(aDialler(), greeting, verdict.welcome)), 'wrong cluster secret');
+  const { transcript } = answerOf(aDialler(), aListener());
+  assert.is(refusalOf(verifyWelcome(aDialler(), transcript, verdict.welcome)), 'wrong cluster secret');
 });
 
 Handshake("refuses a dialler's own proof sent back as the welcome", () => {
-  const { answer, greeting } = answerOf(aDialler(), aListener());
+  const { answer, transcript } = answerOf(aDialler(), aListener());
   const decoded = decodeAnswer(answer);
   assert.ok(decoded !== 'malformed');
-  assert.is(refusalOf(verifyWelcome(aDialler(), greeting, encodeWelcome(decoded))), 'wrong cluster secret');
+  assert.is(refusalOf(verifyWelcome(aDialler(), transcript, encodeWelcome(decoded))), 'wrong cluster secret');
 });
 
 Handshake('agrees on the highest version that both sides speak (R39)', () => {
@@ -95,14 +98,14 @@ Handshake('agrees on the highest version that both sides speak (R39)', () => {
   const listener = aListener();
   const old = encodeChallenge({ version: 1, listener: listener.id, nonce: listener.nonce });
   const answered = answerChallenge(aDialler(), listener.id, old);
-  assert.ok(answered.ok && answered.greeting.version === 1);
+  assert.ok(answered.ok && answered.transcript.version === 1);
   if (!answered.ok) return;
   assert.ok(verifyAnswer(listener, isPeer, answered.answer, 1).ok);
   assert.match(refusalOf(verifyAnswer(listener, isPeer, answered.answer, 2)), /version 1, this node speaks 2 here/);
 });
 
 Handshake('covers every field: a proof is valid for only one role, one pair of ids and one pair of nonces', () => {
-  const greeting: HandshakeTranscript = {
+  const transcript: HandshakeTranscript = {
     version: 1,
     dialler: 2,
     listener: 1,
@@ -110,16 +113,16 @@ Handshake('covers every field: a proof is valid for only one role, one pair of i
     listenerNonce: nonce(1),
   };
   const proofs = [
-    proofOf(secret, 'dialler', greeting),
-    proofOf(secret, 'listener', greeting),
-    proofOf(`${secret}!`, 'dialler', greeting),
-    proofOf(secret, 'dialler', { ...greeting, version: 2 }),
-    proofOf(secret, 'dialler', { ...greeting, dialler: 3 }),
-    proofOf(secret, 'dialler', { ...greeting, listener: 3 }),
-    proofOf(secret, 'dialler', { ...greeting, dialler: 1, listener: 2 }),
-    proofOf(secret, 'dialler', { ...greeting, diallerNonce: nonce(3) }),
-    proofOf(secret, 'dialler', { ...greeting, listenerNonce: nonce(3) }),
-    proofOf(secret, 'dialler', { ...greeting, diallerNonce: nonce(1), listenerNonce: nonce(2) }),
+    proofOf(secret, 'dialler', transcript),
+    proofOf(secret, 'listener', transcript),
+    proofOf(`${secret}!`, 'dialler', transcript),
+    proofOf(secret, 'dialler', { ...transcript, version: 2 }),
+    proofOf(secret, 'dialler', { ...transcript, dialler: 3 }),
+    proofOf(secret, 'dialler', { ...transcript, listener: 3 }),
+    proofOf(secret, 'dialler', { ...transcript, dialler: 1, listener: 2 }),
+    proofOf(secret, 'dialler', { ...transcript, diallerNonce: nonce(3) }),
+    proofOf(secret, 'dialler', { ...transcript, listenerNonce: nonce(3) }),
+    proofOf(secret, 'dialler', { ...transcript, diallerNonce: nonce(1), listenerNonce: nonce(2) }),
   ];
   assert.is(new Set(proofs.map((proof) => proof.toString('hex'))).size, proofs.length);
 });
@@ -172,14 +175,14 @@ Handshake("reports the id that a refused caller claimed, but only if it is a pee
 });
 
 Handshake('never sends the secret', () => {
-  const { answer, greeting } = answerOf(aDialler(), aListener());
-  const welcome = encodeWelcome({ proof: proofOf(secret, 'listener', greeting) });
+  const { answer, transcript } = answerOf(aDialler(), aListener());
+  const welcome = encodeWelcome({ proof: proofOf(secret, 'listener', transcript) });
   for (const sent of [challengeOf(aListener()), answer, welcome]) assert.not.ok(sent.includes(secret));
 });
 
 Handshake('treats truncated, oversized and wrong-kind frames as malformed, and never throws on noise', () => {
-  const { answer, greeting } = answerOf(aDialler(), aListener());
-  const good = [challengeOf(aListener()), answer, encodeWelcome({ proof: proofOf(secret, 'listener', greeting) })];
+  const { answer, transcript } = answerOf(aDialler(), aListener());
+  const good = [challengeOf(aListener()), answer, encodeWelcome({ proof: proofOf(secret, 'listener', transcript) })];
   const decoders = [decodeChallenge, decodeAnswer, decodeWelcome];
   for (const [n, decode] of decoders.entries()) {
     for (const [m, bytes] of good.entries()) {

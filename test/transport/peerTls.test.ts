@@ -7,7 +7,15 @@ import type { Connection } from '../../actors/ports.ts';
 import { clientHelloIn, identified, identityOf, secretsIn, tlsFailureOf, tlsOptions } from '../../transport/peerTls.ts';
 import type { RefusedHandshake } from '../../transport/refusals.ts';
 import type { WebSocketLinksOptions } from '../../transport/webSocketLinks.ts';
-import { addressOf, host, type Node, type PeerTestbed, secret, until, withPeerTestbed } from '../support/peerTown.ts';
+import {
+  addressOf,
+  host,
+  type Node,
+  type PeerTestbed,
+  secret,
+  until,
+  withPeerTestbed,
+} from '../support/peerTestbed.ts';
 import { RecordingProxy } from '../support/recordingProxy.ts';
 
 const Tls = suite('TLS between peers');
@@ -142,7 +150,7 @@ it('finds the shared secret when either side has two, and reports no refusal for
 // ------------------------------------------------------------------------------------------ unauthenticated callers
 
 it('lets a partial ClientHello wait, and rejects an oversized one or one without a known key', async (town) => {
-  const one = await town.node(1, { greetingDeadlineMs: 60_000 });
+  const one = await town.node(1, { handshakeTimeoutMs: 60_000 });
   const say = async (...bytes: readonly number[]) => {
     const socket = await town.socket(addressOf(town, 1));
     const heard: Buffer[] = [];

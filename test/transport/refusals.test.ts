@@ -61,7 +61,7 @@ Refused('list the peers with a recent secret mismatch in either direction, until
   refusals.dialled(1, `refused: ${wrongSecret}`);
   refusals.dialled(5, 'connect ECONNREFUSED 10.0.0.5:9000');
   assert.equal(refusals.wrongSecretWith, [1, 3]);
-  refusals.greeted(3);
+  refusals.accepted(3);
   assert.equal(refusals.wrongSecretWith, [1]);
   world.now += 15_001;
   assert.equal(refusals.wrongSecretWith, [], 'it has stopped trying');

@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection } from '../../actors/ports.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { addressOf, host, type PeerTestbed, secret, until, withPeerTestbed } from '../support/peerTown.ts';
+import { addressOf, host, type PeerTestbed, secret, until, withPeerTestbed } from '../support/peerTestbed.ts';
 
 const Sockets = suite('web socket links: frames and closing');
 
@@ -15,7 +15,7 @@ const it = (sentence: string, body: (town: PeerTestbed) => Promise<void>): void 
 it('ends the connection on a text frame', async (town) => {
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.greet(2, 1);
+  await stranger.handshake(2, 1);
   stranger.webSocket.send('text');
   await until(() => one.closes.length > 0 && stranger.ended !== undefined, 'closed');
   assert.equal([one.frames, one.closes.length, one.closes[0]?.byThisSide, stranger.ended?.code], [[], 1, true, 1003]);
@@ -24,7 +24,7 @@ it('ends the connection on a text frame', async (town) => {
 it('ends the connection on a malformed frame', async (town) => {
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.greet(2, 1);
+  await stranger.handshake(2, 1);
   stranger.socket.write(Buffer.from([0x83, 0x80, 0, 0, 0, 0])); // Opcode 3 is reserved.
   await until(() => one.closes.length > 0 && stranger.ended !== undefined, 'closed');
   assert.match(one.reason, /^bad frame: .*opcode 3/);
@@ -46,7 +46,7 @@ it('neither accepts nor offers compression', async (town) => {
   assert.not.match(said, /Extensions/i);
 
   const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.greet(2, 1);
+  await stranger.handshake(2, 1);
   stranger.socket.write(Buffer.from([0xc2, 0x81, 0, 0, 0, 0, 1])); // RSV1: compressed.
   await until(() => one.closes.length > 0 && stranger.ended !== undefined, 'closed');
   assert.match(one.reason, /^bad frame: .*RSV1/);
@@ -57,7 +57,7 @@ it('answers no pings, and is not held up by a flood of them', async (town) => {
   const stranger = await town.stranger(addressOf(town, 1));
   let pongs = 0;
   stranger.webSocket.on('pong', () => pongs++);
-  await stranger.greet(2, 1);
+  await stranger.handshake(2, 1);
   stranger.socket.write(Buffer.concat(Array<Buffer>(50_000).fill(Buffer.from([0x89, 0x80, 0, 0, 0, 0]))));
   stranger.webSocket.send(Buffer.from('still here'));
   await until(() => one.frames.length === 1, 'the frame behind the flood');
@@ -94,7 +94,7 @@ it('keeps other peers while one with the right secret sends nonsense', async (to
     [0x81, 0x81, 0, 0, 0, 0, 1],
   ]) {
     const stranger = await town.stranger(addressOf(town, 1));
-    await stranger.greet(2, 1);
+    await stranger.handshake(2, 1);
     stranger.socket.write(Buffer.from(nonsense));
     await until(() => stranger.ended !== undefined, 'closed');
   }
@@ -107,7 +107,7 @@ it('keeps other peers while one with the right secret sends nonsense', async (to
 it('ends the connection on a fragmented frame, however small the fragments', async (town) => {
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.greet(2, 1);
+  await stranger.handshake(2, 1);
   const fragments = Buffer.concat([
     Buffer.from([0x02, 0x81, 0, 0, 0, 0, 1]),
     ...Array<Buffer>(100_000).fill(Buffer.from([0x00, 0x81, 0, 0, 0, 0, 1])),
@@ -157,7 +157,7 @@ it('sends the first frame of a turn at once, and those that follow it in one wri
 it('does not wait on close for a peer that has stopped reading', async (town) => {
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.greet(2, 1);
+  await stranger.handshake(2, 1);
   stranger.socket.pause();
   const connection = one.connections[0] as Connection;
   for (let n = 0; n < 32; n++) connection.send(Buffer.alloc(1_000_000));
@@ -173,7 +173,7 @@ it('does not wait on close for a peer that has stopped reading', async (town) =>
 it('reports a close frame soon although the peer leaves its socket open', async (town) => {
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.greet(2, 1);
+  await stranger.handshake(2, 1);
   stranger.socket.pause();
   stranger.socket.write(Buffer.from([0x88, 0x85, 0, 0, 0, 0, 0x0f, 0xa0, ...Buffer.from('bye')])); // Code 4000.
   await until(() => one.closes.length > 0, 'closed');
@@ -183,7 +183,7 @@ it('reports a close frame soon although the peer leaves its socket open', async 
 it('survives a reset in the middle of a frame', async (town) => {
   const one = await town.node(1);
   const stranger = await town.stranger(addressOf(town, 1));
-  await stranger.greet(2, 1);
+  await stranger.handshake(2, 1);
   stranger.socket.write(Buffer.from([0x82, 0xfe, 0x10, 0, 0, 0, 0, 0, 1, 2, 3]));
   for (let n = 0; n < 8; n++) one.connections[0]?.send(Buffer.alloc(1_000_000));
   stranger.socket.resetAndDestroy();
@@ -226,7 +226,7 @@ it("does not catch a handler's exception, because it is a bug and not a network 
 });
 
 it('on stop, notifies its peers, drops waiting sockets, frees the port and stops dialling', async (town) => {
-  const { one, two, here } = await town.pair({ greetingDeadlineMs: 60_000 });
+  const { one, two, here } = await town.pair({ handshakeTimeoutMs: 60_000 });
   const waiting = await town.socket(addressOf(town, 1));
   const { port } = addressOf(town, 1);
   await one.links.stop();

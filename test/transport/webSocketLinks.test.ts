@@ -16,7 +16,7 @@ import {
 } from '../../transport/handshake.ts';
 import type { RefusedHandshake } from '../../transport/refusals.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { addressOf, host, nonce, type PeerTestbed, secret, until, withPeerTestbed } from '../support/peerTown.ts';
+import { addressOf, host, nonce, type PeerTestbed, secret, until, withPeerTestbed } from '../support/peerTestbed.ts';
 
 const Sockets = suite('web socket links');
 
@@ -79,7 +79,7 @@ it("does not fall for its own proof reflected as the listener's", async (town) =
 it('refuses a replayed handshake', async (town) => {
   const one = await town.node(1);
   const first = await town.stranger(addressOf(town, 1));
-  const recorded = await first.greet(2, 1);
+  const recorded = await first.handshake(2, 1);
   assert.is(one.connections.length, 1, 'it was good once');
   const second = await town.stranger(addressOf(town, 1));
   await second.challenge();
@@ -145,7 +145,7 @@ it('gives each address of a peer enough time to connect across an ocean', async 
     return original(options);
   }) as typeof tls.connect;
   await town.node(1);
-  const two = await town.node(2, { greetingDeadlineMs: 2_000 });
+  const two = await town.node(2, { handshakeTimeoutMs: 2_000 });
   try {
     two.dial(1);
   } finally {
@@ -183,7 +183,7 @@ it('answers plain HTTP with 426 at /peer and 404 elsewhere, and accepts upgrades
 });
 
 it('disconnects silent callers at the deadline, before and after the upgrade', async (town) => {
-  const one = await town.node(1, { greetingDeadlineMs: 1_000 });
+  const one = await town.node(1, { handshakeTimeoutMs: 1_000 });
   const started = performance.now();
   const plain = await town.socket(addressOf(town, 1));
   const slow = await town.socket(addressOf(town, 1));
@@ -197,7 +197,7 @@ it('disconnects silent callers at the deadline, before and after the upgrade', a
 });
 
 it('accepts only a few bytes before the handshake', async (town) => {
-  const one = await town.node(1, { greetingDeadlineMs: 60_000 });
+  const one = await town.node(1, { handshakeTimeoutMs: 60_000 });
   const stranger = await town.stranger(addressOf(town, 1));
   stranger.socket.write(Buffer.from([0x82, 0xff, 0, 0, 0, 0, 0, 0x7f, 0, 0, 0, 0, 0, 0])); // The header of an 8 MiB frame.
   stranger.socket.write(Buffer.alloc(2_000));
@@ -224,7 +224,7 @@ it('survives malformed frames in place of a handshake, on both sides', async (to
 });
 
 it('lets peers in while silent connections flood the port', async (town) => {
-  const bounds = { greetingDeadlineMs: 60_000, maxPendingGreetings: 24, maxPendingGreetingsPerAddress: 16 };
+  const bounds = { handshakeTimeoutMs: 60_000, maxPendingHandshakes: 24, maxPendingHandshakesPerAddress: 16 };
   const one = await town.node(1, bounds);
   const two = await town.node(2);
   const flood = Array.from({ length: 200 }, () =>

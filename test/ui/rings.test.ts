@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { columnsOf, compareRows, MessageRing, PointRing, sampleOf } from '../../ui/rings.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { aMessage } from '../support/fakeFeed.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 
 const Ring = suite('message ring');
 const ids = (ring: MessageRing): number[] => ring.rows.map(({ id }) => id);

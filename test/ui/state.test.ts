@@ -1,7 +1,7 @@
 /** The dashboard's state and what it infers: which nodes are up, which one leads, and what it announces to screen readers. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { StoryView } from '../../actors/observation.ts';
+import type { EventView } from '../../actors/observation.ts';
 import type { LiveView } from '../../http/live/protocol.ts';
 import { announcements, type Picture } from '../../ui/announce.ts';
 import {
@@ -20,7 +20,7 @@ import { aHello, aMessage, aView, seen, voters } from '../support/fakeFeed.ts';
 const epochOf = (round: number, node: number): number => round * 65_536 + node;
 const tick = (state: LiveState, nowMs: number, ...views: readonly LiveView[]): void =>
   state.take({ type: 'tick', wallMs: nowMs, missed: 0, views: views.map((view) => seen(view)) }, nowMs);
-const story = (wallMs: number, leader: number | null, round = 5): StoryView => ({
+const story = (wallMs: number, leader: number | null, round = 5): EventView => ({
   wallMs,
   lamport: wallMs,
   event: leader === null ? 'lost the leader' : 'follows',
@@ -83,7 +83,7 @@ State("merges a node's events across restarts, without duplicates", () => {
   state.take(aHello({ history: { stories: [[8001, [story(1, 8003), story(2, null)]]] } }), 0);
   tick(state, 100, aView(8001, { boot: 2, story: [story(2, null), story(3, 8003, 6)] }));
   assert.equal(
-    state.stories.value.get(8001)?.map(({ wallMs }) => wallMs),
+    state.events.value.get(8001)?.map(({ wallMs }) => wallMs),
     [1, 2, 3],
   );
 });

@@ -304,16 +304,16 @@ const size = { width: 800, height: 600 };
 function aScene(seed: number, selected: string | null = null, part?: readonly [number, number]): [Scene, CausalGraph] {
   const graph = new CausalGraph(aTruth(seed).record.lanes());
   const window = part === undefined ? graph.order : graph.order.slice(...part);
-  const reigns = leaderTermsOf(lanesOf(graph.order), null);
+  const leaderTerms = leaderTermsOf(lanesOf(graph.order), null);
   const nodes = [1, 2, 3];
   const chosen = selected === null ? null : (graph.event(selected) ?? null);
-  return [sceneOf({ graph, window, nodes, reigns, axis: 'lamport', selected: chosen, size }), graph];
+  return [sceneOf({ graph, window, nodes, leaderTerms, axis: 'lamport', selected: chosen, size }), graph];
 }
 
 Picture("shows a dead leader's band while its term is in view, down to where it was last heard", () => {
   const events = [1, 2, 3, 4, 5, 6].map((at) => traced(at <= 3 ? 1 : 2, at, { lamport: at * 10 }));
   const graph = new CausalGraph(lanesOf(events));
-  const reigns = [
+  const leaderTerms = [
     {
       node: 1,
       from: { node: 1, lamport: 1, wallMs: 1 },
@@ -323,7 +323,7 @@ Picture("shows a dead leader's band while its term is in view, down to where it 
   ];
   for (const axis of ['lamport', 'wall'] as const) {
     const show = (first: number) =>
-      sceneOf({ graph, window: events.slice(first), nodes: [1, 2], reigns, axis, selected: null, size });
+      sceneOf({ graph, window: events.slice(first), nodes: [1, 2], leaderTerms, axis, selected: null, size });
     const { bands, dots } = show(0);
     assert.equal(bands.map(({ node, bottom }) => [node, bottom]), [[1, dots[2]?.y]], axis); // biome-ignore format: one line
     assert.ok((bands[0]?.top ?? 99) < (dots[0]?.y ?? 0));
@@ -388,7 +388,7 @@ Picture('shows by wall clock which arrows run backwards, because clocks disagree
   const receive = traced(2, 2, { kind: 'receive', frame: '1>2:1', wallMs: 1_790_000_000_000 });
   const graph = new CausalGraph(lanesOf([send, receive]));
   const window = orderedBy('wall', graph);
-  const scene = sceneOf({ graph, window, nodes: [1, 2], reigns: [], axis: 'wall', selected: null, size });
+  const scene = sceneOf({ graph, window, nodes: [1, 2], leaderTerms: [], axis: 'wall', selected: null, size });
   assert.equal(
     scene.arrows.map(({ backwards }) => backwards),
     [true],

@@ -8,7 +8,7 @@ import { leaderTermsOf } from '../../ui/trace/leadership.ts';
 import { chromeTraceOf, jsonLinesOf, type Scale } from '../../ui/trace/otherExports.ts';
 import { linkOf, type Traced } from '../../ui/trace/record.ts';
 import { graphOf, maxExported, shivizOf } from '../../ui/trace/shiviz.ts';
-import { SeededRandom } from '../support/dice.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 import { aTruth, lanesOf, traced } from './traceWorld.ts';
 
 interface Loaded {

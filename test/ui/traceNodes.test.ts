@@ -1,7 +1,7 @@
 /** What the diagram shows about nodes: leader terms, downtime, and how far all nodes have reported. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { StoryView } from '../../actors/observation.ts';
+import type { EventView } from '../../actors/observation.ts';
 import { absencesOf } from '../../ui/trace/absence.ts';
 import { patienceMs, reportedByAll } from '../../ui/trace/edge.ts';
 import { leaderTermsOf } from '../../ui/trace/leadership.ts';
@@ -30,7 +30,7 @@ Reigns('extend back before the record if nothing else explains the events', () =
 });
 
 Reigns('whose start was evicted are recovered from the event history, and end where the node was last heard', () => {
-  const told = (wallMs: number, lamport: number, event: string): StoryView => ({
+  const told = (wallMs: number, lamport: number, event: string): EventView => ({
     wallMs: startMs + wallMs,
     lamport,
     event,
@@ -40,11 +40,11 @@ Reigns('whose start was evicted are recovered from the event history, and end wh
   });
   const lane = lanesOf([traced(1, 400, { kind: 'send' }), traced(1, 420, { kind: 'send' })]);
   const story = [told(5, 5, 'follows'), told(9, 9, 'leads')];
-  const spans = (leader: number | null, more: readonly StoryView[] = [], heardAt = 430) =>
+  const spans = (leader: number | null, more: readonly EventView[] = [], heardAt = 430) =>
     leaderTermsOf(
       lane,
       leader,
-      new Map([[1, { story: [...story, ...more], heard: { lamport: heardAt, wallMs: startMs + heardAt } }]]),
+      new Map([[1, { history: [...story, ...more], heard: { lamport: heardAt, wallMs: startMs + heardAt } }]]),
     ).map(({ from, to, epoch }) => [from?.lamport ?? null, to?.lamport ?? null, epoch]);
   assert.equal(spans(1), [[9, null, 9]], 'it leads still');
   assert.equal(spans(2), [[9, 430, 9]], 'another one leads');
@@ -54,7 +54,7 @@ Reigns('whose start was evicted are recovered from the event history, and end wh
   assert.equal(spans(2, [told(700, 700, 'started')], 800), [[9, 420, 9]], 'a new life without an event');
   const both = [local(9, 'leads'), local(15, 'steps down')];
   assert.is(
-    leaderTermsOf(lanesOf(both), 2, new Map([[1, { story, heard: null }]])).length,
+    leaderTermsOf(lanesOf(both), 2, new Map([[1, { history: story, heard: null }]])).length,
     1,
     'what both tell counts once',
   );
@@ -73,20 +73,20 @@ Away("lasts from a node's last sign of life until its restart, or until now", ()
     [2, 9, null],
   ]);
   const heard = { lamport: 30, wallMs: startMs + 30 };
-  assert.equal(awayOf(lanesOf([traced(2, 9)]), new Set([2]), new Map([[2, { story: [], heard }]])), [[2, 30, null]]);
+  assert.equal(awayOf(lanesOf([traced(2, 9)]), new Set([2]), new Map([[2, { history: [], heard }]])), [[2, 30, null]]);
   assert.equal(awayOf(new Map(), new Set([3])), [[3, null, null]], 'never heard');
 });
 Away('is also found in the event history, if the restarted node has no trace event yet', () => {
   const started = { event: 'started', words: '', epoch: 9, leader: null, lamport: 30, wallMs: startMs + 30 };
-  const known = new Map([[1, { story: [started], heard: null }]]);
+  const known = new Map([[1, { history: [started], heard: null }]]);
   assert.equal(awayOf(lanesOf([traced(1, 7)]), new Set(), known), [[1, 7, 30]]);
 });
 Away("ends in Lamport time when the restarted node's clock advances, and in wall time when it starts", () => {
-  const tell = (event: string, at: number, lamport: number): StoryView => {
+  const tell = (event: string, at: number, lamport: number): EventView => {
     return { event, words: '', epoch: 9, leader: null, lamport, wallMs: startMs + at };
   };
   const story = [tell('leads', 2, 2), tell('started', 500, 0), tell('joined', 510, 7)];
-  const known = new Map([[1, { story, heard: null }]]);
+  const known = new Map([[1, { history: story, heard: null }]]);
   const seen = traced(1, 3, { boot: 2, lamport: 60, wallMs: startMs + 520 });
   for (const events of [[traced(1, 7), seen], [seen]]) {
     const [away, ...others] = absencesOf(lanesOf(events), new Set(), known);

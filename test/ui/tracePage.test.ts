@@ -7,8 +7,8 @@ import { CausalGraph } from '../../ui/trace/causal.ts';
 import { overlap } from '../../ui/trace/labels.ts';
 import { type Palette, type Pen, paint, type Words } from '../../ui/trace/paint.ts';
 import { crowdedEvents, mostOneOf, Sampling } from '../../ui/trace/sampling.ts';
-import { type Saying, sayBeside, sayEvent } from '../../ui/trace/sayings.ts';
 import { type Scene, sceneOf } from '../../ui/trace/scene.ts';
+import { sayBeside, sayEvent, type TextContext } from '../../ui/trace/texts.ts';
 import { applyCommand, type Command, commandOf, firstOf, following, type Viewing } from '../../ui/trace/viewing.ts';
 import { traceWords } from '../../ui/trace/words.ts';
 import { aView } from '../support/fakeFeed.ts';
@@ -145,7 +145,7 @@ Sample('has a limit', () => {
 Sample.run();
 
 const Said = suite('trace descriptions');
-const saying = (language: 'en' | 'es'): Saying => ({
+const saying = (language: 'en' | 'es'): TextContext => ({
   language,
   words: traceWords[language],
   count: (value) => formats(language).count(value),
@@ -260,7 +260,7 @@ const words: Words = {
   violation: 'WRONG',
   leads: (epoch) => `leads ${epoch}`,
   leadsShort: (epoch) => `*${epoch}`,
-  happened: ({ what }) => [what, what.slice(0, 2)],
+  eventLabels: ({ what }) => [what, what.slice(0, 2)],
   down: 'down',
   gap: (gap) => `gap ${gap}`,
   mark: (value) => `L${value}`,
@@ -270,7 +270,7 @@ function drawn(graph: CausalGraph, rest: Partial<Parameters<typeof sceneOf>[0]> 
     graph,
     window: graph.order,
     nodes: [1, 2, 3],
-    reigns: [],
+    leaderTerms: [],
     axis: 'lamport',
     selected: null,
     size: { width: 800, height: 600 },
@@ -351,11 +351,11 @@ Painted('labels leader bands and gap sizes, and keeps time labels from overlappi
       traced(2, 3, { lamport: 500 }),
     ]),
   );
-  const reigns = [{ node: 1, from: graph.order[0]!, to: null, epoch: 7 }];
-  const [pen] = drawn(graph, { reigns });
+  const leaderTerms = [{ node: 1, from: graph.order[0]!, to: null, epoch: 7 }];
+  const [pen] = drawn(graph, { leaderTerms });
   const texts = pen.strokes.map(({ what }) => what);
   for (const text of ['leads 7', 'gap 497', 'node 1', 'L1', 'L500']) assert.ok(texts.includes(text), text);
-  const [narrow] = drawn(graph, { reigns, size: { width: 200, height: 400 } });
+  const [narrow] = drawn(graph, { leaderTerms, size: { width: 200, height: 400 } });
   assert.ok(narrow.strokes.some(({ what }) => what === '*7'));
   const [dense] = drawn(new CausalGraph(aTruth(13, 300).record.lanes()));
   const times = dense.strokes.filter(({ what }) => /^L\d/.test(what)).map(({ at }) => at[1]!);

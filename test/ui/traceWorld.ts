@@ -3,8 +3,8 @@ import type { TraceEvent } from '../../actors/observation.ts';
 import { packed } from '../../http/live/packedTrace.ts';
 import type { Hello } from '../../http/live/protocol.ts';
 import { type Traced, TraceRecord } from '../../ui/trace/record.ts';
-import { SeededRandom } from '../support/dice.ts';
 import { aHello, voters } from '../support/fakeFeed.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
 
 export interface Truth {
   readonly record: TraceRecord;

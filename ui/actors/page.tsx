@@ -105,7 +105,7 @@ function Tree() {
   );
 }
 
-function Figures({ actor, node }: { readonly actor: ActorView; readonly node: NodeId }) {
+function ActorMetrics({ actor, node }: { readonly actor: ActorView; readonly node: NodeId }) {
   const w = wordsOf(actorWords);
   const f = format.value;
   const say = (value: string | number | boolean | null): string =>
@@ -182,7 +182,7 @@ function AtNode({
           )}
           {chart !== null && <LastChanges changes={changes} chart={chart} />}
           <LastEvents last={actor.last} />
-          <Figures actor={actor} node={node} />
+          <ActorMetrics actor={actor} node={node} />
         </>
       )}
     </section>

@@ -98,7 +98,7 @@ const lostAbove = (a: Bar, b: Bar): number => Number(a.tone === 'bad') - Number(
 
 /** The lanes: each node's leader terms and failures, lost or slow links, and administrative changes. */
 export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly Lane[] {
-  const troubles = new Map<string, Bar[]>();
+  const problems = new Map<string, Bar[]>();
   const links = new Map<string, Bar[]>();
   const changes: Bar[] = [];
   const vacancies: Bar[] = [];
@@ -113,7 +113,7 @@ export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly 
     else if ('peer' in incident) into(links, `${incident.node}–${incident.peer}`, bar);
     else if (isCall(incident.kind))
       continue; // These have their own charts.
-    else if ('node' in incident && incident.kind !== 'upgraded') into(troubles, `${incident.node}`, bar);
+    else if ('node' in incident && incident.kind !== 'upgraded') into(problems, `${incident.node}`, bar);
     else changes.push({ ...bar, tone: 'mark' });
   }
   const ledBy = (id: NodeId): readonly Bar[] =>
@@ -121,7 +121,7 @@ export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly 
   return [
     ...nodes.map(({ id }): Lane => {
       const name = `${id}`;
-      return { kind: 'node', name, bars: [...vacancies, ...ledBy(id), ...(troubles.get(name) ?? [])] };
+      return { kind: 'node', name, bars: [...vacancies, ...ledBy(id), ...(problems.get(name) ?? [])] };
     }),
     ...[...links].sort().map(([name, bars]): Lane => ({ kind: 'link', name, bars: bars.sort(lostAbove) })),
     ...(changes.length > 0 ? [{ kind: 'changes', name: '', bars: changes } as const] : []),

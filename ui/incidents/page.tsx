@@ -69,7 +69,7 @@ export function IncidentsPage() {
           </div>
           <TimeLine view={view} span={span} />
           <Told view={view} />
-          <Happened view={view} from={span.from} to={span.to} />
+          <IncidentList view={view} from={span.from} to={span.to} />
         </>
       ) : (
         failure.value === null && <p class="loading">{w.loading}</p>
@@ -147,7 +147,15 @@ function Told({ view: { node, nodes, from, to } }: { readonly view: IncidentsVie
 
 const rowsMost = 100;
 
-function Happened({ view, from, to }: { readonly view: IncidentsView; readonly from: number; readonly to: number }) {
+function IncidentList({
+  view,
+  from,
+  to,
+}: {
+  readonly view: IncidentsView;
+  readonly from: number;
+  readonly to: number;
+}) {
   const w = words.value;
   const { chosen } = shownPlace.value;
   const answer = chosen && answerFor(view, chosen);
@@ -166,7 +174,7 @@ function Happened({ view, from, to }: { readonly view: IncidentsView; readonly f
   return (
     <>
       <div class="panel-head">
-        <h4 id="happened">{w.happened}</h4>
+        <h4 id="happened">{w.listTitle}</h4>
         {briefCount > 0 && (
           <label class="check">
             <input

@@ -101,7 +101,7 @@ export function useAnswers(): void {
       if (shown.peek() === null || 'lastMs' in wanted) void again();
       else askIn(newsMs);
       // Poll sooner when the feed reports a new event.
-      const stopNews = state.stories.subscribe(() => {
+      const stopNews = state.events.subscribe(() => {
         if (shown.peek() !== null) askIn(newsMs);
       });
       return () => {

@@ -1,8 +1,8 @@
 /** The network page: the nodes, their roles and progress, the round-trip times between them, and fault injection. */
 import { ChaosPanel } from '../chaos/panel.tsx';
 import { useSubscription } from '../live.ts';
+import { EventsPanel } from './events.tsx';
 import { Graph } from './graph.tsx';
-import { StoriesPanel } from './stories.tsx';
 import { HeatMap, NodesTable } from './tables.tsx';
 import { words } from './texts.ts';
 
@@ -21,7 +21,7 @@ export function NetworkPage() {
       <ChaosPanel />
       <HeatMap />
       <NodesTable />
-      <StoriesPanel />
+      <EventsPanel />
     </div>
   );
 }

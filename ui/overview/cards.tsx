@@ -59,7 +59,7 @@ export function Cards() {
   };
   const violations = members.value.reduce((sum, { view }) => Math.max(sum, view?.metrics.violations ?? 0), 0);
   return (
-    <section aria-label={w.figures}>
+    <section aria-label={w.ownMetrics}>
       <dl class="cards">
         <Card
           name={w.sent}

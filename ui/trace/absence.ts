@@ -22,8 +22,8 @@ export function absencesOf(
   known: ReadonlyMap<NodeId, Known> = new Map(),
 ): readonly Absence[] {
   return [...new Set([...lanes.keys(), ...known.keys(), ...unheard])].flatMap((node): Absence[] => {
-    const { story, heard } = known.get(node) ?? nothingKnown;
-    const said = saidBy(node, lanes.get(node) ?? [], story);
+    const { history, heard } = known.get(node) ?? nothingKnown;
+    const said = saidBy(node, lanes.get(node) ?? [], history);
     const between = said.flatMap(({ isBirth, moment }, i): Absence[] => {
       const from = isBirth ? endOfLife(said, i) : null;
       if (from === null) return [];

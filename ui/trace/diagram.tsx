@@ -4,22 +4,22 @@ import { useEffect, useRef } from 'preact/hooks';
 import { roundOf } from '../cluster.ts';
 import { coloursVersion, format, wordsOf } from '../preferences.ts';
 import { type Palette, paint, type Words } from './paint.ts';
-import { sayBeside } from './sayings.ts';
 import { dotAt, type Scene, sceneOf } from './scene.ts';
 import {
   absences,
   axis,
   choose,
   first,
+  leaderTerms,
   nodes,
   ordered,
   picture,
-  reigns,
-  saying,
   selected,
   shown,
+  textContext,
   windowSize,
 } from './store.ts';
+import { sayBeside } from './texts.ts';
 import { traceWords } from './words.ts';
 
 const size = signal({ width: 0, height: 0 });
@@ -32,7 +32,7 @@ const scene = computed<Scene | null>(() => {
     graph: picture.value.graph,
     window: shown.value,
     nodes: nodes.value,
-    reigns: reigns.value,
+    leaderTerms: leaderTerms.value,
     absences: absences.value,
     axis: axis.value,
     selected: selected.value,
@@ -69,7 +69,7 @@ const drawnWords = computed<Words>(() => {
     violation: w.violation,
     leads: (epoch) => (epoch === null ? w.leadsPlain : w.leads(f.count(roundOf(epoch)))),
     leadsShort: (epoch) => `★${epoch === null ? '' : f.count(roundOf(epoch))}`,
-    happened: (event) => sayBeside(event, saying.value),
+    eventLabels: (event) => sayBeside(event, textContext.value),
     down: w.down,
     gap: (gap) => w.skipped(isWall ? f.duration(gap) : f.count(gap)),
     mark: (value) => (isWall ? f.clockMs(value) : f.count(value)),

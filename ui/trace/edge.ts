@@ -17,13 +17,13 @@ export interface LastReport {
 }
 type Lanes = ReadonlyMap<NodeId, readonly Traced[]>;
 
-export function reportedByAll(lanes: Lanes, tellings: ReadonlyMap<NodeId, LastReport>): Lanes {
-  const made = [...tellings.values()].map(({ madeAtMs }) => madeAtMs);
+export function reportedByAll(lanes: Lanes, lastReports: ReadonlyMap<NodeId, LastReport>): Lanes {
+  const made = [...lastReports.values()].map(({ madeAtMs }) => madeAtMs);
   const newest = Math.max(...made);
   const until = Math.min(...made.filter((at) => at >= newest - patienceMs));
   return new Map(
     [...lanes].map(([node, events]) => {
-      const { wallMs = 0, madeAtMs = until } = tellings.get(node) ?? {};
+      const { wallMs = 0, madeAtMs = until } = lastReports.get(node) ?? {};
       const ahead = madeAtMs - until;
       return [node, ahead > 0 ? events.filter((event) => event.wallMs <= wallMs - ahead) : events];
     }),

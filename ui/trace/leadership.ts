@@ -5,7 +5,7 @@
  * A term ends where its node reports that it did. Without such a report, it ends at the node's last sign of life if the node has
  * restarted or no longer leads.
  */
-import type { StoryView } from '../../actors/observation.ts';
+import type { EventView } from '../../actors/observation.ts';
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import type { Traced } from './record.ts';
 
@@ -27,11 +27,11 @@ export interface LeaderTerm {
 
 /** What we know about a node apart from its trace. */
 export interface Known {
-  readonly story: readonly StoryView[];
+  readonly history: readonly EventView[];
   /** The newest sign of life. */
   readonly heard: Omit<Told, 'node'> | null;
 }
-export const nothingKnown: Known = { story: [], heard: null };
+export const nothingKnown: Known = { history: [], heard: null };
 
 const begins = new Set(['leads']);
 /** A leader that is transferring leadership still leads, so 'hands over' does not end a term. */
@@ -46,7 +46,7 @@ export function leaderTermsOf(
   known: ReadonlyMap<NodeId, Known> = new Map(),
 ): readonly LeaderTerm[] {
   return [...new Set([...lanes.keys(), ...known.keys()])].flatMap((node) =>
-    reignsOfOne(node, lanes.get(node) ?? [], known.get(node) ?? nothingKnown, node === leader),
+    termsOfOne(node, lanes.get(node) ?? [], known.get(node) ?? nothingKnown, node === leader),
   );
 }
 
@@ -60,7 +60,7 @@ interface Said {
 }
 
 /** Merges a node's trace with the entries of its event list that are not, or no longer, in the trace. */
-export function saidBy(node: NodeId, events: readonly Traced[], story: readonly StoryView[]): readonly Said[] {
+export function saidBy(node: NodeId, events: readonly Traced[], history: readonly EventView[]): readonly Said[] {
   const said = events.map((event, i): Said => {
     const { kind, what, epoch, boot } = event;
     const isBirth = i > 0 && events[i - 1]?.boot !== boot;
@@ -68,7 +68,7 @@ export function saidBy(node: NodeId, events: readonly Traced[], story: readonly 
   });
   const keyOf = ({ what, moment }: Said): string => `${what} ${moment.wallMs} ${moment.lamport}`;
   const recorded = new Set(said.filter(({ what }) => what !== null).map(keyOf));
-  const told = story
+  const told = history
     .map(({ event, epoch, lamport, wallMs }): Said => {
       return { what: event, epoch, moment: { node, lamport, wallMs }, isBirth: event === 'started' };
     })
@@ -97,19 +97,19 @@ export function endOfLife(said: readonly Said[], birth: number): Moment | null {
   return reached > last.lamport ? { node, wallMs, lamport: reached } : last;
 }
 
-function reignsOfOne(
+function termsOfOne(
   node: NodeId,
   events: readonly Traced[],
-  { story, heard }: Known,
+  { history, heard }: Known,
   leadsNow: boolean,
 ): readonly LeaderTerm[] {
-  const all = saidBy(node, events, story);
-  const reigns: LeaderTerm[] = [];
+  const all = saidBy(node, events, history);
+  const terms: LeaderTerm[] = [];
   let from: Said | null = null;
   let leads = false;
   let told = false;
   const end = (to: Moment | null, epoch?: Epoch): void => {
-    reigns.push({ node, from: from?.moment ?? null, to, epoch: from?.epoch ?? epoch ?? null });
+    terms.push({ node, from: from?.moment ?? null, to, epoch: from?.epoch ?? epoch ?? null });
     [from, leads] = [null, false];
   };
   for (const [i, one] of all.entries()) {
@@ -128,7 +128,7 @@ function reignsOfOne(
   // The node no longer leads but never said so, so its term ends at its last sign of life.
   if (leads && !leadsNow) end(lastHeard(all.at(-1)?.moment, heard && { node, ...heard }));
   else if (leads || (!told && leadsNow)) end(null);
-  return reigns;
+  return terms;
 }
 
 export const lastHeard = (said: Moment | undefined, heard: Told | null): Moment | null =>

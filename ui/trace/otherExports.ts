@@ -24,7 +24,7 @@ export type Scale = 'wall' | 'lamport';
 const longestSliceUs = 500;
 const lamportUs = 1000;
 
-export function chromeTraceOf(graph: CausalGraph, reigns: readonly LeaderTerm[], scale: Scale): string {
+export function chromeTraceOf(graph: CausalGraph, terms: readonly LeaderTerm[], scale: Scale): string {
   const events = graph.order.slice(-maxExported);
   const firstMs = events.reduce((least, { wallMs }) => Math.min(least, wallMs), Number.POSITIVE_INFINITY);
   const ideal = ({ wallMs, lamport }: Moment): number =>
@@ -50,11 +50,11 @@ export function chromeTraceOf(graph: CausalGraph, reigns: readonly LeaderTerm[],
       args: { lamport: event.lamport, seq: event.seq, boot: event.boot, ids: event.ids, epoch: event.epoch },
     })),
     ...events.flatMap((event) => flowsOf(event, graph, inside, at)),
-    ...reigns.flatMap((reign, index) => {
-      const from = reign.from === null ? begin : timeOf(reign.from);
-      const to = reign.to === null ? end : timeOf(reign.to);
-      if (to <= from && reign.to !== null) return []; // The term lies outside the exported events.
-      const common = { cat: 'leader', name: `leads ${reign.epoch ?? ''}`.trim(), id: index, pid: reign.node, tid: 0 };
+    ...terms.flatMap((term, index) => {
+      const from = term.from === null ? begin : timeOf(term.from);
+      const to = term.to === null ? end : timeOf(term.to);
+      if (to <= from && term.to !== null) return []; // The term lies outside the exported events.
+      const common = { cat: 'leader', name: `leads ${term.epoch ?? ''}`.trim(), id: index, pid: term.node, tid: 0 };
       return [
         { ...common, ph: 'b', ts: from },
         { ...common, ph: 'e', ts: Math.max(from, to) },

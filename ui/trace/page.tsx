@@ -5,7 +5,6 @@ import { spoken, useSubscription } from '../live.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { Diagram, positionWords } from './diagram.tsx';
 import { maxRecorded } from './record.ts';
-import { sayEvent } from './sayings.ts';
 import { ChainPanel, ExportPanel, Legend } from './side.tsx';
 import {
   axis,
@@ -20,14 +19,15 @@ import {
   picture,
   recordVersion,
   relations,
-  saying,
   selected,
+  textContext,
   viewing,
   wantedOneOf,
   watchAddress,
   windowSize,
 } from './store.ts';
 import { EventTable } from './table.tsx';
+import { sayEvent } from './texts.ts';
 import { type Command, commandOf } from './viewing.ts';
 import { traceWords } from './words.ts';
 
@@ -39,7 +39,7 @@ function press(what: Command, nothing: string): void {
   const changed = command(what);
   const event = selected.peek();
   if (!changed) spoken.value = nothing;
-  else if (event !== null) spoken.value = sayEvent(event, saying.peek(), relations.peek()?.(event));
+  else if (event !== null) spoken.value = sayEvent(event, textContext.peek(), relations.peek()?.(event));
 }
 
 function keyDown(event: KeyboardEvent): void {

@@ -54,7 +54,7 @@ export interface Words {
   /** A shorter form, for when there is little room. */
   readonly leadsShort: (epoch: number | null) => string;
   /** Alternative labels for a local event, longest first. */
-  readonly happened: (event: Traced) => readonly string[];
+  readonly eventLabels: (event: Traced) => readonly string[];
   readonly down: string;
   readonly gap: (size: number) => string;
   readonly mark: (value: number) => string;
@@ -99,15 +99,15 @@ function paintLabels(pen: Pen, scene: Scene, palette: Palette, words: Words): vo
   const events = scene.dots
     .filter(({ event }) => event.kind === 'local')
     .map(({ event, x, y }): Wanted => {
-      const said = event.what === 'leads' ? leads(event.epoch ?? null) : { texts: words.happened(event) };
+      const said = event.what === 'leads' ? leads(event.epoch ?? null) : { texts: words.eventLabels(event) };
       return { x, y, colour: 'ink', ...said };
     });
   // Label the terms that began before the window.
-  const reigns = scene.bands
+  const terms = scene.bands
     .filter(({ x, top, bottom }) => bottom - top >= 24 && !scene.dots.some((dot) => dot.x === x && dot.y === top))
     .map(({ x, top, epoch }): Wanted => ({ x, y: top + 9, ...leads(epoch) }));
   pen.textAlign = 'left';
-  for (const label of labelsOf(scene, [...down, ...reigns, ...events], (text) => pen.measureText(text).width)) {
+  for (const label of labelsOf(scene, [...down, ...terms, ...events], (text) => pen.measureText(text).width)) {
     const { left, right, top, bottom, text, colour, isCrossed } = label;
     if (isCrossed) {
       pen.fillStyle = palette.ground;

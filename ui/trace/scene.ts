@@ -75,7 +75,7 @@ export interface SceneInput {
   /** In the order of the axis. */
   readonly window: readonly Traced[];
   readonly nodes: readonly NodeId[];
-  readonly reigns: readonly LeaderTerm[];
+  readonly leaderTerms: readonly LeaderTerm[];
   readonly absences?: readonly Absence[];
   readonly axis: AxisKind;
   readonly selected: Traced | null;
@@ -83,7 +83,7 @@ export interface SceneInput {
 }
 
 export function sceneOf(input: SceneInput): Scene {
-  const { graph, window, nodes, reigns, absences = [], axis: kind, selected, size } = input;
+  const { graph, window, nodes, leaderTerms, absences = [], axis: kind, selected, size } = input;
   const axis = axisOf(kind, window, graph);
   const gutter = size.width < 480 ? 62 : 84;
   const laneWidth = (size.width - gutter - 8) / Math.max(1, nodes.length);
@@ -109,7 +109,7 @@ export function sceneOf(input: SceneInput): Scene {
     lanes: nodes.map((node) => ({ node, x: xOf.get(node) ?? 0 })),
     dots,
     arrows: arrowsOf(graph, dots, xOf, { top: headHeight, bottom: Math.min(bottom + 8, last + step) }, relation),
-    bands: reigns.flatMap((reign) => stretch(reign).map((band) => ({ ...band, epoch: reign.epoch }))),
+    bands: leaderTerms.flatMap((term) => stretch(term).map((band) => ({ ...band, epoch: term.epoch }))),
     breaks: absences.flatMap(stretch),
     gaps: axis.gaps.map(({ at, size: gap }) => ({ y: y(at), size: gap })),
     marks: axis.marks.map(({ at, value }) => ({ y: y(at), value })),

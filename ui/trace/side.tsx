@@ -5,9 +5,9 @@ import { format, wordsOf } from '../preferences.ts';
 import { type Chain, chainOf } from './chain.ts';
 import { chromeTraceOf, jsonLinesOf } from './otherExports.ts';
 import { linkOf, type Traced } from './record.ts';
-import { sayEvent } from './sayings.ts';
 import { maxExported, shivizOf } from './shiviz.ts';
-import { choose, command, picture, reigns, saying, selected } from './store.ts';
+import { choose, command, leaderTerms, picture, selected, textContext } from './store.ts';
+import { sayEvent } from './texts.ts';
 import { traceWords } from './words.ts';
 
 function Links({ events }: { readonly events: readonly Traced[] }) {
@@ -16,7 +16,7 @@ function Links({ events }: { readonly events: readonly Traced[] }) {
       {events.map((event) => (
         <li key={event.id}>
           <button type="button" class="plain" onClick={() => choose(event.id)}>
-            {sayEvent(event, saying.value)}
+            {sayEvent(event, textContext.value)}
           </button>
         </li>
       ))}
@@ -24,13 +24,13 @@ function Links({ events }: { readonly events: readonly Traced[] }) {
   );
 }
 
-function Story({ event, chain }: { readonly event: Traced; readonly chain: Chain }) {
+function EventDetails({ event, chain }: { readonly event: Traced; readonly chain: Chain }) {
   const w = wordsOf(traceWords);
   const count = (value: number): string => format.value.count(value);
   return (
     <>
       <p>
-        <strong>{sayEvent(event, saying.value)}</strong>
+        <strong>{sayEvent(event, textContext.value)}</strong>
         <br />
         <span class="faint">{format.value.clockMs(event.wallMs)}</span>
       </p>
@@ -70,7 +70,7 @@ export function ChainPanel() {
       {event === null ? (
         <p class="faint">{w.choose}</p>
       ) : (
-        <Story event={event} chain={chainOf(picture.value.graph, event)} />
+        <EventDetails event={event} chain={chainOf(picture.value.graph, event)} />
       )}
     </section>
   );
@@ -116,7 +116,7 @@ function saveShiViz(): void {
   if (made.kind === 'text') download('trace-shiviz.log', 'text/plain', made.text);
 }
 const savePerfetto = (scale: 'wall' | 'lamport'): void =>
-  download(`trace-${scale}.json`, 'application/json', chromeTraceOf(picture.peek().graph, reigns.peek(), scale));
+  download(`trace-${scale}.json`, 'application/json', chromeTraceOf(picture.peek().graph, leaderTerms.peek(), scale));
 function saveLines(): void {
   const { graph, oneOf, dropped } = picture.peek();
   download('trace.jsonl', 'application/x-ndjson', jsonLinesOf(graph.order, { oneOf, dropped }));

@@ -12,7 +12,7 @@ import { reportedByAll } from './edge.ts';
 import { type Known, leaderTermsOf } from './leadership.ts';
 import { linkOf, type Traced, TraceRecord, toldBy } from './record.ts';
 import { Sampling } from './sampling.ts';
-import type { Saying } from './sayings.ts';
+import type { TextContext } from './texts.ts';
 import { applyCommand, type Command, chooseAt, firstOf, following, type Viewing } from './viewing.ts';
 import { traceWords } from './words.ts';
 
@@ -60,10 +60,10 @@ export interface Picture {
 }
 const sizeOf = (lanes: Picture['lanes']): number => [...lanes.values()].reduce((sum, events) => sum + events.length, 0);
 const current = (): Picture => {
-  const tellings = [...state.nodes.peek()].map(
+  const lastReports = [...state.nodes.peek()].map(
     ([node, { view, madeAtMs }]) => [node, { madeAtMs, wallMs: view.wallMs }] as const,
   );
-  const lanes = reportedByAll(record.lanes(), new Map(tellings));
+  const lanes = reportedByAll(record.lanes(), new Map(lastReports));
   // If events are held back, subscribe to the views, since any new view may release them.
   if (sizeOf(lanes) < record.size) state.nodes.value;
   return { lanes, graph: new CausalGraph(lanes, record.untilMs), oneOf: record.oneOf, dropped: record.dropped };
@@ -88,17 +88,17 @@ export const nodes = computed(() => {
   return [...new Set([...voters, ...picture.value.lanes.keys()])].sort((a, b) => a - b);
 });
 const known = computed<ReadonlyMap<number, Known>>(() => {
-  const stories = state.stories.value;
+  const histories = state.events.value;
   const views = state.nodes.value;
   return new Map(
-    [...new Set([...stories.keys(), ...views.keys()])].map((node) => {
+    [...new Set([...histories.keys(), ...views.keys()])].map((node) => {
       const view = views.get(node)?.view;
       const heard = view === undefined ? null : { lamport: view.status.lamport, wallMs: view.wallMs };
-      return [node, { story: stories.get(node) ?? [], heard }];
+      return [node, { history: histories.get(node) ?? [], heard }];
     }),
   );
 });
-export const reigns = computed(() => leaderTermsOf(picture.value.lanes, knownLeader.value, known.value));
+export const leaderTerms = computed(() => leaderTermsOf(picture.value.lanes, knownLeader.value, known.value));
 export const absences = computed(() => {
   const unheard = members.value.filter(({ standing }) => standing === 'unheard').map(({ node }) => node);
   return absencesOf(picture.value.lanes, new Set(unheard), known.value);
@@ -110,7 +110,7 @@ export const selected = computed(() => {
 export const relations = computed(() =>
   selected.value === null ? null : picture.value.graph.relations(selected.value),
 );
-export const saying = computed<Saying>(() => ({
+export const textContext = computed<TextContext>(() => ({
   language: language.value,
   words: wordsOf(traceWords),
   count: (value) => format.value.count(value),

@@ -1,7 +1,7 @@
 /** The accessible alternative to the diagram: a table with the same events, order, selection and keys. */
 import { format, wordsOf } from '../preferences.ts';
-import { sayFate, sayRelation, sayWhat, sayWhy, spanOf } from './sayings.ts';
-import { choose, nodes, picture, relations, saying, selected, shown } from './store.ts';
+import { choose, nodes, picture, relations, selected, shown, textContext } from './store.ts';
+import { sayFate, sayRelation, sayWhat, sayWhy, spanOf } from './texts.ts';
 import { traceWords } from './words.ts';
 
 export function EventTable() {
@@ -36,7 +36,7 @@ export function EventTable() {
               <td class="number">{f.count(event.lamport)}</td>
               <td>{event.node}</td>
               <td>
-                <span class={`group ${event.group}`} aria-hidden="true" /> {sayWhat(event, saying.value)}
+                <span class={`group ${event.group}`} aria-hidden="true" /> {sayWhat(event, textContext.value)}
                 {more !== '' && <span class="faint"> ({more})</span>}
                 {event.violation && <strong class="bad"> ✕ {w.violation}</strong>}
               </td>

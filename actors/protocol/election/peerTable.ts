@@ -87,7 +87,7 @@ export class PeerTable {
     return this.configuration.decides(({ id, disk }) => this.diskOf(id) === disk && is(id));
   }
 
-  greeted(peer: NodeId, priority: number, disk: Incarnation): void {
+  noteHello(peer: NodeId, priority: number, disk: Incarnation): void {
     const view = this.#peers.get(peer) ?? unseen();
     Object.assign(view, { priority, disk });
     this.#peers.set(peer, view);

@@ -58,7 +58,7 @@ export interface Voters {
   readonly revision: Index;
   readonly voters: readonly { readonly id: NodeId; readonly address: string }[];
 }
-/** The answer to every HELLO (R24). */
+/** The answer to every HELLO, which completes the handshake (R24). */
 export interface Greeted {
   readonly kind: 'greeted';
   /** The sender's epoch if it is leading (or establishing or draining) in this boot, otherwise 0. */

@@ -21,7 +21,7 @@ export class Answers {
 
   /** Whether the origin is still in the boot that sent the write. */
   isListening(origin: NodeId, boot: number): boolean {
-    return origin === this.#core.self || this.#core.greetings.get(origin)?.boot === boot;
+    return origin === this.#core.self || this.#core.hellos.get(origin)?.boot === boot;
   }
 
   done(origin: NodeId, results: readonly ForwardResult[]): void {

@@ -70,19 +70,19 @@ export class Locations {
     if (!samePosition(previous, this.#last)) this.#cut(previous, place);
     this.#recent.push({ previous, place });
     this.#last = batch.end;
-    let chapter = this.#sparseIndexes.at(-1);
-    if (chapter?.segment === place.segment && place.offset - chapter.newestOffset < markEveryBytes) return;
-    if (chapter?.segment !== place.segment) {
-      chapter = new SparseIndex(place.segment, previous, batch.firstId);
-      this.#sparseIndexes.push(chapter);
+    let sparseIndex = this.#sparseIndexes.at(-1);
+    if (sparseIndex?.segment === place.segment && place.offset - sparseIndex.newestOffset < markEveryBytes) return;
+    if (sparseIndex?.segment !== place.segment) {
+      sparseIndex = new SparseIndex(place.segment, previous, batch.firstId);
+      this.#sparseIndexes.push(sparseIndex);
     }
-    chapter.add(previous.index, batch.firstId, place.offset);
+    sparseIndex.add(previous.index, batch.firstId, place.offset);
   }
 
   /** Appends a whole segment that is committed up to `end`. `jumps` holds pairs of from and to offsets within the segment. */
-  adopt(chapter: SparseIndex, jumps: readonly number[], end: Position): void {
-    const { segment } = chapter;
-    this.#sparseIndexes.push(chapter);
+  adopt(sparseIndex: SparseIndex, jumps: readonly number[], end: Position): void {
+    const { segment } = sparseIndex;
+    this.#sparseIndexes.push(sparseIndex);
     for (let i = 0; i < jumps.length; i += 2) {
       const [from, to] = jumps.slice(i, i + 2) as [number, number];
       this.#jumps.push({ from: { segment, offset: from }, to: { segment, offset: to } });
@@ -122,9 +122,9 @@ export class Locations {
   }
   /** The sparse index and the jumps of a log that consists of one segment, for that segment's summary. */
   get onlySparseIndex(): { readonly marks: Uint32Array; readonly jumps: readonly number[] } | null {
-    const [chapter] = this.#sparseIndexes;
+    const [sparseIndex] = this.#sparseIndexes;
     const jumps = this.#jumps.flatMap(({ from, to }) => [from.offset, to.offset]);
-    return chapter ? { marks: chapter.marks, jumps } : null;
+    return sparseIndex ? { marks: sparseIndex.marks, jumps } : null;
   }
   /** The first entry of the newest segments that fit into `bytes`, at least one segment. Used for retention by size (R37). */
   firstWithin(bytes: number, bytesOf: (segment: number) => number): Index {
@@ -158,8 +158,8 @@ export class Locations {
 
   /** Where to start reading to find the batch that holds `after + 1`: at that batch, or less than `markEveryBytes` before it. */
   placeFor(after: Index): Place | null {
-    const chapter = this.#sparseIndexFor((each) => each.before.index <= after);
-    return chapter && { segment: chapter.segment, offset: chapter.offsetFor(after) };
+    const sparseIndex = this.#sparseIndexFor((each) => each.before.index <= after);
+    return sparseIndex && { segment: sparseIndex.segment, offset: sparseIndex.offsetFor(after) };
   }
 
   /** An index shortly before the batch that holds the message `messageId`. */
@@ -209,7 +209,7 @@ export class Locations {
   }
 
   /** Binary search for the last sparse index that satisfies `isEarly`, which must be monotonic along the log. */
-  #sparseIndexFor(isEarly: (chapter: SparseIndex) => boolean): SparseIndex | null {
+  #sparseIndexFor(isEarly: (sparseIndex: SparseIndex) => boolean): SparseIndex | null {
     let low = 0;
     let high = this.#sparseIndexes.length;
     while (low < high) {

@@ -237,18 +237,18 @@ export class SegmentedLog {
    */
   drop(first: Index, commit: Index, done: (outcome: WriteOutcome) => void): void {
     invariant(first <= this.#locations.commit + 1, 'R35', `entries before ${first} are not all committed`);
-    const chapter = this.#locations.beginningBefore(first);
+    const sparseIndex = this.#locations.beginningBefore(first);
     const finish = (outcome: WriteOutcome): void => {
-      if (outcome.kind === 'written' && chapter && chapter.segment > this.#firstKept) {
-        this.#locations.beginWith(chapter);
-        this.#firstKept = chapter.segment;
+      if (outcome.kind === 'written' && sparseIndex && sparseIndex.segment > this.#firstKept) {
+        this.#locations.beginWith(sparseIndex);
+        this.#firstKept = sparseIndex.segment;
         this.#reader.forget();
       }
       done(outcome);
       if (outcome.kind === 'written') this.#unlink();
     };
-    if (chapter && chapter.before.index > this.beginning.index)
-      this.#begin([{ previous: chapter.before, batch: null, begins: true }], commit, finish);
+    if (sparseIndex && sparseIndex.before.index > this.beginning.index)
+      this.#begin([{ previous: sparseIndex.before, batch: null, begins: true }], commit, finish);
     else finish({ kind: 'written' });
   }
 

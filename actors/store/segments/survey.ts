@@ -126,8 +126,8 @@ function surveyFrames(
       if (found.kind !== 'end' || found.at.offset !== end || found.chain !== next.previousCrc)
         return done({ kind: 'damaged', why: `the record at ${found.at.offset} is corrupt` });
       if (isPlain) replay.commitTo(next.begin.position.index);
-      const chapter = replay.locations.onlySparseIndex;
-      if (!isPlain || !chapter || !samePosition(replay.end.position, next.begin.position))
+      const sparseIndex = replay.locations.onlySparseIndex;
+      if (!isPlain || !sparseIndex || !samePosition(replay.end.position, next.begin.position))
         return done({ kind: 'whole', summary: null });
       const { runs, configurations, messageLamport } = replay.finish();
       const summary = {
@@ -137,7 +137,7 @@ function surveyFrames(
         messageLamport: next.begin.nextId > begin.nextId ? messageLamport : 0,
         runs: runs.filter(({ firstIndex }) => firstIndex > begin.position.index),
         configurations,
-        ...chapter,
+        ...sparseIndex,
         floor: keys.floor,
         tellsKeys: marks.some(({ told }) => told !== undefined),
         keyMarks: marks.reduce((sum, { count }) => sum + count, 0),

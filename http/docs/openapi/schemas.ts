@@ -4,7 +4,7 @@ import { maxMessagesInWrite } from '../../../actors/protocol/formats/write.ts';
 import { maxVoters, newestFormat } from '../../../actors/protocol/membership/configuration.ts';
 import type { ClusterNode, NodeStatus, Role } from '../../../actors/status.ts';
 import { type ErrorCode, errors } from '../../answer/errors.ts';
-import { troubleCodes } from '../../cluster/troubles.ts';
+import { problemCodes } from '../../cluster/problems.ts';
 import type { Relation } from '../../messages/reads.ts';
 import { maxMessageBytes } from '../../messages/requests.ts';
 import { incidentSchemas } from './incidentSchemas.ts';
@@ -51,7 +51,7 @@ const roles = valuesOf<Role>({
   leading: true,
   draining: true,
 });
-const voteTroubles = valuesOf<NonNullable<NodeStatus['identityTrouble']>>({
+const voterProblems = valuesOf<NonNullable<NodeStatus['identityTrouble']>>({
   TWO_PROCESSES: true,
   IDENTITY_LOST: true,
   NOT_A_VOTER: true,
@@ -122,7 +122,7 @@ const healthExtras: Properties = {
     items: {
       type: 'object',
       properties: {
-        code: { type: 'string', enum: troubleCodes, description: 'A stable, machine-readable code.' },
+        code: { type: 'string', enum: problemCodes, description: 'A stable, machine-readable code.' },
         nodes: ids('The affected nodes.'),
         hint: { type: 'string', description: 'What to do about it.' },
       },
@@ -209,7 +209,7 @@ export const schemas = {
       ...healthMembers,
     },
     {
-      trouble: { type: 'string', enum: voteTroubles, description: 'Why it cannot vote.' },
+      trouble: { type: 'string', enum: voterProblems, description: 'Why it cannot vote.' },
       hint: { type: 'string', description: 'What to do about the first problem in `troubles`.' },
       ...healthExtras,
     },

@@ -46,7 +46,7 @@ Campaign('does not win on the promises of others until its own is durable (R4)',
 Campaign('wins with a majority, and leads with its own log if that is the best', () => {
   const voter = new Voter();
   voter.elect();
-  assert.equal(voter.offices.slice(-1), ['office.leading']);
+  assert.equal(voter.roleEvents.slice(-1), ['office.leading']);
   assert.equal(voter.ear.named('ingress', 'leader.changed').at(-1), {
     type: 'leader.changed',
     leader: 2,
@@ -124,7 +124,7 @@ Campaign('keeps adopting while batches arrive, and gives up when they stop or th
   assert.is(slow.state, 'adopting');
   slow.advance(slow.ballot.timing.adoptingMs);
   assert.is(slow.state, 'follower');
-  assert.is(slow.offices.at(-1), 'office.halted');
+  assert.is(slow.roleEvents.at(-1), 'office.halted');
   const failed = adopting();
   failed.world.send({ type: 'adoption.failed', epoch: failed.ballot.promised } as never);
   assert.is(failed.state, 'follower');

@@ -110,7 +110,7 @@ Voting('an APPEND of a higher epoch is held until the promise for that epoch is 
   append(e(5, 3));
   append(e(5, 3));
   assert.is(voter.ballot.promised, e(5, 3));
-  assert.not.ok(voter.offices.includes('office.following'));
+  assert.not.ok(voter.roleEvents.includes('office.following'));
   voter.persisted();
   const order = voter.ear.named('replicator', 'office.following');
   assert.equal(

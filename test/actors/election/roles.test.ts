@@ -46,7 +46,7 @@ Office('check quorum: steps down after 2·TS without answers from a majority, no
   assert.is(voter.state, 'leading');
   voter.advance(2 * H);
   assert.is(voter.state, 'follower');
-  assert.is(voter.offices.at(-1), 'office.halted');
+  assert.is(voter.roleEvents.at(-1), 'office.halted');
   assert.is(voter.ear.named('ingress', 'leader.changed').at(-1)?.leader, null);
 });
 
@@ -161,7 +161,7 @@ Office('resumes in the same epoch after a failed transfer, and waits longer befo
   voter.advance(HO);
   assert.is(voter.state, 'leading');
   assert.is(voter.ballot.promised, promised);
-  assert.is(voter.offices.at(-1), 'office.resumed');
+  assert.is(voter.roleEvents.at(-1), 'office.resumed');
   voter.receive(3, prepare(e(40, 3), { epoch: promised, by: 2 }));
   assert.is(voter.state, 'leading', 'a late token');
   voter.advance(H);

@@ -6,7 +6,7 @@ import { ByteReader } from '../../../actors/protocol/formats/bytes.ts';
 import { readWrite } from '../../../actors/protocol/formats/write.ts';
 import { lamportGuard } from '../../../actors/runtime/lamportToken.ts';
 import { e } from '../../support/actorWorld.ts';
-import { anIngressWorld, e1, IngressWorld } from '../../support/writeDesk.ts';
+import { anIngressWorld, e1, IngressWorld } from '../../support/ingressWorld.ts';
 
 const Sending = suite('ingress: where and when a write is sent (R24)');
 

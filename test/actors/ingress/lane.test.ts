@@ -1,7 +1,7 @@
 /** Per-producer ordering of writes, in lanes (R10a, R24). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { anIngressWorld, e1, e2, textsOf } from '../../support/writeDesk.ts';
+import { anIngressWorld, e1, e2, textsOf } from '../../support/ingressWorld.ts';
 
 const Lanes = suite('ingress: writes of one lane keep their order');
 

@@ -1,8 +1,8 @@
 /** Linger (adaptive batching) with several kinds of clients, against a leader that commits one batch at a time. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SeededRandom } from '../../support/dice.ts';
-import { e1, IngressWorld } from '../../support/writeDesk.ts';
+import { e1, IngressWorld } from '../../support/ingressWorld.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Calls = suite('ingress: linger');
 

@@ -1,7 +1,7 @@
 /** How the ingress actor handles runs of keys (R10e). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { anIngressWorld, e1, e2, type IngressWorld, textsOf } from '../../support/writeDesk.ts';
+import { anIngressWorld, e1, e2, type IngressWorld, textsOf } from '../../support/ingressWorld.ts';
 
 const Runs = suite('ingress, runs of keys (R10e)');
 

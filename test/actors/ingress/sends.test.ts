@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
-import { SeededRandom } from '../../support/dice.ts';
-import { type Asked, anIngressWorld, e1, e2, IngressWorld } from '../../support/writeDesk.ts';
+import { type Asked, anIngressWorld, e1, e2, IngressWorld } from '../../support/ingressWorld.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Resolving = suite('ingress: when a send is resolved (R10a)');
 

@@ -1,7 +1,7 @@
 /** Cluster formation: deciding which nodes are the voters (R25). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type FormationInput, formation, identityTrouble, judge } from '../../../actors/membership/formation.ts';
+import { type FormationInput, formation, identityProblem, judge } from '../../../actors/membership/formation.ts';
 import type { Hello } from '../../../actors/protocol/formats/frames.ts';
 import { protocolVersion } from '../../../actors/protocol/formats/frames.ts';
 import type { Identity } from '../../../actors/protocol/formats/identityRecord.ts';
@@ -183,7 +183,7 @@ Forming(
       world.propose(roster);
       world.persisted();
       world.send({ type: 'configuration.changed', configuration: formedWith(roster) } as never);
-      assert.is(identityTrouble(world.snapshot().context), trouble);
+      assert.is(identityProblem(world.snapshot().context), trouble);
     }
   },
 );
@@ -224,18 +224,18 @@ Forming('a member is accepted on the connection that carried its HELLO', () => {
 Forming('a configuration mismatch is reported until the peer sends a matching HELLO', () => {
   const world = aFormation(bound(1));
   world.hello(2, { clusterId: 'theirs' });
-  assert.is(identityTrouble(world.snapshot().context), 'CONFIG_MISMATCH');
+  assert.is(identityProblem(world.snapshot().context), 'CONFIG_MISMATCH');
   world.hello(2, { clusterId: 'ours' });
-  assert.is(identityTrouble(world.snapshot().context), null);
+  assert.is(identityProblem(world.snapshot().context), null);
 });
 
 Forming('a mismatched node that died before the cluster was formed is no longer reported afterwards', () => {
   const world = aFormation(virgin(3));
   world.hello(4, { membership: [1, 2, 3, 4] });
-  assert.is(identityTrouble(world.snapshot().context), 'CONFIG_MISMATCH');
+  assert.is(identityProblem(world.snapshot().context), 'CONFIG_MISMATCH');
   world.propose(roster);
   world.persisted();
-  assert.is(identityTrouble(world.snapshot().context), null);
+  assert.is(identityProblem(world.snapshot().context), null);
 });
 
 Forming('an in-memory log restarts from scratch only if all nodes have lost it (--memory)', () => {

@@ -11,28 +11,28 @@ const Recording = suite('observer: record');
 
 Recording('passes every log line on and keeps the newest 100 events, even without viewers', () => {
   const world = new ObserverWorld();
-  const { story } = world.record;
-  story.write('info', 'leader_elected', 'node 1 leads in epoch 9', { leader: 1, epoch: 9 });
-  story.write('info', 'leader_elected', 'node 2 leads in epoch 10', { leader: 2, epoch: 10 });
-  story.write('info', 'message_created', 'message 1');
+  const { history } = world.record;
+  history.write('info', 'leader_elected', 'node 1 leads in epoch 9', { leader: 1, epoch: 9 });
+  history.write('info', 'leader_elected', 'node 2 leads in epoch 10', { leader: 2, epoch: 10 });
+  history.write('info', 'message_created', 'message 1');
   assert.equal(
-    story.stories.map(({ event, words, lamport, epoch }) => [event, words, lamport, epoch]),
+    history.events.map(({ event, words, lamport, epoch }) => [event, words, lamport, epoch]),
     [
       ['leads', 'node 1 leads in epoch 9', 7, 9],
       ['follows', 'node 2 leads in epoch 10', 7, 9],
     ],
   );
   assert.equal(
-    story.stories.map(({ election }) => election),
+    history.events.map(({ election }) => election),
     [{ promisedBy: [], lost: null, why: null, leaderlessMs: null }, undefined],
     'of its election the leader tells',
   );
   const election = { promisedBy: [1, 3], lost: 2, why: 'closed', leaderlessMs: 212 } as const;
-  story.write('info', 'leader_elected', 'node 1 leads in epoch 11', { leader: 1, epoch: 11, ...election });
-  assert.equal(story.stories.at(-1)?.election, election);
-  for (let i = 0; i < 150; i++) story.write('warn', 'leader_lost', `${i}`);
-  assert.is(story.stories.length, 100);
-  assert.is(story.stories.at(-1)?.words, '149');
+  history.write('info', 'leader_elected', 'node 1 leads in epoch 11', { leader: 1, epoch: 11, ...election });
+  assert.equal(history.events.at(-1)?.election, election);
+  for (let i = 0; i < 150; i++) history.write('warn', 'leader_lost', `${i}`);
+  assert.is(history.events.length, 100);
+  assert.is(history.events.at(-1)?.words, '149');
   assert.is(world.log.lines.length, 154);
   world.want();
   world.run(150);
@@ -41,8 +41,8 @@ Recording('passes every log line on and keeps the newest 100 events, even withou
 
 Recording('sends the full history to a new viewer and every five seconds, and otherwise only recent events', () => {
   const world = new ObserverWorld();
-  const { story } = world.record;
-  const lost = (words: string): void => story.write('warn', 'leader_lost', words);
+  const { history } = world.record;
+  const lost = (words: string): void => history.write('warn', 'leader_lost', words);
   const told = (): readonly string[] => world.own.story.map(({ words }) => words);
   lost('a');
   world.want();
@@ -67,27 +67,30 @@ Recording('sends the full history to a new viewer and every five seconds, and ot
 
 Recording('records a disconnection once, however often the peer is redialled, and keeps the reason', () => {
   const { record } = new ObserverWorld();
-  const { story } = record;
-  const away = (reason: string) => story.write('info', 'peer_disconnected', `peer 2: ${reason}`, { peer: 2, reason });
+  const { history } = record;
+  const away = (reason: string) => history.write('info', 'peer_disconnected', `peer 2: ${reason}`, { peer: 2, reason });
   away('ECONNREFUSED');
-  story.write('info', 'peer_connected', 'peer 2 is connected', { peer: 2 });
+  history.write('info', 'peer_connected', 'peer 2 is connected', { peer: 2 });
   away('reset');
   for (let i = 0; i < 5; i++) {
-    story.write('warn', 'peer_refused', 'peer 2 was refused: disk', { peer: 2, reason: 'another disk' });
+    history.write('warn', 'peer_refused', 'peer 2 was refused: disk', { peer: 2, reason: 'another disk' });
     away('ECONNREFUSED');
   }
   assert.equal(
-    story.stories.map(({ event }) => event),
+    history.events.map(({ event }) => event),
     ['connected', 'cut', 'refused'],
   );
-  assert.is(story.errors.get(2), 'ECONNREFUSED');
-  story.write('info', 'peer_connected', 'peer 2 is connected', { peer: 2 });
-  assert.is(story.errors.get(2), 'reset', 'what was in the way is forgotten, why it broke is not');
-  story.write('warn', 'peer_refused', 'peer 3 was refused', { peer: 3, reason: 'not now' });
-  assert.is(story.errors.get(3), 'not now');
-  story.write('info', 'peer_connected', 'peer 3 is connected', { peer: 3 });
-  story.write('info', 'peer_renewed', 'peer 3: the cluster was formed', { peer: 3, reason: 'the cluster was formed' });
-  assert.is(story.errors.has(3), false);
+  assert.is(history.errors.get(2), 'ECONNREFUSED');
+  history.write('info', 'peer_connected', 'peer 2 is connected', { peer: 2 });
+  assert.is(history.errors.get(2), 'reset', 'what was in the way is forgotten, why it broke is not');
+  history.write('warn', 'peer_refused', 'peer 3 was refused', { peer: 3, reason: 'not now' });
+  assert.is(history.errors.get(3), 'not now');
+  history.write('info', 'peer_connected', 'peer 3 is connected', { peer: 3 });
+  history.write('info', 'peer_renewed', 'peer 3: the cluster was formed', {
+    peer: 3,
+    reason: 'the cluster was formed',
+  });
+  assert.is(history.errors.has(3), false);
 });
 
 Recording('counts actor events only while a viewer wants them', () => {
@@ -174,11 +177,11 @@ Recording('gives a frame the same name at both ends of the trace', () => {
 
 Recording('samples message frames by their send time, but keeps every election frame and fault', () => {
   const { record } = new ObserverWorld();
-  const { trace, story } = record;
+  const { trace, history } = record;
   trace.want(10);
   for (let lamport = 1; lamport <= 100; lamport++) trace.received(2, append(null), lamport, 1000 + lamport);
   for (let lamport = 101; lamport <= 150; lamport++) trace.sent(2, { kind: 'probe', nonce: 1 }, lamport);
-  story.write('warn', 'leader_lost', 'no leader');
+  history.write('warn', 'leader_lost', 'no leader');
   trace.sent(2, { kind: 'view', bytes: Buffer.alloc(0) }, 150);
   const { events, dropped, oneOf } = trace.take();
   assert.is(oneOf, 10);

@@ -89,7 +89,7 @@ KeyCheckpoint('has the node connect to peers that it hears about, but does not p
   world.greets(7);
   world.ear.forget();
   world.hears(0, [3, 'three:1'], [2, 'me:1']);
-  assert.equal(world.ear.story, ['node:peers.found']);
+  assert.equal(world.ear.history, ['node:peers.found']);
   assert.equal(world.ear.named('node', 'peers.found')[0]?.peers, [3, 2]);
   assert.is(addressAt(world.addresses, 3, 0), 'three:1');
 });
@@ -97,7 +97,7 @@ KeyCheckpoint('has the node connect to peers that it hears about, but does not p
 KeyCheckpoint('ignores addresses from a peer with an older configuration', () => {
   const world = aDirectory(changed);
   world.hears(8, [1, 'one:1']);
-  assert.equal(world.ear.story, []);
+  assert.equal(world.ear.history, []);
   assert.is(addressAt(world.addresses, 1, 0), '');
   world.hears(9, [3, 'three:1']);
   assert.is(addressAt(world.addresses, 3, 0), 'three:1');

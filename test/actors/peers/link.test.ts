@@ -11,7 +11,7 @@ import { aLog, aMachine, aScope, type MachineWorld } from '../../support/actorWo
 import { aPing } from '../../support/pipelineWorld.ts';
 import { VirtualClock } from '../../support/virtualClock.ts';
 
-const greetingMs = 2000;
+const handshakeTimeoutMs = 2000;
 const hello: Hello = {
   kind: 'hello',
   version: 1,
@@ -59,7 +59,7 @@ function aLink(input: Partial<LinkInput> = {}): LinkWorld {
     random: { next: () => 0.5 },
     log: aLog(),
     nextKey: () => ++key,
-    greetingMs,
+    handshakeTimeoutMs,
     ...input,
   });
   const state = (): string => {
@@ -135,12 +135,12 @@ Links('if both sides dial, the connection from the higher id wins', () => {
 Links('every connection starts with a handshake, and the link is up when both sides have completed it (R24)', () => {
   const world = aLink();
   world.dials[0]?.handlers.opened(aConnection(1));
-  assert.equal(world.ear.story, ['wire:1:wire.attach', 'formation:hello.wanted']);
+  assert.equal(world.ear.history, ['wire:1:wire.attach', 'formation:hello.wanted']);
   world.ear.forget();
   world.send({ type: 'peer.answered', key: 1, greeted } as never);
   assert.is(world.state(), 'greeting', 'its HELLO is not accepted yet');
   world.send({ type: 'hello.accepted', key: 1, hello } as never);
-  assert.equal(world.ear.story, [
+  assert.equal(world.ear.history, [
     'wire:1:wire.accept',
     'pipeline:peer.connected',
     'election:peer.connected',
@@ -148,7 +148,7 @@ Links('every connection starts with a handshake, and the link is up when both si
   ]);
   world.send({ type: 'peer.answered', key: 1, greeted } as never);
   assert.is(world.state(), 'up');
-  assert.equal(world.ear.story.slice(4), ['ingress:peer.greeted']);
+  assert.equal(world.ear.history.slice(4), ['ingress:peer.greeted']);
 });
 
 Links('events from a connection other than the current one are ignored', () => {
@@ -158,14 +158,14 @@ Links('events from a connection other than the current one are ignored', () => {
   world.send({ type: 'hello.refused', key: 7, reason: 'no' } as never);
   world.send({ type: 'connection.closed', key: 7, reason: { byThisSide: false, reason: 'old' } } as never);
   assert.is(world.state(), 'greeting');
-  assert.equal(world.ear.story.slice(2), []);
+  assert.equal(world.ear.history.slice(2), []);
 });
 
 Links('a closed connection is announced to all actors, with the side that closed it (R19)', () => {
   for (const byThisSide of [true, false]) {
     const world = anOpenLink();
     world.dials[0]?.handlers.closed({ byThisSide, reason: 'reset' });
-    assert.equal(world.ear.story, ['wire:1:wire.detach', ...gone]);
+    assert.equal(world.ear.history, ['wire:1:wire.detach', ...gone]);
     assert.equal(
       world.ear.named('election', 'peer.disconnected').map((event) => event.byThisSide),
       [byThisSide],
@@ -177,7 +177,7 @@ Links('a closed connection is announced to all actors, with the side that closed
 Links('a refused dial counts as a closed connection (R19)', () => {
   const world = aLink();
   world.dials[0]?.handlers.closed({ byThisSide: false, reason: 'refused' });
-  assert.equal(world.ear.story, gone);
+  assert.equal(world.ear.history, gone);
 });
 
 Links('redialling backs off exponentially, up to one second', () => {
@@ -196,7 +196,7 @@ Links('redialling backs off exponentially, up to one second', () => {
 Links('a newer connection replaces the older one, whose end is announced first', () => {
   const world = called('old');
   assert.is(world.state(), 'greeting');
-  assert.equal(world.ear.story, ['wire:2:wire.detach', ...gone, 'wire:2:wire.attach', 'formation:hello.wanted']);
+  assert.equal(world.ear.history, ['wire:2:wire.detach', ...gone, 'wire:2:wire.attach', 'formation:hello.wanted']);
   assert.equal(
     world.ear.named('election', 'peer.disconnected').map(({ byThisSide }) => byThisSide),
     [true],
@@ -229,11 +229,11 @@ Links('a process that redials is accepted immediately, even if its old connectio
 
 Links('a second process with the same identity waits, and is refused once the first proves to be alive', () => {
   const world = called('new');
-  assert.equal([world.state(), world.ear.story], ['up', ['wire:2:rival.came']]);
+  assert.equal([world.state(), world.ear.history], ['up', ['wire:2:rival.came']]);
   world.ear.forget();
   world.send({ type: 'peer.lives', rival: 8 } as never);
   const double = { node: 2, first: 'at old', second: 'at new' };
-  assert.equal(world.ear.told, [{ to: 'doubles', event: { type: 'double.found', double } }]);
+  assert.equal(world.ear.told, [{ to: 'doubles', event: { type: 'double.found', duplicate: double } }]);
   assert.match(world.told[0] ?? '', JSON.stringify({ ...double, toSecond: true, kind: 'doubled' }));
   assert.equal(world.told.slice(1), ['another process runs as this node']);
   assert.is(world.state(), 'up');
@@ -241,7 +241,7 @@ Links('a second process with the same identity waits, and is refused once the fi
   world.send({ type: 'connection.closed', key: 7, reason: { byThisSide: false, reason: 'reset' } } as never);
   world.ear.forget();
   world.send({ type: 'dial.accepted', key: 9, connection: aConnection(2, 'new') } as never);
-  assert.equal([world.state(), world.ear.story], ['waiting', ['doubles:double.found']]);
+  assert.equal([world.state(), world.ear.history], ['waiting', ['doubles:double.found']]);
 });
 
 Links('a second process is reported as a duplicate even if it disconnects before the first one answers', () => {
@@ -249,7 +249,7 @@ Links('a second process is reported as a duplicate even if it disconnects before
   world.send({ type: 'connection.closed', key: 8, reason: { byThisSide: false, reason: 'told elsewhere' } } as never);
   world.ear.forget();
   world.send({ type: 'peer.lives', rival: 8 } as never);
-  assert.equal([world.state(), world.ear.story], ['up', ['doubles:double.found']]);
+  assert.equal([world.state(), world.ear.history], ['up', ['doubles:double.found']]);
 });
 
 Links('a second process is accepted as soon as the first disconnects or falls silent', () => {
@@ -262,7 +262,7 @@ Links('a second process is accepted as soon as the first disconnects or falls si
     world.ear.forget();
     world.send(end as never);
     assert.equal([world.state(), world.snapshot().context.key], ['greeting', 8], end.type);
-    assert.equal(world.ear.story, ['wire:2:wire.detach', ...gone, 'wire:2:wire.attach', 'formation:hello.wanted']);
+    assert.equal(world.ear.history, ['wire:2:wire.detach', ...gone, 'wire:2:wire.attach', 'formation:hello.wanted']);
   }
   const world = called('new');
   world.send({ type: 'connection.closed', key: 8, reason: { byThisSide: false, reason: 'tired' } } as never);
@@ -273,7 +273,7 @@ Links('a second process is accepted as soon as the first disconnects or falls si
 Links('a handshake that takes too long is abandoned', () => {
   const world = aLink();
   world.dials[0]?.handlers.opened(aConnection(1));
-  world.clock.advance(greetingMs - 1);
+  world.clock.advance(handshakeTimeoutMs - 1);
   assert.is(world.state(), 'greeting');
   world.clock.advance(1);
   assert.is(world.state(), 'waiting');
@@ -290,7 +290,7 @@ Links('a peer that is refused, misbehaves, falls silent or must reconnect is dro
     const world = anOpenLink();
     world.send(event as never);
     assert.is(world.state(), 'waiting', event.type);
-    assert.equal(world.ear.story, ['wire:1:wire.detach', ...gone], event.type);
+    assert.equal(world.ear.history, ['wire:1:wire.detach', ...gone], event.type);
     const [detach] = world.ear.told as unknown as readonly {
       readonly event: Extract<WireEvent, { type: 'wire.detach' }>;
     }[];
@@ -307,7 +307,7 @@ Links('a disconnection is announced only once', () => {
   world.send({ type: 'peer.fell-silent' } as never);
   world.ear.forget();
   world.dials[0]?.handlers.closed({ byThisSide: true, reason: 'closed' });
-  assert.equal(world.ear.story, []);
+  assert.equal(world.ear.history, []);
 });
 
 Links.run();
@@ -359,10 +359,10 @@ function aWire(greeted = true, more: Partial<Connection> = {}): WireWorld {
     out,
     closed,
     connection,
-    story: () => ear.story.filter((line) => !line.startsWith('metrics')),
+    story: () => ear.history.filter((line) => !line.startsWith('metrics')),
     received: () => ear.named('clock', 'frame.received').map(({ frame }) => frame),
     roundTripSentAt: () => ear.named('clock', 'frame.received').at(-1)?.roundTripSentAt,
-    dropped: () => ear.story.filter((line) => line === 'metrics:frame.dropped').length,
+    dropped: () => ear.history.filter((line) => line === 'metrics:frame.dropped').length,
     arrive: (bytes, key = 1) => wire.receive({ type: 'bytes.arrived', key, bytes }),
   };
 }

@@ -3,8 +3,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type EncodedWrite, partsOfRun } from '../../../actors/protocol/formats/write.ts';
 import { aRun } from '../../support/actorWorld.ts';
-import { SeededRandom } from '../../support/dice.ts';
 import { aLeader, done, e1, e2, type PipelineWorld, refused } from '../../support/pipelineWorld.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Runs = suite('pipeline, runs of keys (R10e)');
 

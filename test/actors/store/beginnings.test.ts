@@ -15,7 +15,7 @@ import {
   readAll,
   writeGroup,
 } from '../../support/logWorld.ts';
-import { quarantine, segment } from '../../support/recoveryStory.ts';
+import { quarantine, segment } from '../../support/recoveryFixture.ts';
 
 const Beginnings = suite('trimming and replacing a log');
 

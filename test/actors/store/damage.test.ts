@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { WriteOutcome } from '../../../actors/store/segments/segments.ts';
 import { aDiskWorld, call, namesOf, smallSegments, writeGroup } from '../../support/logWorld.ts';
-import { aLogOf, expectDamage, framesOf, open, quarantine, segment, writeOn } from '../../support/recoveryStory.ts';
+import { aLogOf, expectDamage, framesOf, open, quarantine, segment, writeOn } from '../../support/recoveryFixture.ts';
 
 const Damage = suite('recovery: damage');
 

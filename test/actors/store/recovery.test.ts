@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { type LogItem, SegmentedLog } from '../../../actors/store/segments/segments.ts';
 import { aDiskWorld, BatchGenerator, readAll, smallSegments, writeGroup } from '../../support/logWorld.ts';
-import { aLogOf, expectTorn, framesOf, imageOf, open, segment } from '../../support/recoveryStory.ts';
+import { aLogOf, expectTorn, framesOf, imageOf, open, segment } from '../../support/recoveryFixture.ts';
 
 // ------------------------------------------------------------------------------------------------------ torn tails
 

@@ -23,7 +23,7 @@ import {
   smallSegments,
   writeGroup,
 } from '../../support/logWorld.ts';
-import { segment } from '../../support/recoveryStory.ts';
+import { segment } from '../../support/recoveryFixture.ts';
 
 const Summaries = suite('segment summaries');
 

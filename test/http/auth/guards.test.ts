@@ -7,7 +7,7 @@ import { FailureLog, maxWarningsPerSecond } from '../../../http/answer/failureLo
 import { Access } from '../../../http/auth/access.ts';
 import { createGuard } from '../../../http/auth/guards.ts';
 import { type HttpWorld, inWorld, RawClient } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 
 /** Like fetch, but with whatever headers the test wants to forge. */
 const ask = (
@@ -204,7 +204,7 @@ Calls(
   'that fail are logged without their query, at a higher level for server errors',
   inWorld(async (world) => {
     await ask(world, 'GET', '/messages?after=private');
-    world.node.writeTrouble = trouble('NO_LEADER');
+    world.node.writeError = requestError('NO_LEADER');
     await ask(world, 'POST', '/?message=private', {});
     const [first, second] = world.lines.filter(({ event }) => event === 'http_request_failed');
     assert.is(first?.level, 'debug');

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterNode, NodeStatus } from '../../../actors/status.ts';
-import type { HealthTrouble } from '../../../http/cluster/troubles.ts';
+import type { HealthProblem } from '../../../http/cluster/problems.ts';
 import { exposition } from '../../../http/metrics/prometheus.ts';
 import { parseExposition } from '../../support/expositionParser.ts';
 import { inWorld } from '../../support/httpWorld.ts';
@@ -125,7 +125,7 @@ Status(
   inWorld(async ({ url, node }) => {
     const hintFor = async (patch: Partial<NodeStatus>): Promise<string> => {
       node.statusPatch = patch;
-      const { troubles = [] } = (await (await fetch(`${url}/health`)).json()) as { troubles?: HealthTrouble[] };
+      const { troubles = [] } = (await (await fetch(`${url}/health`)).json()) as { troubles?: HealthProblem[] };
       return troubles.map(({ code, hint }) => `${code}: ${hint}`).join('\n');
     };
     assert.match(await hintFor({ damageFound: true }), /^DAMAGED: .*Restart this node/);
@@ -144,7 +144,7 @@ Status(
     async ({ url, node }) => {
       const codesWithout = async (...down: readonly number[]): Promise<unknown> => {
         node.clusterPatch = { nodes: node.cluster().nodes.map((one) => ({ ...one, isUp: !down.includes(one.id) })) };
-        const { troubles } = (await (await fetch(`${url}/health`)).json()) as { troubles: HealthTrouble[] };
+        const { troubles } = (await (await fetch(`${url}/health`)).json()) as { troubles: HealthProblem[] };
         return troubles.map(({ code, nodes }) => `${code} ${nodes}`);
       };
       assert.equal(await codesWithout(8002), ['WRONG_SECRET 8003', 'VOTER_DOWN 8002']);

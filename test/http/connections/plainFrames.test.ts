@@ -6,7 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { takePlainFrames } from '../../../http/connections/plainFrames.ts';
 import { createWebSockets } from '../../../http/connections/upgrades.ts';
-import { SeededRandom } from '../../support/dice.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Frames = suite('plain frames');
 

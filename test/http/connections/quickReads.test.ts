@@ -4,8 +4,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readQuickly } from '../../../http/connections/quickReads.ts';
-import { SeededRandom } from '../../support/dice.ts';
 import { until } from '../../support/httpWorld.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Reads = suite('quick reads');
 

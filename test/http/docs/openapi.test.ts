@@ -5,7 +5,7 @@ import type Router from '@koa/router';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { TroubleCode } from '../../../actors/facade.ts';
+import type { RequestErrorCode } from '../../../actors/facade.ts';
 import { errors } from '../../../http/answer/errors.ts';
 import { createApp } from '../../../http/app.ts';
 import { openApiOf, templateOf, version } from '../../../http/docs/openapi/document.ts';
@@ -14,7 +14,7 @@ import type { Operation } from '../../../http/docs/openapi/vocabulary.ts';
 import { defaultLimits, type Edge } from '../../../http/edge.ts';
 import { type OpenApi, OpenApiValidator } from '../../support/describedApi.ts';
 import { anHttpWorld, type HttpWorld, inWorld } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 import { call, type HttpCall } from '../../support/realCluster.ts';
 
 const base = 'http://127.0.0.1:8001';
@@ -308,9 +308,14 @@ Answers(
   ),
 );
 
-const always: readonly TroubleCode[] = ['STARTING', 'STOPPING', 'IDENTITY_LOST', 'NO_LEADER', 'OVERLOADED'];
-const ofReads: readonly TroubleCode[] = [...always, 'NOT_LINEARIZABLE', 'LOG_NOT_CAUGHT_UP', 'LAMPORT_TIME_ABSURD'];
-const ofWrites: readonly TroubleCode[] = [
+const always: readonly RequestErrorCode[] = ['STARTING', 'STOPPING', 'IDENTITY_LOST', 'NO_LEADER', 'OVERLOADED'];
+const ofReads: readonly RequestErrorCode[] = [
+  ...always,
+  'NOT_LINEARIZABLE',
+  'LOG_NOT_CAUGHT_UP',
+  'LAMPORT_TIME_ABSURD',
+];
+const ofWrites: readonly RequestErrorCode[] = [
   ...always,
   'LEADER_UNREACHABLE',
   'OUTCOME_UNKNOWN',
@@ -332,15 +337,15 @@ Answers('of a node that is failing, full, token-protected or buggy are all descr
   const listing = operationsOf(false).find(({ id }) => id === 'listMessages') as Operation;
   faults.push(...(await faultsOf(world, listing, { headers: { Accept: 'text/event-stream' } })));
   for (const code of ofReads) {
-    world.node.readTrouble = trouble(code);
+    world.node.readError = requestError(code);
     await tell(world);
   }
   for (const code of ofWrites) {
-    world.node.writeTrouble = trouble(code, { retryAfterMs: 50 });
+    world.node.writeError = requestError(code, { retryAfterMs: 50 });
     await tell(world);
   }
   for (const code of [...always, 'DISK_FULL'] as const) {
-    world.node.refusing = trouble(code);
+    world.node.refusing = requestError(code);
     await tell(world);
   }
   world.node.bug = new Error('planted');

@@ -3,11 +3,11 @@ import { deflateRawSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PastOfPeer } from '../../../actors/facade.ts';
-import { IncidentHistory } from '../../../http/incidents/diary.ts';
+import { IncidentHistory } from '../../../http/incidents/incidentHistory.ts';
 import type { IncidentsView, NodePast } from '../../../http/incidents/view.ts';
 import { call } from '../../support/httpCall.ts';
 import { inWorld } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 import { until } from '../../support/waiting.ts';
 
 const Route = suite('http incidents');
@@ -17,7 +17,7 @@ const asked = async (port: number, query = ''): Promise<IncidentsView> => {
   assert.is(status, 200);
   return json as unknown as IncidentsView;
 };
-const aDiary = (): IncidentHistory => new IncidentHistory({ nodeId: 8001, release: '0.6.0', file: null });
+const aHistory = (): IncidentHistory => new IncidentHistory({ nodeId: 8001, release: '0.6.0', file: null });
 const told = (peer: number, text: string): PastOfPeer => ({
   peer,
   kind: 'answered',
@@ -26,18 +26,18 @@ const told = (peer: number, text: string): PastOfPeer => ({
   withinMs: 2,
 });
 
-const diary = aDiary();
+const incidentHistory = aHistory();
 Route(
   'reports successful and failed requests, but not client errors',
   inWorld(
     async ({ port, node }) => {
       await call(port, '/', { body: '{"message":"tea"}' });
       await call(port, '/', { body: '{"message":' });
-      node.writeTrouble = trouble('DISK_FULL');
+      node.writeError = requestError('DISK_FULL');
       await call(port, '/messages', { body: '["cake"]' });
       await call(port, '/messages');
       await call(port, '/messages?consistency=linearizable');
-      diary.tick();
+      incidentHistory.tick();
       const [own] = (await asked(port)).nodes;
       const sum = (calls: 'writes' | 'reads', what: 'done' | 'failed'): number =>
         (own?.slices ?? []).reduce((total, slice) => total + slice[calls][what], 0);
@@ -48,7 +48,7 @@ Route(
       );
       assert.is(wait.cause.kind, 'unknown');
     },
-    { diary },
+    { incidentHistory },
   ),
 );
 

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts';
 
 const Streams = suite('append streams');
@@ -62,7 +62,7 @@ Streams(
 Streams(
   'join no more than 48 KiB and 10,000 messages into a write',
   inWorld(async (world) => {
-    world.node.refusing = trouble('OVERLOADED'); // This makes all frames wait for the same turn.
+    world.node.refusing = requestError('OVERLOADED'); // This makes all frames wait for the same turn.
     const client = await open(world);
     client.send(...new Array<string>(8).fill('x'.repeat(20_000)));
     client.send(...new Array<string>(12_000).fill(''));
@@ -214,7 +214,7 @@ Failures(
   'acknowledge the frames before the first failure, report it, and close',
   inWorld(async (world) => {
     const { node } = world;
-    node.judge = ({ key }) => (key?.key === 's:3' ? trouble('DISK_FULL') : undefined);
+    node.judge = ({ key }) => (key?.key === 's:3' ? requestError('DISK_FULL') : undefined);
     const client = await open(world, '?session=s');
     const { code, reason, lines } = await client.send(...numbers(5)).closed;
     assert.equal([code, reason], [1013, 'DISK_FULL']);
@@ -238,7 +238,7 @@ Failures(
       if (key?.key !== 's:1') return undefined;
       Object.assign(node.appends[1] as object, { lane: undefined }); // It was already in flight when its lane failed.
       assert.type(lane, 'object');
-      return trouble('KEY_REUSED');
+      return requestError('KEY_REUSED');
     };
     node.holding = true;
     const client = await open(world, '?session=s');

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { anHttpWorld, type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts';
 import { blockEventLoop, pause } from '../../support/waiting.ts';
 
@@ -91,7 +91,7 @@ Pressure(
 Pressure(
   'stop reading and wait while the node is overloaded',
   inWorld(async (world) => {
-    world.node.refusing = trouble('OVERLOADED');
+    world.node.refusing = requestError('OVERLOADED');
     const { client, socket } = await open(world);
     for (let i = 0; i < 2000; i++) client.send('x'.repeat(10_000));
     const read = await readingStopped(socket);
@@ -104,8 +104,8 @@ Pressure(
 Pressure(
   'give up if an overload outlasts the write timeout',
   inWorld(async (world) => {
-    world.node.refusing = trouble('OVERLOADED');
-    world.node.writeTrouble = trouble('OVERLOADED');
+    world.node.refusing = requestError('OVERLOADED');
+    world.node.writeError = requestError('OVERLOADED');
     const { client } = await open(world, '?timeout=60');
     client.send('a', 'b');
     const { code, reason, failure } = await client.closed;

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 import { frameOf, handshake, StreamClient } from '../../support/streamClient.ts';
 import { pause } from '../../support/waiting.ts';
 
@@ -82,9 +82,9 @@ Opening(
 Opening(
   'fails if the node accepts no writes, unless it is merely overloaded',
   inWorld(async ({ port, node }) => {
-    node.refusing = trouble('DISK_FULL');
+    node.refusing = requestError('DISK_FULL');
     assert.match(await refusal(port, handshake()), /^HTTP\/1.1 507 [\s\S]*Retry-After: 10\r\n[\s\S]*DISK_FULL/);
-    node.refusing = trouble('OVERLOADED');
+    node.refusing = requestError('OVERLOADED');
     assert.match(await refusal(port, handshake()), /^HTTP\/1.1 101 /);
   }),
 );

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { asJson, common, inWorld, jsonOf, RawClient, until } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 
 const post = (body?: string | URLSearchParams, headers: Record<string, string> = {}): RequestInit => ({
   method: 'POST',
@@ -63,7 +63,7 @@ Writes(
 Writes(
   'are refused before their body is read while the node accepts no writes',
   inWorld(async ({ port, node }) => {
-    node.refusing = trouble('OVERLOADED', { retryAfterMs: 1000 });
+    node.refusing = requestError('OVERLOADED', { retryAfterMs: 1000 });
     for (const path of ['/', '/messages']) {
       const client = new RawClient(port).say(
         `POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 1000000\r\n\r\n[`,
@@ -100,7 +100,7 @@ Writes(
       const answer = await fetch(url, asJson({ message: 'a' }, headers));
       assert.equal([answer.status, (await jsonOf(answer)).code], [400, 'HEADER_INVALID']);
     }
-    node.writeTrouble = trouble('KEY_EXPIRED', { outcome: 'unknown' });
+    node.writeError = requestError('KEY_EXPIRED', { outcome: 'unknown' });
     const late = await fetch(url, asJson({ message: 'a' }, { ...key, 'key-since': '41' }));
     const { code, outcome, hint } = await jsonOf(late);
     assert.equal([late.status, code, outcome], [409, 'KEY_EXPIRED', 'unknown']);
@@ -143,7 +143,7 @@ Writes(
 Writes(
   'report an error in the wording of the specification, with its outcome and when to retry',
   inWorld(async ({ url, node }) => {
-    node.writeTrouble = trouble('NO_LEADER', { retryAfterMs: 1500, detail: 'two of three are away' });
+    node.writeError = requestError('NO_LEADER', { retryAfterMs: 1500, detail: 'two of three are away' });
     const answer = await fetch(url, asJson({ message: 'a' }));
     assert.is(answer.status, 503);
     assert.is(answer.headers.get('retry-after'), '2');
@@ -156,14 +156,14 @@ Writes(
       detail: 'two of three are away',
       retry_after_ms: 1500,
     });
-    node.writeTrouble = trouble('LEADER_UNREACHABLE');
+    node.writeError = requestError('LEADER_UNREACHABLE');
     assert.is((await jsonOf(await fetch(url, asJson({ message: 'a' })))).error, 'Leader not reachable');
   }),
 );
 Writes(
   'suggest a retry after an unknown outcome only if a key makes it safe',
   inWorld(async ({ url, node }) => {
-    node.writeTrouble = trouble('OUTCOME_UNKNOWN', { outcome: 'unknown' });
+    node.writeError = requestError('OUTCOME_UNKNOWN', { outcome: 'unknown' });
     const bare = await fetch(url, asJson({ message: 'a' }));
     assert.is(bare.status, 503);
     assert.is(bare.headers.get('retry-after'), null);

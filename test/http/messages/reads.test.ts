@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { asJson, common, inWorld, jsonOf, until } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 
 const Reads = suite('http reads');
 
@@ -156,7 +156,7 @@ Reads(
     await fetch(`${url}/messages?consistency=session`);
     await fetch(`${url}/messages?consistency=linearizable&timeout=500`);
     assert.equal(node.reads, [{ timeoutMs: 10_000 }, { timeoutMs: 500, linearizable: true }]);
-    node.readTrouble = trouble('NOT_LINEARIZABLE');
+    node.readError = requestError('NOT_LINEARIZABLE');
     const answer = await fetch(`${url}/messages?consistency=linearizable`);
     assert.is(answer.status, 503);
     assert.is(answer.headers.get('retry-after'), '1');

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type HttpWorld, inWorld, RawClient, until } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 
 const Tails = suite('http tails');
 
@@ -225,11 +225,11 @@ Tails(
   inWorld(
     async (world) => {
       const { node } = world;
-      node.readTrouble = trouble('STARTING');
+      node.readError = requestError('STARTING');
       const early = tail(world, '', `${browser}Connection: close\r\n`);
       assert.match(await early.ends(), /^HTTP\/1.1 200 [\s\S]*\r\n\r\nretry: 1000\n: STARTING\n\n$/);
       await tail(world, '', 'Connection: close\r\n').hears(/^HTTP\/1.1 503 [\s\S]*"STARTING"/);
-      node.readTrouble = undefined;
+      node.readError = undefined;
       const first = tail(world, '', browser);
       await first.hears(/id: 0@c1-73537\n\n/);
       const second = tail(world, '', `${browser}Connection: close\r\n`);

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser, inBrowser, visitOf } from '../../support/browser.ts';
 import { anHttpWorld, until } from '../../support/httpWorld.ts';
-import { trouble } from '../../support/memoryFacade.ts';
+import { requestError } from '../../support/memoryFacade.ts';
 import { untilTrue } from '../../support/waiting.ts';
 
 const Browser = suite('live tails in a browser');
@@ -36,10 +36,10 @@ test('survive a restart, learn that the log was replaced, and end for good at th
           throw new Error(`${error.message}; it heard ${(await heard()).join(' ')}`);
         });
       };
-      first.node.readTrouble = trouble('STARTING', { retryAfterMs: 50 });
+      first.node.readError = requestError('STARTING', { retryAfterMs: 50 });
       await page.evaluate(follow);
       await until(() => first.node.reads.length >= 4, 'both come back to a node that is starting');
-      first.node.readTrouble = undefined;
+      first.node.readError = undefined;
       first.node.fill(['1', '2']);
       await all('1,2', '1,2');
       await untilTrue('the limit to end one', async () => (await states()).join() === '1,2');

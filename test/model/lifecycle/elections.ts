@@ -75,7 +75,7 @@ export function winningLog(setting: Setting, i: Disk, promises: readonly LogId[]
     const named = setting.rules.bestLogSaysWhoVotes
       ? setting.configurationIn(log, disk)
       : setting.configurationIn(own, i);
-    ballot.table.greeted(setting.idOf(disk), 0, String(disk));
+    ballot.table.noteHello(setting.idOf(disk), 0, String(disk));
     ballot.notePromise(setting.idOf(disk), setting.logs.last(log), setting.judged(named, promisers));
   }
   if (!ballot.won) return undefined;

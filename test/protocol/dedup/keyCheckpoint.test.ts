@@ -15,7 +15,7 @@ import type { Index } from '../../../actors/protocol/epoch.ts';
 import { type Batch, batchHeaderBytes, decodeBatch, encodeBatch } from '../../../actors/protocol/formats/batch.ts';
 import { partsOfRun } from '../../../actors/protocol/formats/write.ts';
 import { aBatch, aRun, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
-import { SeededRandom } from '../../support/dice.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Told = suite('key checkpoints (R33)');
 

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KeyRateLimiter } from '../../../actors/protocol/dedup/keyRoom.ts';
 import type { KeyMemory } from '../../../actors/protocol/dedup/keyTable.ts';
-import { SeededRandom } from '../../support/dice.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Room = suite('the rate limit for idempotency keys');
 

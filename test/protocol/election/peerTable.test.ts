@@ -72,9 +72,9 @@ Peers('upSince resets when a peer comes back, not on every ping', () => {
 Peers('nodes are ranked by priority, then by id', () => {
   const table = aTable(2, 5, [1, 2, 3]);
   assert.ok(table.outranks(2, 3));
-  table.greeted(3, 5, aDisk);
+  table.noteHello(3, 5, aDisk);
   assert.ok(table.outranks(3, 2));
-  table.greeted(1, 6, aDisk);
+  table.noteHello(1, 6, aDisk);
   assert.ok(table.outranks(1, 3));
   assert.not.ok(table.outranks(3, 1));
 });
@@ -142,8 +142,8 @@ Peers('the rank is the number of electable peers that outrank this node (R15)', 
 
 Peers('a non-voting peer is tracked but does not count toward a quorum', () => {
   const table = aTable(1, 0, [1, 2, 3]);
-  table.greeted(9, 100, aDisk);
-  table.greeted(3, 0, 'another disk');
+  table.noteHello(9, 100, aDisk);
+  table.noteHello(3, 0, 'another disk');
   for (const peer of [3, 9]) seen(table, peer, 1000);
   assert.equal([table.peers, table.voters], [[2, 3, 9], [2]]);
   assert.ok(table.up(9, 1000, TS));

@@ -7,8 +7,8 @@ import {
   RoundTrips,
   timingFrom,
 } from '../../../actors/protocol/election/timing.ts';
-import { SeededRandom } from '../../support/dice.ts';
 import { nothingMeasured } from '../../support/pipelineWorld.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Waits = suite('election timeouts (PROTOCOL §5)');
 

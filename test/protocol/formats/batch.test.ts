@@ -19,7 +19,7 @@ import {
   type Write,
 } from '../../../actors/protocol/formats/write.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
-import { SeededRandom } from '../../support/dice.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Batches = suite('batches');
 

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ByteReader, ByteWriter } from '../../../actors/protocol/formats/bytes.ts';
-import { SeededRandom } from '../../support/dice.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Bytes = suite('bytes');
 

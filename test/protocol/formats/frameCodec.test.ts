@@ -14,7 +14,7 @@ import {
 import { maxOneOf, maxViewBytes } from '../../../actors/protocol/formats/watching.ts';
 import { maxAddressBytes, maxMembers, maxVoters } from '../../../actors/protocol/membership/configuration.ts';
 import { aBatch, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
-import { SeededRandom } from '../../support/dice.ts';
+import { SeededRandom } from '../../support/seededRandom.ts';
 
 const Frames = suite('frames (PROTOCOL §3)');
 

@@ -248,7 +248,7 @@ Traced('keeps writing to a file that cannot be renamed, as on Windows while it i
   const program = `
     const { RotatingFile } = await import(${JSON.stringify(import.meta.resolve('../../../scripts/node/rotatingFile.js'))});
     const told = (words) => process.stdout.write(words);
-    const file = new RotatingFile({ path: process.argv[1], maxBytes: 8, maxFiles: 3, onTrouble: told, onRecovered: told });
+    const file = new RotatingFile({ path: process.argv[1], maxBytes: 8, maxFiles: 3, onError: told, onRecovered: told });
     for (const line of ['one', 'two', 'three', 'four']) file.write(line + '\\n');
     file.drained(() => process.exit());
   `;

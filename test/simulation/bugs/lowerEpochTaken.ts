@@ -15,12 +15,12 @@ export class Pipeline extends real.Pipeline {
 
   override receive(event: PipelineEvent): void {
     const before = this.#before;
-    if (this.office instanceof Follower) this.#before = this.office;
-    else if (this.office.kind !== 'halted') this.#before = null;
+    if (this.role instanceof Follower) this.#before = this.role;
+    else if (this.role.kind !== 'halted') this.#before = null;
     else if (before && event.type === 'append.received' && event.frame.epoch === before.epoch)
       return before.append(event);
     super.receive(event);
-    if (before && this.office.kind === 'halted' && event.type === 'log.persisted') before.persisted();
+    if (before && this.role.kind === 'halted' && event.type === 'log.persisted') before.persisted();
   }
 }
 

@@ -12,12 +12,12 @@ export * from '../../../actors/replication/leader/followers.ts';
 
 export class Followers extends real.Followers {
   readonly #ours: Core;
-  readonly #office: Epoch;
+  readonly #ownEpoch: Epoch;
 
   constructor(core: Core, epoch: Epoch, reads: ReadRounds) {
     super(core, epoch, reads);
     this.#ours = core;
-    this.#office = epoch;
+    this.#ownEpoch = epoch;
   }
 
   override feed(peer: NodeId): void {
@@ -33,7 +33,7 @@ export class Followers extends real.Followers {
     const previous = log.positionAt(progress.next - 1);
     const news = {
       kind: 'append',
-      epoch: this.#office,
+      epoch: this.#ownEpoch,
       previous,
       commit,
       readRound: 0,

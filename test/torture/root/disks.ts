@@ -12,8 +12,8 @@
  */
 import { mkdir, rm, statfs, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { SeededRandom } from '../../support/dice.ts';
 import { type ClusterOptions, type RealCluster, until, withCluster } from '../../support/realCluster.ts';
+import type { SeededRandom } from '../../support/seededRandom.ts';
 import { PrivateNamespace, startBy, whyNamespaceFails } from './room.ts';
 import { stopped, type Torn, tear, type Written, writtenIn } from './tornWrites.ts';
 

@@ -3,8 +3,9 @@
  *
  * See fault.ts for the rules. If any fault in a run needs them, all nodes get their own disks (disks.ts).
  */
-import type { SeededRandom } from '../../support/dice.ts';
+
 import { until } from '../../support/realCluster.ts';
+import type { SeededRandom } from '../../support/seededRandom.ts';
 import { broken, type Fault, seconds, type World } from '../fault.ts';
 import { Disks, reasonAgainstDisks } from './disks.ts';
 import { failSyncs, reasonAgainstTracing, refuseRoom, slowSyncs, type Tracer } from './tracing.ts';

@@ -4,7 +4,7 @@
  * Preparing the first of them moves the cluster into namespaces (namespaces.ts). The nodes then no longer use cables, so packet
  * faults and cable faults need separate runs. A cable fault would have no effect, so it throws instead.
  */
-import type { SeededRandom } from '../../support/dice.ts';
+import type { SeededRandom } from '../../support/seededRandom.ts';
 import { broken, type Fault, seconds, type World } from '../fault.ts';
 import { once } from './faults.ts';
 import { type Lift, Namespaces, reasonAgainstNamespaces, reasonAgainstNarrowLinks } from './namespaces.ts';

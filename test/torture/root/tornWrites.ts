@@ -13,8 +13,8 @@
  */
 import { closeSync, fsyncSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SeededRandom } from '../../support/dice.ts';
 import { until } from '../../support/realCluster.ts';
+import type { SeededRandom } from '../../support/seededRandom.ts';
 
 const sectorBytes = 512;
 const blockBytes = 64 * 1024;

@@ -1,9 +1,9 @@
 /** Translates the names of node events. Pure. */
-import type { StoryEvent } from '../actors/observation.ts';
+import type { NodeEventName } from '../actors/observation.ts';
 import type { Language } from './words.ts';
 
 /** In English, the event names are shown unchanged. */
-const storiesEs: Readonly<Record<StoryEvent, string>> = {
+const eventNamesEs: Readonly<Record<NodeEventName, string>> = {
   started: 'arrancó',
   joined: 'se unió',
   campaigns: 'se presenta',
@@ -29,5 +29,5 @@ const storiesEs: Readonly<Record<StoryEvent, string>> = {
   violation: 'violación',
   failed: 'falló',
 };
-export const storyIn = (language: Language, what: string): string =>
-  language === 'es' && Object.hasOwn(storiesEs, what) ? storiesEs[what as StoryEvent] : what;
+export const eventNameIn = (language: Language, what: string): string =>
+  language === 'es' && Object.hasOwn(eventNamesEs, what) ? eventNamesEs[what as NodeEventName] : what;

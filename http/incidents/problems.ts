@@ -1,7 +1,7 @@
 /** Finds problems with nodes, links and disks, and reports each once. Pure, so it runs on nodes and in browsers. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { cutsOf, isAway, slackMs, unknown } from './causes.ts';
-import { isHeard, overlap, type Span } from './reigns.ts';
+import { isHeard, overlap, type Span } from './leaderTerms.ts';
 import type { Incident, NodePast } from './view.ts';
 
 /** Slow responses within this time of each other count as one incident. */

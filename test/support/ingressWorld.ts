@@ -128,15 +128,15 @@ export class IngressWorld {
 
 /** An ingress whose leader is node 3 in `e1`, with the handshake completed on connection 5. */
 export function anIngressWorld(format = newestFormat): IngressWorld {
-  const desk = new IngressWorld(format);
-  desk.greet(3, 5);
-  desk.lead(3, e1);
-  return desk;
+  const world = new IngressWorld(format);
+  world.greet(3, 5);
+  world.lead(3, e1);
+  return world;
 }
 
 /** The texts of all forwarded writes, in order. */
-export const textsOf = (desk: IngressWorld): string[] =>
-  desk.ear
+export const textsOf = (world: IngressWorld): string[] =>
+  world.ear
     .framesOf('forward')
     .flatMap(({ writes }) => writes)
     .map(({ write }) => readWrite(new ByteReader(write.bytes)).contents.join());

@@ -9,11 +9,12 @@ import { readFileSync, renameSync } from 'node:fs';
 import { appendFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogLines } from '../../actors/ports.ts';
-import type { HistoryFile } from '../../http/incidents/diary.ts';
-import { isDiaryOf } from '../../http/incidents/pages.ts';
+import { isHistoryOf } from '../../http/incidents/historyFormat.ts';
+import type { HistoryFile } from '../../http/incidents/incidentHistory.ts';
 import { messageOf } from './messageOf.ts';
 
-export const diaryName = 'diary';
+/** The name of the incident history in the data directory. */
+export const historyFileName = 'diary';
 
 export class HistoryInFolder implements HistoryFile {
   hasLost = false;
@@ -23,7 +24,7 @@ export class HistoryInFolder implements HistoryFile {
   #last: Promise<void> = Promise.resolve();
 
   constructor(folder: string, nodeId: number, log: LogLines) {
-    this.#path = join(folder, diaryName);
+    this.#path = join(folder, historyFileName);
     this.#nodeId = nodeId;
     this.#log = log;
   }
@@ -31,7 +32,7 @@ export class HistoryInFolder implements HistoryFile {
   read(): string | null {
     try {
       const text = readFileSync(this.#path, 'utf8');
-      if (isDiaryOf(this.#nodeId, text)) return text;
+      if (isHistoryOf(this.#nodeId, text)) return text;
       const aside = `${this.#path}.aside`;
       renameSync(this.#path, aside);
       const words = `${this.#path} is not a readable incident history of this node, so it was moved to ${aside}`;

@@ -5,12 +5,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLines } from '../../../actors/ports.ts';
 import { ClientWaits } from '../../../http/incidents/clientWaits.ts';
-import { IncidentHistory, type KeptPast } from '../../../http/incidents/diary.ts';
-import { maxEvents } from '../../../http/incidents/happenings.ts';
-import { headerOf } from '../../../http/incidents/pages.ts';
+import { maxEvents } from '../../../http/incidents/eventHistory.ts';
+import { headerOf } from '../../../http/incidents/historyFormat.ts';
+import { IncidentHistory, type KeptPast } from '../../../http/incidents/incidentHistory.ts';
 import { aged, type KeptSlice, shownOf } from '../../../http/incidents/slices.ts';
 import { waitsOf } from '../../../http/incidents/tally.ts';
-import { HistoryInFolder } from '../../../scripts/node/diaryFile.ts';
+import { HistoryInFolder } from '../../../scripts/node/historyFile.ts';
 import { aLog } from '../../support/actorWorld.ts';
 
 const Kept = suite('incident history');
@@ -33,36 +33,36 @@ function aLife(folder: string, clock: { at: number }, release = '0.6.0') {
   const log = aLog();
   const file = new HistoryInFolder(folder, 8001, log);
   open.push(file);
-  const diary = new IncidentHistory({ nodeId: 8001, release, file, now: () => clock.at });
-  const lines = diary.listening(nothing);
-  return { log, file, diary, says: (event: string, fields = {}) => lines.write('info', event, '', fields) };
+  const history = new IncidentHistory({ nodeId: 8001, release, file, now: () => clock.at });
+  const lines = history.listening(nothing);
+  return { log, file, history, says: (event: string, fields = {}) => lines.write('info', event, '', fields) };
 }
-const all = (diary: IncidentHistory, at: number): KeptPast => diary.past(0, at);
+const all = (history: IncidentHistory, at: number): KeptPast => history.past(0, at);
 
 Kept('survives restarts, and records when the node was down and whether it crashed or stopped', () =>
   inFolder(async (folder) => {
     const clock = { at: 1_000_000 };
     const first = aLife(folder, clock);
     first.says('node_started', { voters: [8001] });
-    first.diary.waits.writes.begin(performance.now());
+    first.history.waits.writes.begin(performance.now());
     clock.at += 5000;
-    first.diary.tick();
+    first.history.tick();
     await first.file.close();
     clock.at += 60_000; // It was killed.
 
     const second = aLife(folder, clock, '0.7.0');
     clock.at += 1000;
-    assert.equal(all(second.diary, clock.at).absences, [{ from: 1_005_000, to: 1_066_000, kind: 'died' }]);
+    assert.equal(all(second.history, clock.at).absences, [{ from: 1_005_000, to: 1_066_000, kind: 'died' }]);
     second.says('node_started', { voters: [8001] });
     clock.at += 5000;
-    second.diary.stopping();
-    second.diary.stop();
+    second.history.stopping();
+    second.history.stop();
     await second.file.close();
     clock.at += 2000;
 
     const third = aLife(folder, clock, '0.7.0');
     third.says('node_started', { voters: [8001] });
-    const { absences, slices, events, since } = all(third.diary, clock.at);
+    const { absences, slices, events, since } = all(third.history, clock.at);
     assert.equal(absences, [
       { from: 1_005_000, to: 1_066_000, kind: 'died' },
       { from: 1_071_000, to: 1_073_000, kind: 'stopped' },
@@ -85,14 +85,14 @@ Kept('skips torn lines, and sets aside a file that is not its own', () =>
     const path = join(folder, 'diary');
     writeFileSync(path, `${headerOf(8001)}["e",{"at":900000,"kind":"disk_full"}]\n["x"]\n["s",1]\n["e",{"at":9500`);
     const torn = aLife(folder, clock);
-    assert.equal(all(torn.diary, clock.at).events, [{ at: 900_000, kind: 'disk_full' }]);
+    assert.equal(all(torn.history, clock.at).events, [{ at: 900_000, kind: 'disk_full' }]);
     assert.equal(torn.log.lines, []);
     await torn.file.close();
 
     for (const foreign of [headerOf(8002), '{"diary":2,"node":8001}\n', 'my notes', '']) {
       writeFileSync(path, foreign);
-      const { log, diary, file } = aLife(folder, clock);
-      assert.equal(all(diary, clock.at).events, []);
+      const { log, history, file } = aLife(folder, clock);
+      assert.equal(all(history, clock.at).events, []);
       assert.equal(
         log.lines.map(({ event }) => event),
         ['diary_put_aside'],
@@ -106,24 +106,24 @@ Kept('skips torn lines, and sets aside a file that is not its own', () =>
 
 Kept('blocks nothing if it cannot be written, and logs that once', async () => {
   const clock = { at: 1_000_000 };
-  const { diary, file, log, says } = aLife('/dev/null/nowhere', clock);
+  const { history, file, log, says } = aLife('/dev/null/nowhere', clock);
   says('node_started', { voters: [8001] });
   for (let i = 0; i < 3; i++) {
     clock.at += 20_000;
-    diary.tick();
+    history.tick();
     await file.close();
   }
   assert.equal(
     log.lines.map(({ event }) => event),
     ['diary_failed'],
   );
-  assert.is(all(diary, clock.at).events.length, 2);
+  assert.is(all(history, clock.at).events.length, 2);
 });
 
 Kept('is bounded, but never forgets the current leader and voters', () =>
   inFolder(async (folder) => {
     const clock = { at: 1_000_000 };
-    const { diary, file, says } = aLife(folder, clock);
+    const { history, file, says } = aLife(folder, clock);
     says('node_started', { voters: [8001, 8002, 8003] });
     says('leader_elected', { leader: 8003, epoch: 73_539 });
     let biggest = 0;
@@ -131,13 +131,13 @@ Kept('is bounded, but never forgets the current leader and voters', () =>
       clock.at += 1000;
       says('election_started', { epoch: 80_000 + i });
       if (i % 100 > 0) continue;
-      diary.tick();
+      history.tick();
       if (i % 1000 === 0) {
         await file.close();
         biggest = Math.max(biggest, readFileSync(join(folder, 'diary')).length);
       }
     }
-    const kept = all(diary, clock.at);
+    const kept = all(history, clock.at);
     assert.ok(kept.events.length <= 1100, `${kept.events.length}`);
     assert.ok(kept.since > 1_000_000, 'it says how far it reaches');
     assert.equal(kept.events.find(({ kind }) => kind === 'follows')?.leader, 8003);
@@ -149,19 +149,19 @@ Kept('is bounded, but never forgets the current leader and voters', () =>
 Kept('does not mistake a pause of its own process for a slow disk', () =>
   inFolder(async (folder) => {
     const clock = { at: 1_000_000 };
-    const { diary, says } = aLife(folder, clock);
+    const { history, says } = aLife(folder, clock);
     says('node_started', { voters: [8001] });
     clock.at += 2000;
     says('disk_slow', { ms: 1990 });
-    diary.paused(2000);
-    diary.tick();
+    history.paused(2000);
+    history.tick();
     clock.at += 5000;
     says('disk_slow', { ms: 300 });
     clock.at += 1000;
     says('disk_slow', { ms: 400 });
-    diary.tick();
+    history.tick();
     assert.equal(
-      all(diary, clock.at).events.filter(({ kind }) => kind === 'disk_slow'),
+      all(history, clock.at).events.filter(({ kind }) => kind === 'disk_slow'),
       [{ kind: 'disk_slow', ms: 400, at: 1_006_700, until: 1_008_000 }],
     );
   }),

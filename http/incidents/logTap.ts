@@ -6,7 +6,7 @@ import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { EventKind, PastEvent, Why } from './view.ts';
 
-export type Happened = Omit<PastEvent, 'at' | 'until'>;
+export type UntimedEvent = Omit<PastEvent, 'at' | 'until'>;
 
 const whys: Readonly<Record<string, Why>> = {
   closed: 'closed',
@@ -47,7 +47,7 @@ const kinds: Readonly<Record<string, EventKind>> = {
 const whole = (value: unknown): number | undefined => (typeof value === 'number' ? value : undefined);
 
 /** The event that a log line describes, or null if the history does not record such lines. */
-export function happenedIn(self: NodeId, event: string, fields: LogFields = {}): Happened | null {
+export function eventOfLogLine(self: NodeId, event: string, fields: LogFields = {}): UntimedEvent | null {
   const kind = kinds[event];
   if (kind === undefined) return null;
   const leader = whole(fields.leader ?? fields.lost);

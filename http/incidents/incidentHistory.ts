@@ -12,9 +12,9 @@ import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { pauseMs } from '../metrics/eventLoop.ts';
 import { ClientWaits } from './clientWaits.ts';
-import { type Happened, happenedIn, LogTap } from './happened.ts';
-import { EventHistory } from './happenings.ts';
-import { type Entry, entriesIn, headerOf, lineOf } from './pages.ts';
+import { EventHistory } from './eventHistory.ts';
+import { type Entry, entriesIn, headerOf, lineOf } from './historyFormat.ts';
+import { eventOfLogLine, LogTap, type UntimedEvent } from './logTap.ts';
 import { aged, isQuiet, type KeptSlice, keptMs, shownOf } from './slices.ts';
 import type { Absence, NodePast } from './view.ts';
 
@@ -51,14 +51,14 @@ export class IncidentHistory {
   readonly waits = { writes: new ClientWaits(), reads: new ClientWaits() } as const;
   readonly #options: IncidentHistoryOptions;
   readonly #now: () => number;
-  readonly #happenings = new EventHistory();
+  readonly #events = new EventHistory();
   #slices: KeptSlice[] = [];
   #absences: Absence[] = [];
   readonly #since: number;
   /** When and how the previous run ended. Cleared once the node serves requests. */
   #away: Absence | null = null;
   #serves = false;
-  readonly #doubtful: { readonly at: number; readonly happened: Happened }[] = [];
+  readonly #doubtful: { readonly at: number; readonly observed: UntimedEvent }[] = [];
   #sliceFrom: number;
   #unsaved: Entry[] = [];
   #savedAt = 0;
@@ -75,7 +75,7 @@ export class IncidentHistory {
     const text = options.file?.read() ?? null;
     const entries = text === null ? [] : entriesIn(text);
     for (const entry of entries) this.#take(entry);
-    const last = this.#happenings.all.findLast(({ kind }) => kind === 'stopping' || kind === 'started');
+    const last = this.#events.all.findLast(({ kind }) => kind === 'stopping' || kind === 'started');
     const lastAt = entries.reduce((latest, { until }) => Math.max(latest, until), 0);
     if (lastAt > 0 && lastAt < now) {
       this.#away = { from: lastAt, to: now, kind: last?.kind === 'stopping' ? 'stopped' : 'died' };
@@ -142,8 +142,8 @@ export class IncidentHistory {
     const now = this.#now();
     const away = this.#away ? [{ ...this.#away, to: now }] : [];
     return {
-      since: Math.max(this.#since, this.#happenings.wholeSince),
-      events: this.#happenings.shown(from, to),
+      since: Math.max(this.#since, this.#events.wholeSince),
+      events: this.#events.shown(from, to),
       slices: shownOf(this.#slices, from, to),
       absences: [...this.#absences, ...away].filter((absence) => absence.to >= from && absence.from <= to),
     };
@@ -151,29 +151,29 @@ export class IncidentHistory {
 
   /** A slow disk or link may really have been a pause of this process. That is only known a moment later, so we decide here. */
   #settleDoubts(): void {
-    for (const { at, happened } of this.#doubtful.splice(0)) {
-      const ms = happened.ms ?? 0;
+    for (const { at, observed } of this.#doubtful.splice(0)) {
+      const ms = observed.ms ?? 0;
       const pausedMs = this.#absences.reduce(
         (sum, absence) => sum + Math.max(0, Math.min(absence.to, at) - Math.max(absence.from, at - ms)),
         0,
       );
-      if (pausedMs < ms / 2) this.#keep(happened, at);
+      if (pausedMs < ms / 2) this.#keep(observed, at);
     }
   }
 
   #heard(event: string, fields?: LogFields): void {
     const { nodeId, release } = this.#options;
     if (event === 'node_started') this.#begin(release);
-    const happened = happenedIn(nodeId, event, fields);
-    if (!happened || this.#isOld(happened)) return;
-    if (happened.kind === 'disk_slow' || happened.kind === 'link_slow')
-      this.#doubtful.push({ at: Math.round(this.#now()), happened });
-    else this.#keep(happened);
+    const observed = eventOfLogLine(nodeId, event, fields);
+    if (!observed || this.#isOld(observed)) return;
+    if (observed.kind === 'disk_slow' || observed.kind === 'link_slow')
+      this.#doubtful.push({ at: Math.round(this.#now()), observed });
+    else this.#keep(observed);
   }
   /** Whether a link event only repeats the last one, as happens while an unreachable peer is redialled. */
   #isOld({ kind, peer }: { readonly kind: string; readonly peer?: NodeId }): boolean {
     if (kind !== 'link_up' && kind !== 'link_down') return false;
-    const last = this.#happenings.all.findLast(
+    const last = this.#events.all.findLast(
       (event) =>
         event.kind === 'started' || ((event.kind === 'link_up' || event.kind === 'link_down') && event.peer === peer),
     );
@@ -187,8 +187,8 @@ export class IncidentHistory {
     this.#keep({ kind: 'started', release });
   }
 
-  #keep(happened: Happened, at = Math.round(this.#now())): void {
-    const event = this.#happenings.add(at, happened);
+  #keep(observed: UntimedEvent, at = Math.round(this.#now())): void {
+    const event = this.#events.add(at, observed);
     this.#unsaved.push({ kind: 'event', from: event.at, until: event.until ?? event.at, event });
   }
   #absent(absence: Absence): void {
@@ -199,14 +199,14 @@ export class IncidentHistory {
   // ------------------------------------------------------------------------------------------------------ the file
 
   #take(entry: Entry): void {
-    if (entry.kind === 'event') this.#happenings.put(entry.event);
+    if (entry.kind === 'event') this.#events.put(entry.event);
     if (entry.kind === 'slice') this.#slices.push(entry.slice);
     if (entry.kind === 'absence') this.#absences.push(entry.absence);
   }
 
   #age(now: number): void {
     this.#agedAt = now;
-    this.#happenings.age(now);
+    this.#events.age(now);
     this.#slices = aged(this.#slices, now);
     this.#absences = this.#absences.filter(({ to }) => now - to < keptMs).slice(-maxAbsences);
   }
@@ -231,7 +231,7 @@ export class IncidentHistory {
     if (!file) return;
     const livedAt = this.#away?.from ?? now; // Until the node serves, keep the previous run's last marker.
     const entries: Entry[] = [
-      ...this.#happenings.all.map(
+      ...this.#events.all.map(
         (event): Entry => ({ kind: 'event', from: event.at, until: event.until ?? event.at, event }),
       ),
       ...this.#slices.map((slice): Entry => ({ kind: 'slice', from: slice.from, until: slice.from, slice })),

@@ -87,10 +87,10 @@ const ownEnd = (own: NodePast | undefined, epoch: Epoch): number =>
 
 export function leaderTermsIn(nodes: readonly NodePast[], from: number, until: number): readonly LeaderTerm[] {
   const rises = termStartsIn(nodes);
-  const reigns = rises.flatMap((rise, i) => piecesOf(nodes, rise, Math.min(rises[i + 1]?.at ?? until, until)));
-  return joined(reigns)
+  const terms = rises.flatMap((rise, i) => piecesOf(nodes, rise, Math.min(rises[i + 1]?.at ?? until, until)));
+  return joined(terms)
     .filter(({ from: begins, to }) => to > from && begins < until)
-    .map((reign) => ({ ...reign, from: Math.max(from, reign.from), to: Math.min(until, reign.to) }));
+    .map((term) => ({ ...term, from: Math.max(from, term.from), to: Math.min(until, term.to) }));
 }
 
 /**
@@ -145,12 +145,12 @@ function exact(pieces: readonly LeaderTerm[], own: NodePast | undefined): readon
   });
 }
 
-function joined(reigns: readonly LeaderTerm[]): readonly LeaderTerm[] {
+function joined(terms: readonly LeaderTerm[]): readonly LeaderTerm[] {
   const all: LeaderTerm[] = [];
-  for (const reign of reigns) {
+  for (const term of terms) {
     const last = all.at(-1);
-    if (last && last.to === reign.from && last.epoch === reign.epoch) all[all.length - 1] = { ...last, to: reign.to };
-    else if (reign.to > reign.from) all.push(reign);
+    if (last && last.to === term.from && last.epoch === term.epoch) all[all.length - 1] = { ...last, to: term.to };
+    else if (term.to > term.from) all.push(term);
   }
   return all;
 }

@@ -1,44 +1,44 @@
 /** The events that each node reported, newest first. The incidents page shows who led when, and why. */
-import type { StoryView } from '../../actors/observation.ts';
+import type { EventView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { ownerOf, roundOf } from '../cluster.ts';
+import { eventNameIn } from '../eventNames.ts';
 import { state } from '../live.ts';
 import { format, language } from '../preferences.ts';
-import type { Stories } from '../state.ts';
-import { storyIn } from '../stories.ts';
+import type { NodeEvents } from '../state.ts';
 import { words } from './texts.ts';
 
-const shownStories = 60;
+const shownEvents = 60;
 
-interface Told extends StoryView {
+interface EventOfNode extends EventView {
   readonly node: NodeId;
 }
-const newestOf = (stories: Stories): readonly Told[] =>
-  [...stories]
-    .flatMap(([node, story]) => story.map((one) => ({ ...one, node })))
+const newestOf = (byNode: NodeEvents): readonly EventOfNode[] =>
+  [...byNode]
+    .flatMap(([node, events]) => events.map((one) => ({ ...one, node })))
     .sort((a, b) => b.wallMs - a.wallMs || b.lamport - a.lamport)
-    .slice(0, shownStories);
+    .slice(0, shownEvents);
 
 /** The other columns already describe these events fully. Other events show the node's own English text. */
 const isSaidByColumns = new Set(['follows', 'campaigns']);
-function detailOf({ event, words: said, epoch, election }: Told): string {
+function detailOf({ event, words: said, epoch, election }: EventOfNode): string {
   if (event === 'promises') return `${ownerOf(epoch)}`;
   if (event === 'leads') return election ? words.value.promisedBy(election.promisedBy.join(', ')) : '';
   return isSaidByColumns.has(event) ? '' : said;
 }
 
-export function StoriesPanel() {
+export function EventsPanel() {
   const w = words.value;
   const f = format.value;
-  const told = newestOf(state.stories.value);
+  const newest = newestOf(state.events.value);
   return (
     <section class="panel wide" aria-labelledby="stories">
       <div class="panel-head">
         <h3 id="stories">{w.sinceStart}</h3>
         <a href="#incidents">{w.toIncidents}</a>
       </div>
-      {told.length === 0 ? (
-        <p class="empty">{w.noStories}</p>
+      {newest.length === 0 ? (
+        <p class="empty">{w.noEvents}</p>
       ) : (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard.
         <section class="stories" tabIndex={0} aria-label={`${w.sinceStart}: ${w.event}`}>
@@ -58,12 +58,12 @@ export function StoriesPanel() {
               </tr>
             </thead>
             <tbody>
-              {told.map((one) => (
+              {newest.map((one) => (
                 <tr key={`${one.node} ${one.wallMs} ${one.lamport} ${one.event}`}>
                   <td>{f.clockMs(one.wallMs)}</td>
                   <td>{one.node}</td>
                   <td>
-                    <b>{storyIn(language.value, one.event)}</b>{' '}
+                    <b>{eventNameIn(language.value, one.event)}</b>{' '}
                     <span class="faint" lang={one.event === 'leads' ? undefined : 'en'}>
                       {detailOf(one)}
                     </span>

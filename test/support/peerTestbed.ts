@@ -56,7 +56,7 @@ export interface PeerTestbed {
   /** Opens a raw WebSocket that does not belong to a node. */
   stranger(address: PeerAddress): Promise<RawPeerSocket>;
   /** Starts a fake listener at the address of node 1. */
-  impostor(greet: (socket: WebSocket) => void): Promise<void>;
+  impostor(handshake: (socket: WebSocket) => void): Promise<void>;
   socket(address: PeerAddress): Promise<Socket>;
 }
 
@@ -68,15 +68,15 @@ export interface RawPeerSocket {
   /** Waits for the challenge. */
   challenge(): Promise<Buffer>;
   /** Completes the handshake like a node that knows the secret. */
-  greet(id: NodeId, listener: NodeId): Promise<Buffer>;
+  handshake(id: NodeId, listener: NodeId): Promise<Buffer>;
 }
 
 /** Wraps a test body, giving it its own `PeerTestbed` and closing everything afterwards. */
-export function withPeerTestbed(body: (town: PeerTestbed) => Promise<void>): () => Promise<void> {
+export function withPeerTestbed(body: (testbed: PeerTestbed) => Promise<void>): () => Promise<void> {
   return async () => {
     const addresses = new Map<NodeId, PeerAddress>([1, 2, 3].map((id) => [id, { host, port: 1 }]));
     const endings: (() => unknown)[] = [];
-    const town: PeerTestbed = {
+    const testbed: PeerTestbed = {
       addresses,
       node: async (self, changes = {}) => {
         // A handshake normally takes milliseconds, but can take seconds on a busy machine.
@@ -86,7 +86,7 @@ export function withPeerTestbed(body: (town: PeerTestbed) => Promise<void>): () 
           host,
           port: 0,
           secret,
-          greetingDeadlineMs: 10_000,
+          handshakeTimeoutMs: 10_000,
           ...changes,
         });
         endings.push(() => node.links.stop());
@@ -95,8 +95,8 @@ export function withPeerTestbed(body: (town: PeerTestbed) => Promise<void>): () 
         return node;
       },
       pair: async (changes) => {
-        const one = await town.node(1, changes);
-        const two = await town.node(2);
+        const one = await testbed.node(1, changes);
+        const two = await testbed.node(2);
         two.dial(1);
         await until(() => one.connections.length + two.connections.length === 2, 'open');
         return { one, two, here: two.connections[0] as Connection, there: one.connections[0] as Connection };
@@ -120,7 +120,7 @@ export function withPeerTestbed(body: (town: PeerTestbed) => Promise<void>): () 
             await until(() => received.length > 0, 'a challenge');
             return received[0] as Buffer;
           },
-          greet: async (id, listener) => {
+          handshake: async (id, listener) => {
             const answered = answerChallenge({ id, secret, nonce }, listener, await stranger.challenge());
             if (!answered.ok) throw new Error(answered.refusal);
             webSocket.send(answered.answer);
@@ -130,10 +130,10 @@ export function withPeerTestbed(body: (town: PeerTestbed) => Promise<void>): () 
         };
         return stranger;
       },
-      impostor: async (greet) => {
+      impostor: async (handshake) => {
         const server = new WebSocketServer({ host, port: 0 });
         await once(server, 'listening');
-        server.on('connection', greet);
+        server.on('connection', handshake);
         endings.push(() => server.close());
         const address = server.address();
         if (typeof address === 'object' && address !== null) addresses.set(1, { host, port: address.port });
@@ -147,11 +147,11 @@ export function withPeerTestbed(body: (town: PeerTestbed) => Promise<void>): () 
       },
     };
     try {
-      await body(town);
+      await body(testbed);
     } finally {
       await Promise.all(endings.reverse().map((end) => end()));
     }
   };
 }
 
-export const addressOf = (town: PeerTestbed, id: NodeId): PeerAddress => town.addresses.get(id) as PeerAddress;
+export const addressOf = (testbed: PeerTestbed, id: NodeId): PeerAddress => testbed.addresses.get(id) as PeerAddress;

@@ -13,7 +13,7 @@ import { type ClusterView, viewOf } from './clusterView.ts';
 
 export type HealthNeeds = Pick<Edge, 'node' | 'limits' | 'openConnections' | 'wrongSecretWith' | 'certificateValidity'>;
 
-export const troubleCodes = [
+export const problemCodes = [
   'TWO_PROCESSES',
   'LEFT_BEHIND',
   'NO_MAJORITY',
@@ -33,13 +33,13 @@ export const troubleCodes = [
   'CERTIFICATE_INVALID',
   'CERTIFICATE_EXPIRING',
 ] as const;
-export interface HealthTrouble {
-  readonly code: (typeof troubleCodes)[number];
+export interface HealthProblem {
+  readonly code: (typeof problemCodes)[number];
   /** Node ids in ascending order. Absent if the problem affects only the reporting node. */
   readonly nodes?: readonly number[];
   readonly hint: string;
 }
-type Kind = (status: NodeStatus, edge: HealthNeeds) => HealthTrouble | readonly HealthTrouble[] | null;
+type Kind = (status: NodeStatus, edge: HealthNeeds) => HealthProblem | readonly HealthProblem[] | null;
 
 /** Reports each duplicate node separately, because the hint names both of its addresses. */
 const twoProcesses: Kind = ({ doubles }) =>
@@ -258,5 +258,5 @@ const kinds: readonly Kind[] = [
   fewConnections,
 ];
 
-export const troublesOf = (status: NodeStatus, edge: HealthNeeds): readonly HealthTrouble[] =>
+export const problemsOf = (status: NodeStatus, edge: HealthNeeds): readonly HealthProblem[] =>
   kinds.flatMap((kind) => kind(status, edge) ?? []);

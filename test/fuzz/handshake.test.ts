@@ -21,7 +21,7 @@ import {
   secret,
   until,
   withPeerTestbed,
-} from '../support/peerTown.ts';
+} from '../support/peerTestbed.ts';
 import { anyDamage, type Damage, damaged, holds, record } from './property.ts';
 
 const damages = fc.array(anyDamage, { minLength: 1, maxLength: 3 });
@@ -46,8 +46,8 @@ const Listener = suite('any handshake: a listener');
 Listener(
   'admits only a dialler whose first message answers its challenge with the secret',
   withPeerTestbed(async (town) => {
-    const one = await town.node(1, { greetingDeadlineMs: 10_000 });
-    const recorded = await (await town.stranger(addressOf(town, 1))).greet(2, 1);
+    const one = await town.node(1, { handshakeTimeoutMs: 10_000 });
+    const recorded = await (await town.stranger(addressOf(town, 1))).handshake(2, 1);
     await holds(
       fc.asyncProperty(fc.array(line, { maxLength: 5 }), async (lines) => {
         const before = one.connections.length;
@@ -136,7 +136,7 @@ Dialler(
   withPeerTestbed(async (town) => {
     let act: (socket: WebSocket) => Promise<void> = async () => {};
     await town.impostor((socket) => void act(socket));
-    const two = await town.node(2, { greetingDeadlineMs: 10_000 });
+    const two = await town.node(2, { handshakeTimeoutMs: 10_000 });
     await holds(
       fc.asyncProperty(fc.array(trick, { maxLength: 5 }), fc.boolean(), async (tricks, politely) => {
         two.closes.length = 0;

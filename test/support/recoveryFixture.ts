@@ -47,41 +47,41 @@ export function aLogOf(groups: number, bytes = 100, fill = 97): RecoveryFixture 
 }
 
 /** Expects recovery to find a torn tail and this end. Then appends more, restarts and expects the whole log. */
-export function expectTorn(story: RecoveryFixture, end: Position): void {
-  const { recovered, log } = open(story);
+export function expectTorn(fixture: RecoveryFixture, end: Position): void {
+  const { recovered, log } = open(fixture);
   assert.is(recovered.verdict.kind, 'torn');
   assert.equal(recovered.last, end);
-  writeOn(story, log, end);
+  writeOn(fixture, log, end);
 }
 
-export function writeOn(story: RecoveryFixture, log: SegmentedLog, end: Position): void {
-  story.author.resume(end);
+export function writeOn(fixture: RecoveryFixture, log: SegmentedLog, end: Position): void {
+  fixture.author.resume(end);
   for (let i = 0; i < 4; i++) {
-    const written = writeGroup(story.clock, log, story.author.group(2, 150), end.index);
+    const written = writeGroup(fixture.clock, log, fixture.author.group(2, 150), end.index);
     assert.is(written.kind, 'written');
   }
-  assert.equal(namesOf(readAll(story.clock, log, 0, 50_000)), namesOf(story.author.batches));
-  const again = open(story);
+  assert.equal(namesOf(readAll(fixture.clock, log, 0, 50_000)), namesOf(fixture.author.batches));
+  const again = open(fixture);
   assert.is(again.recovered.verdict.kind, 'clean');
-  assert.equal(namesOf(again.reported), namesOf(story.author.batches));
+  assert.equal(namesOf(again.reported), namesOf(fixture.author.batches));
 }
 
 /**
  * Expects recovery to report damage and this end without changing any file. Then quarantines the damage, and expects that nothing
  * was deleted and that the log works.
  */
-export function expectDamage(story: RecoveryFixture, end: Position): void {
-  const before = imageOf(story);
-  const rotten = story.platter.names.map((name) => story.platter.content(name));
-  const { recovered, log, reported } = open(story);
+export function expectDamage(fixture: RecoveryFixture, end: Position): void {
+  const before = imageOf(fixture);
+  const rotten = fixture.platter.names.map((name) => fixture.platter.content(name));
+  const { recovered, log, reported } = open(fixture);
   assert.is(recovered.verdict.kind, 'damaged');
   assert.equal(recovered.last, end);
   assert.is(reported.at(-1)?.endIndex ?? 0, end.index);
-  assert.is(imageOf(story), before, 'something was touched');
-  quarantine(story, log);
+  assert.is(imageOf(fixture), before, 'something was touched');
+  quarantine(fixture, log);
   for (const content of rotten) {
-    const kept = story.platter.names.some((name) => story.platter.content(name).equals(content));
+    const kept = fixture.platter.names.some((name) => fixture.platter.content(name).equals(content));
     assert.ok(kept, 'something was deleted');
   }
-  writeOn(story, log, end);
+  writeOn(fixture, log, end);
 }

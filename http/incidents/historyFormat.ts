@@ -7,7 +7,7 @@ import type { KeptSlice } from './slices.ts';
 import type { Tally } from './tally.ts';
 import type { Absence, PastEvent } from './view.ts';
 
-export const diaryVersion = 1;
+export const historyVersion = 1;
 
 export type Entry = { readonly from: number; readonly until: number } & (
   | { readonly kind: 'event'; readonly event: PastEvent }
@@ -17,11 +17,11 @@ export type Entry = { readonly from: number; readonly until: number } & (
   | { readonly kind: 'sign' }
 );
 
-export const headerOf = (node: NodeId): string => `${JSON.stringify({ diary: diaryVersion, node })}\n`;
+export const headerOf = (node: NodeId): string => `${JSON.stringify({ diary: historyVersion, node })}\n`;
 /** Whether the file is this node's history, in a version that this release can read. */
-export function isDiaryOf(node: NodeId, text: string): boolean {
+export function isHistoryOf(node: NodeId, text: string): boolean {
   const header = parsed(text.slice(0, text.indexOf('\n'))) as { diary?: unknown; node?: unknown } | null;
-  return header?.diary === diaryVersion && header.node === node;
+  return header?.diary === historyVersion && header.node === node;
 }
 
 const packed = ({ done, failed, maxMs, ended, waiting }: Tally) => [

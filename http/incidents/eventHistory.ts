@@ -2,7 +2,7 @@
  * A node's bounded list of events. Pure. Repeated reports of a lasting condition are merged into one event, and the events that
  * describe the current state (such as who leads) never expire.
  */
-import type { Happened } from './happened.ts';
+import type { UntimedEvent } from './logTap.ts';
 import { keptMs } from './slices.ts';
 import type { PastEvent } from './view.ts';
 
@@ -47,21 +47,21 @@ export class EventHistory {
   }
 
   /** Returns the stored event. For a lasting condition, that may be an earlier event that has been extended. */
-  add(at: number, happened: Happened): PastEvent {
-    const within = lasts[happened.kind];
-    const ms = happened.ms ?? 0;
+  add(at: number, observed: UntimedEvent): PastEvent {
+    const within = lasts[observed.kind];
+    const ms = observed.ms ?? 0;
     if (within !== undefined) {
       const place = this.#events.findLastIndex(
-        (event) => event.kind === happened.kind && event.peer === happened.peer && at - (event.until ?? 0) <= within,
+        (event) => event.kind === observed.kind && event.peer === observed.peer && at - (event.until ?? 0) <= within,
       );
       const before = this.#events[place];
-      const begins = happened.kind === 'trimmed' ? at : at - ms;
-      const event = { ...happened, at: before?.at ?? begins, until: at, ms: Math.max(before?.ms ?? 0, ms) };
+      const begins = observed.kind === 'trimmed' ? at : at - ms;
+      const event = { ...observed, at: before?.at ?? begins, until: at, ms: Math.max(before?.ms ?? 0, ms) };
       if (before) this.#events[place] = event;
       else this.put(event);
       return event;
     }
-    const event = { ...happened, at };
+    const event = { ...observed, at };
     this.put(event);
     return event;
   }
