@@ -221,45 +221,47 @@ Keyed('report a leader change in one of several runs, even though the median hid
 const Picture = suite('bench: chart');
 
 Picture('the scale is linear, or logarithmic if the values differ widely', () => {
-  const linear = scaleOf([10, 40], 100);
-  assert.not(linear.isLogarithmic);
-  assert.is(linear.at(40), 100);
-  assert.is(linear.at(10), 25);
-  assert.equal(linear.ticks, [0, 10, 20, 30, 40]);
-  const logarithmic = scaleOf([20, 2_000, 20_000], 300);
-  assert.ok(logarithmic.isLogarithmic);
-  assert.is(logarithmic.from, 10);
-  assert.equal(logarithmic.ticks, [10, 100, 1_000, 10_000]);
-  assert.ok(
-    Math.abs(logarithmic.at(2_000) - logarithmic.at(20) - (logarithmic.at(200_000) - logarithmic.at(2_000))) < 1e-6,
-  );
-  assert.ok(scaleOf([10, 5_000], 100).at(10) > 0, 'the smallest has a bar too');
-  assert.not(Number.isNaN(scaleOf([0], 100).at(0)));
+  assert.equal(scaleOf([10, 40]), { type: 'value', min: 0, max: 40, interval: 10 });
+  assert.equal(scaleOf([20, 2_000, 20_000]), { type: 'log', min: 10, max: 100_000 });
+  assert.ok(scaleOf([10, 5_000]).min < 10, 'the smallest has a bar too');
+  assert.ok(scaleOf([0]).max > 0);
 });
+
+/** The bars of the medians. The lines that show the ranges are only a pixel high. */
+const barsIn = (svg: string): { width: number; fill: string }[] =>
+  [...svg.matchAll(/<path d="M[\d.]+ [\d.]+l([\d.]+) 0l0 12\.3[^>]* fill="#(\w+)"/g)].map(([, width, fill = '']) => ({
+    width: Number(width),
+    fill,
+  }));
+
 Picture('has a proportional bar for each result, and renders all labels as text', () => {
   const svg = pictureOf(result);
-  const bars = [
-    ...svg.matchAll(/<rect x="[\d.]+" y="[\d.]+" width="([\d.]+)" height="12" class="s(\d)" rx="1.5"><title>/g),
-  ];
+  const bars = barsIn(svg);
+  const fills = bars.map(({ fill }) => fill);
   assert.equal(
-    bars.map(([, , system]) => system),
-    ['0', '1', '2', '0', '1'],
+    fills.map((fill) => fills.indexOf(fill)),
+    [0, 1, 2, 0, 1],
   );
-  const [ours, etcd, koa] = bars.map(([, width]) => Number(width));
+  const [ours, etcd, koa] = bars.map(({ width }) => width);
   assert.ok(Math.abs(koa! / ours! - 2) < 0.01);
   assert.ok(Math.abs(ours! / etcd! - 20 / 7) < 0.01);
-  for (const words of ['row &lt;sixty-four&gt;', '20,000', '6,100', 'A &amp; B', 'ms, logarithmic; shorter is better'])
+  for (const words of [
+    'row &lt;sixty-four&gt;',
+    '20,000 (18,000–22,000)',
+    '6,100',
+    'A &amp; B',
+    'ms, logarithmic; shorter is better',
+  ])
     assert.match(svg, words);
   assert.match(svg, 'prefers-color-scheme:dark');
   assert.not.match(svg, 'NaN');
 });
 Picture('machine limits are grey and systems are coloured', () => {
-  const fills = [...pictureOf(result).matchAll(/\.s(\d)\{fill:#(..)(..)(..)\}/g)].slice(0, 3);
-  const isGrey = fills.map(([, , ...parts]) => {
-    const values = parts.map((part) => Number.parseInt(part, 16));
+  const isGrey = barsIn(pictureOf(result)).map(({ fill }) => {
+    const values = [...Buffer.from(fill, 'hex')];
     return Math.max(...values) - Math.min(...values) < 32;
   });
-  assert.equal(isGrey, [false, false, true]);
+  assert.equal(isGrey, [false, false, true, false, false]);
 });
 
 Arguments.run();

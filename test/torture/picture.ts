@@ -1,297 +1,170 @@
-/**
- * Draws a torture run as an SVG chart: when each fault happened, what clients saw, who led, and the state of each node.
- *
- *   faults      one labelled bar per fault, with a band that extends down through the rest of the chart
- *   calls       stacked columns, one per second
- *   leader      one colour per leader; hatched while no majority agreed on one
- *   nodes       one row per node
- */
-import type { NodeState } from './fault.ts';
-import { callKinds } from './recorder.ts';
+/** Draws a torture run: from top to bottom the faults, the calls per second, the leader, and the state of each node. */
+import { axis, colours, grid, legend, picture, text, textWidth } from '../../scripts/experiment/pictures/chart.ts';
+import {
+  across,
+  type Bar,
+  bars,
+  captions,
+  laneAxis,
+  leaderColour,
+  nobodyColour,
+  silentColour,
+  swatch,
+} from '../../scripts/experiment/pictures/lanes.ts';
+import { words } from '../../scripts/experiment/pictures/words.ts';
+import { type NodeState, seconds } from './fault.ts';
 import type { Result } from './result.ts';
 
-const ink = '#24292f';
-const faint = '#6e7781';
-const paper = '#ffffff';
-const outcomes = [
-  { name: 'acknowledged', colour: '#5aa874' },
-  { name: 'refused', colour: '#e3b341' },
-  { name: 'unknown', colour: '#cf4a3c' },
-] as const;
-const states: readonly { readonly state: NodeState; readonly words: string; readonly colour: string }[] = [
-  { state: 'down', words: 'down', colour: '#30363d' },
-  { state: 'paused', words: 'paused', colour: '#8876c9' },
-  { state: 'cut', words: 'cut off, in part or wholly', colour: '#dd6b3d' },
-  { state: 'slow', words: 'slow', colour: '#d7a93a' },
-  { state: 'disk', words: 'disk in trouble', colour: '#8a5a35' },
-];
-const leaderColours = ['#3a6fb5', '#b2559a', '#2f9c95', '#a8823a', '#7a63c7', '#5d8f3b', '#b55a4a'];
-
-const healthy = '#b7d9c2';
-const unhealthy = '#9aa4ae';
-
-const left = 76;
-const right = 24;
-const barHeight = 15;
-const rowHeight = 19;
-const plotHeight = 200;
-const laneHeight = 22;
-/** The average character width of 11 px sans-serif, rounded up a little. */
-const letterWidth = 6.1;
-
-const escaped = (text: string): string =>
-  text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('"', '&quot;');
-const n = (value: number): string => String(Math.round(value * 10) / 10);
-
-type Attributes = Readonly<Record<string, string | number>>;
-const element = (name: string, attributes: Attributes, inside = ''): string => {
-  const written = Object.entries(attributes)
-    .map(([key, value]) => ` ${key}="${typeof value === 'number' ? n(value) : escaped(value)}"`)
-    .join('');
-  return inside === '' ? `<${name}${written}/>` : `<${name}${written}>${inside}</${name}>`;
+const english = words('en');
+const outcomes = { acknowledged: colours.blue, refused: colours.orange, unknown: colours.red } as const;
+const states: Readonly<Record<NodeState | 'unhealthy', readonly [name: string, colour: string]>> = {
+  up: ['node healthy', '#9fd6c0'],
+  unhealthy: ['not healthy', colours.grey],
+  down: ['down', silentColour],
+  paused: ['paused', '#8876c9'],
+  cut: ['partly or fully cut off', colours.sky],
+  slow: ['slow', '#e6d335'],
+  disk: ['disk fault', '#8a5a35'],
 };
-const box = (
-  x: number,
-  y: number,
-  width: number,
-  height: number,
-  fill: string,
-  more: Attributes = {},
-  title = '',
-): string =>
-  element('rect', { x, y, width, height, fill, ...more }, title === '' ? '' : `<title>${escaped(title)}</title>`);
-const label = (x: number, y: number, text: string, more: Attributes = {}): string =>
-  element('text', { x, y, ...more }, escaped(text));
-const line = (x1: number, y1: number, x2: number, y2: number, stroke: string, more: Attributes = {}): string =>
-  element('line', { x1, y1, x2, y2, stroke, ...more });
+const faultColour = '#c9574a';
+const outageColour = '#7d1515';
+const left = 80;
+/** Leaves room for the caption of a fault at the very end. */
+const right = 170;
+const callsHeight = 200;
 
-/** A round step size that divides the range up to `top` into about `count` steps. */
-function stepOf(top: number, count: number): number {
-  const rough = top / count;
-  const power = 10 ** Math.floor(Math.log10(rough));
-  return ([1, 2, 5, 10].find((factor) => factor * power >= rough) ?? 10) * power;
-}
+const spanOf = ({ fromMs, toMs }: { fromMs: number; toMs: number }) => ({ from: fromMs / 1000, to: toMs / 1000 });
 
-interface Frame {
-  readonly result: Result;
-  readonly x: (ms: number) => number;
-  readonly width: number;
-}
-
-/** Places each fault's bar in the topmost row that has room for the bar and its label. */
-function faultBars({ result, x, width }: Frame, top: number): { readonly svg: string[]; readonly bottom: number } {
-  const free: number[] = [];
-  const svg = result.faults.map(({ name, fromMs, toMs }) => {
-    const from = x(fromMs);
-    const long = Math.max(3, x(toMs) - from);
-    const room = Math.max(long, long + 5 + name.length * letterWidth) + 8;
-    let row = free.findIndex((end) => end <= from);
-    if (row < 0) row = free.length;
-    free[row] = from + room;
-    const y = top + row * rowHeight;
-    const words = `${name}, ${n((toMs - fromMs) / 1000)} s`;
-    const textX = Math.min(from + long + 4, left + width - name.length * letterWidth);
-    return (
-      box(from, y, long, barHeight, '#c9574a', { rx: 2, 'fill-opacity': 0.85 }, words) + label(textX, y + 11.5, name)
-    );
+/** Places each fault in the topmost lane that has room for its bar and caption. The longest outage gets a lane of its own. */
+function faultBars({ faults, unavailability }: Result, pixelsPerSecond: number): (Bar & { text: string })[] {
+  const freeFrom: number[] = [];
+  const placed = faults.map((fault) => {
+    const { from, to } = spanOf(fault);
+    const caption = `${fault.name}, ${seconds(fault.toMs - fault.fromMs)}`;
+    const lane = [...freeFrom, from].findIndex((end) => end <= from);
+    freeFrom[lane] = to + (textWidth(caption, 11) + 12) / pixelsPerSecond;
+    return { lane, from, to, colour: faultColour, text: caption };
   });
-  return { svg, bottom: top + free.length * rowHeight };
-}
-
-function calls({ result, x, width }: Frame, top: number): string[] {
-  const seconds = Object.values(result.seconds);
-  const count = Math.max(...seconds.map(({ length }) => length));
-  const sumOf = (second: number, name: (typeof outcomes)[number]['name']): number =>
-    seconds.reduce((sum, each) => sum + (each[second]?.[name] ?? 0), 0);
-  const columns = Array.from({ length: count }, (_, second) => outcomes.map(({ name }) => sumOf(second, name)));
-  const step = stepOf(Math.max(5, ...columns.map((column) => column.reduce((a, b) => a + b, 0))), 4);
-  const highest = step * Math.ceil(Math.max(1, ...columns.map((column) => column.reduce((a, b) => a + b, 0))) / step);
-  const bottom = top + plotHeight;
-  const y = (value: number): number => (value / highest) * plotHeight;
-  const svg: string[] = [];
-  for (let value = 0; value <= highest; value += step) {
-    svg.push(line(left, bottom - y(value), left + width, bottom - y(value), '#d8dee4', { 'stroke-width': 0.7 }));
-    svg.push(label(left - 8, bottom - y(value) + 4, `${value}`, { 'text-anchor': 'end', fill: faint }));
-  }
-  svg.push(
-    label(18, top + plotHeight / 2, 'calls a second', {
-      transform: `rotate(-90 18 ${n(top + plotHeight / 2)})`,
-      'text-anchor': 'middle',
-      fill: faint,
-    }),
-  );
-  columns.forEach((column, second) => {
-    const from = x(second * 1000);
-    // The last second is usually incomplete.
-    const wide = Math.min(x((second + 1) * 1000), left + width) - from;
-    let at = bottom;
-    column.forEach((value, i) => {
-      if (value === 0) return;
-      at -= y(value);
-      svg.push(
-        box(
-          from + 0.5,
-          at,
-          Math.max(0.5, wide - 1),
-          y(value),
-          outcomes[i]?.colour ?? ink,
-          {},
-          `second ${second}: ${value} ${outcomes[i]?.name}`,
-        ),
-      );
-    });
-  });
-  const { ms, atMs } = result.unavailability.longest;
-  if (ms >= 500) {
-    const words = `${n(ms / 1000)} s without an acknowledged append`;
-    const anchor = x(atMs) > left + width / 2 ? { 'text-anchor': 'end' } : {};
-    const textX = x(atMs) > left + width / 2 ? x(atMs + ms) : x(atMs);
-    svg.push(line(x(atMs), top + 4, x(atMs + ms), top + 4, '#a02020', { 'stroke-width': 3 }));
-    svg.push(label(textX, top + 17, words, { fill: '#a02020', ...anchor }));
-  }
-  return svg;
-}
-
-function timeAxis({ result, x, width }: Frame, y: number): string[] {
-  const seconds = result.durationMs / 1000;
-  const wanted = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600];
-  const step = wanted.find((each) => x(each * 1000) - x(0) >= 55) ?? 600;
-  const svg = [line(left, y, left + width, y, faint)];
-  for (let at = 0; at <= seconds; at += step) {
-    svg.push(line(x(at * 1000), y, x(at * 1000), y + 4, faint));
-    const words = at < 60 || step < 60 ? `${at} s` : `${at / 60} min`;
-    svg.push(label(x(at * 1000), y + 16, words, { 'text-anchor': 'middle', fill: faint }));
-  }
-  return svg;
-}
-
-const leaderColour = (id: number): string => leaderColours[(id - 1) % leaderColours.length] ?? ink;
-
-function leaders({ result, x }: Frame, y: number): string[] {
-  const svg = [label(left - 8, y + 14, 'leader', { 'text-anchor': 'end', fill: faint })];
-  for (const { leader, fromMs, toMs } of result.leaders) {
-    const to = Math.min(toMs, result.durationMs);
-    const wide = x(to) - x(fromMs);
-    if (wide <= 0) continue;
-    const fill = leader === null ? 'url(#nobody)' : leaderColour(leader);
-    const words = `${leader === null ? 'nobody' : `node ${leader}`}, ${n((to - fromMs) / 1000)} s`;
-    svg.push(box(x(fromMs), y, wide, laneHeight - 4, fill, {}, words));
-    if (leader !== null && wide > 14) {
-      svg.push(
-        label(x(fromMs) + wide / 2, y + 13, `${leader}`, {
-          'text-anchor': 'middle',
-          fill: '#ffffff',
-          'font-weight': 'bold',
-        }),
-      );
-    }
-  }
-  return svg;
-}
-
-function lane({ result, x, width }: Frame, node: number, y: number): string[] {
-  const svg = [
-    label(left - 8, y + 14, `node ${node}`, { 'text-anchor': 'end', fill: faint }),
-    box(left, y + 7, width, 4, healthy),
-  ];
-  for (const { node: id, fromMs, toMs } of result.unready) {
-    if (id === node) svg.push(box(x(fromMs), y + 7, Math.max(0.5, x(toMs) - x(fromMs)), 4, unhealthy));
-  }
-  for (const { node: id, state, fromMs, toMs } of result.spells) {
-    if (id !== node) continue;
-    const { colour, words } = states.find((each) => each.state === state) ?? { colour: ink, words: state };
-    svg.push(
-      box(
-        x(fromMs),
-        y + 1,
-        Math.max(2, x(toMs) - x(fromMs)),
-        laneHeight - 6,
-        colour,
-        { rx: 1.5 },
-        `${words}, ${n((toMs - fromMs) / 1000)} s`,
-      ),
-    );
-  }
-  return svg;
-}
-
-/** Coloured squares with labels, wrapped into as many rows as needed. */
-function legend(width: number, top: number): { readonly svg: string[]; readonly bottom: number } {
-  const entries = [
-    ...outcomes.map(({ name, colour }) => [colour, name] as const),
-    ['url(#nobody)', 'no leader'] as const,
-    [healthy, 'node healthy'] as const,
-    [unhealthy, 'not healthy'] as const,
-    ...states.map(({ colour, words }) => [colour, `node ${words}`] as const),
-  ];
-  let x = left;
-  let y = top;
-  const svg: string[] = [];
-  for (const [fill, words] of entries) {
-    const room = 16 + words.length * letterWidth + 22;
-    if (x + room > left + width) [x, y] = [left, y + rowHeight];
-    svg.push(box(x, y, 11, 11, fill), label(x + 16, y + 10, words));
-    x += room;
-  }
-  return { svg, bottom: y + rowHeight };
-}
-
-function heading({ configuration, machine, began, messages, violations, durationMs, counts }: Result): string[] {
-  const sum = callKinds.reduce((all, kind) => all + (counts[kind]?.acknowledged ?? 0), 0);
-  const verdict = violations.length === 0 ? 'nothing was violated' : `${violations.length} violations`;
-  const fill = violations.length === 0 ? '#2f7d4a' : '#a02020';
-  const { nodes, clients, seed } = configuration;
+  const { ms, atMs } = unavailability.longest;
+  if (ms < 500) return placed;
+  const outage = spanOf({ fromMs: atMs, toMs: atMs + ms });
   return [
-    label(left, 30, `Torture of ${nodes} nodes: ${verdict}`, { 'font-size': 18, 'font-weight': 'bold', fill }),
-    label(
+    ...placed,
+    { lane: freeFrom.length, ...outage, colour: outageColour, text: `longest outage, ${seconds(ms)}` },
+  ];
+}
+
+/** The first lane shows the leader. Each node's lane shows its health as a thin line, and the faults on top of that. */
+function nodeSeries({ nodes, leaders, unready, spells, durationMs }: Result, gridIndex: number): object[] {
+  const span = { from: 0, to: durationMs / 1000 };
+  const barOf = (node: number, state: keyof typeof states, period = span): Bar => ({
+    lane: nodes.indexOf(node) + 1,
+    ...period,
+    colour: states[state][1],
+  });
+  const health = [
+    ...nodes.map((node) => barOf(node, 'up')),
+    ...unready.map((period) => barOf(period.node, 'unhealthy', spanOf(period))),
+  ];
+  const terms = leaders.map(({ leader, ...period }) => ({
+    lane: 0,
+    ...spanOf(period),
+    ...(leader === null ? { colour: nobodyColour } : { colour: leaderColour(nodes, leader), words: `${leader}` }),
+  }));
+  const faults = spells.map((period) => barOf(period.node, period.state, spanOf(period)));
+  return [bars(health, span, 0.2, gridIndex), bars([...terms, ...faults], span, 0.75, gridIndex)];
+}
+
+function heading({ configuration, machine, began, messages, violations, durationMs, counts }: Result): object[] {
+  const { nodes, clients, seed } = configuration;
+  const calls = Object.values(counts).reduce((sum, { acknowledged }) => sum + acknowledged, 0);
+  const [verdict, color] =
+    violations.length === 0 ? ['no violations', colours.green] : [`${violations.length} violations`, colours.red];
+  return [
+    text(`Torture test of ${nodes} nodes: ${verdict}`, left, 14, { fontSize: 18, fontWeight: 'bold', color }),
+    text(
+      `${clients} clients, ${seconds(durationMs)}, seed ${seed}; ${calls} calls acknowledged, ${messages} messages in the log`,
       left,
-      50,
-      `${clients} clients, ${n(durationMs / 1000)} s, seed ${seed}; ${sum} calls acknowledged, ${messages} messages in the log`,
+      41,
     ),
-    label(left, 66, `${began.slice(0, 16).replace('T', ' ')} UTC, ${machine.cpus}, Node.js ${machine.node}`, {
-      fill: faint,
+    text(`${began.slice(0, 16).replace('T', ' ')} UTC, ${machine.cpus}, Node.js ${machine.node}`, left, 58, {
+      color: colours.grey,
     }),
   ];
 }
 
 export function pictureOf(result: Result): string {
-  const width = Math.min(6_000, Math.max(900, (result.durationMs / 1000) * 18));
-  const x = (ms: number): number => left + (Math.max(0, ms) / result.durationMs) * width;
-  const frame: Frame = { result, x, width };
-  const bars = faultBars(frame, 84);
-  const callsTop = bars.bottom + 14;
-  const axisAt = callsTop + plotHeight;
-  const leaderAt = axisAt + 34;
-  const lanesAt = leaderAt + laneHeight + 4;
-  const lanesEnd = lanesAt + result.nodes.length * laneHeight;
-  const words = legend(width, lanesEnd + 14);
-  const height = words.bottom + 10;
-  const bands = result.faults.map(({ fromMs, toMs }) =>
-    box(x(fromMs), callsTop, Math.max(1, x(toMs) - x(fromMs)), lanesEnd - callsTop, '#c9574a', { 'fill-opacity': 0.1 }),
-  );
-  const total = left + width + right;
-  const parts = [
-    '<defs><pattern id="nobody" width="5" height="5" patternUnits="userSpaceOnUse" patternTransform="rotate(45)">' +
-      '<rect width="5" height="5" fill="#f0f2f4"/><rect width="2" height="5" fill="#c3cad1"/></pattern></defs>',
-    box(0, 0, total, height, paper),
-    ...heading(result),
-    label(left - 8, 95.5, 'faults', { 'text-anchor': 'end', fill: faint }),
-    ...bars.svg,
-    ...bands,
-    ...calls(frame, callsTop),
-    ...timeAxis(frame, axisAt),
-    ...leaders(frame, leaderAt),
-    ...result.nodes.flatMap((node, i) => lane(frame, node, lanesAt + i * laneHeight)),
-    ...words.svg,
+  const perKind = Object.values(result.seconds);
+  const count = Math.max(1, ...perKind.map(({ length }) => length));
+  const plotWidth = Math.min(6_000, Math.max(900, count * 18));
+  const width = left + plotWidth + right;
+  const faults = faultBars(result, plotWidth / count);
+  const faultLanes = ['faults', ...Array<string>(Math.max(0, ...faults.map(({ lane }) => lane))).fill('')];
+  const nodeLanes = ['leader', ...result.nodes.map((id) => `node ${id}`)];
+  const calls = Object.entries(outcomes).map(([name, color]) => ({
+    type: 'bar',
+    name,
+    stack: 'calls',
+    barCategoryGap: '8%',
+    xAxisIndex: 2,
+    yAxisIndex: 2,
+    itemStyle: { color },
+    data: Array.from({ length: count }, (_, second) =>
+      perKind.reduce((sum, each) => sum + (each[second]?.[name as keyof typeof outcomes] ?? 0), 0),
+    ),
+  }));
+  const keys = [
+    ...calls,
+    swatch('no append acknowledged', outageColour),
+    swatch('no leader', nobodyColour),
+    ...Object.values(states).map(([name, colour]) => swatch(name, colour)),
   ];
-  const attributes: Attributes = {
-    xmlns: 'http://www.w3.org/2000/svg',
-    viewBox: `0 0 ${n(total)} ${n(height)}`,
-    width: total,
-    height,
-    'font-family': 'system-ui, sans-serif',
-    'font-size': 11,
-    fill: ink,
+  const faultsTop = 86;
+  const callsTop = faultsTop + faultLanes.length * 19 + 14;
+  const nodesTop = callsTop + callsHeight + 12;
+  const bottom = nodesTop + nodeLanes.length * 24;
+  const names = legend(
+    keys.map(({ name }) => name),
+    width,
+    bottom + 52,
+  );
+  const between = (top: number, end: number): object => grid({ left, right, top, height: end - top });
+  const time = { min: 0, max: count };
+  const option = {
+    title: heading(result),
+    legend: names.option,
+    // The first grid lies behind the calls and the nodes. It carries the time axis, and a band for each fault.
+    grid: [
+      between(callsTop, bottom),
+      between(faultsTop, callsTop - 14),
+      between(callsTop, nodesTop - 12),
+      between(nodesTop, bottom),
+    ],
+    xAxis: [
+      axis(english, 'time (s)', { ...time, splitNumber: Math.round(plotWidth / 90), splitLine: { show: false } }),
+      { ...time, gridIndex: 1, show: false },
+      { type: 'category', gridIndex: 2, show: false },
+      { ...time, gridIndex: 3, show: false },
+    ],
+    yAxis: [
+      { show: false },
+      laneAxis(english, faultLanes, { gridIndex: 1 }),
+      axis(english, 'calls per second', { gridIndex: 2, nameGap: 52, minInterval: 1 }),
+      laneAxis(english, nodeLanes, { gridIndex: 3 }),
+    ],
+    series: [
+      across(
+        result.faults.map((fault) => ({ ...spanOf(fault), colour: `${faultColour}1a` })),
+        [],
+      ),
+      bars(faults, { from: 0, to: count }, 0.78, 1),
+      captions(
+        faults.map((bar) => ({ ...bar, at: Math.min(bar.to, count) })),
+        1,
+      ),
+      ...keys,
+      ...nodeSeries(result, 3),
+    ],
   };
-  return `${element('svg', attributes, `\n${parts.join('\n')}\n`)}\n`;
+  return picture('torture', option, names.bottom, width).svg;
 }

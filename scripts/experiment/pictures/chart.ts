@@ -1,16 +1,17 @@
 /**
  * Renders an ECharts option to SVG without a browser.
  *
- * Charts are sized for one column of a two-column page. 504 px correspond to 252 pt, so 15 px text prints at 7.5 pt. They have no
- * titles, because the caption describes them. The colours are the Okabe-Ito palette, which is safe for red-green colour
- * blindness. Important differences also show in shape or position.
+ * The experiments' charts are sized for one column of a two-column page. 504 px correspond to 252 pt, so 15 px text prints at
+ * 7.5 pt. The benchmark and the torture test draw wider ones. The colours are the Okabe-Ito palette, which is safe for red-green
+ * colour blindness. Important differences also show in shape or position.
  */
-import { CustomChart, HeatmapChart, LineChart, LinesChart, ScatterChart } from 'echarts/charts';
+import { BarChart, CustomChart, HeatmapChart, LineChart, LinesChart, ScatterChart } from 'echarts/charts';
 import {
   GridComponent,
   LegendComponent,
   MarkAreaComponent,
   MarkLineComponent,
+  TitleComponent,
   VisualMapComponent,
 } from 'echarts/components';
 import { type EChartsCoreOption, init, setPlatformAPI, use } from 'echarts/core';
@@ -19,8 +20,8 @@ import type { Picture } from '../files.ts';
 import { number, type Words } from './words.ts';
 
 use([
-  ...[CustomChart, HeatmapChart, LineChart, LinesChart, ScatterChart, SVGRenderer],
-  ...[GridComponent, LegendComponent, MarkAreaComponent, MarkLineComponent, VisualMapComponent],
+  ...[BarChart, CustomChart, HeatmapChart, LineChart, LinesChart, ScatterChart, SVGRenderer],
+  ...[GridComponent, LegendComponent, MarkAreaComponent, MarkLineComponent, TitleComponent, VisualMapComponent],
 ]);
 
 export const colours = {
@@ -67,7 +68,9 @@ export const axis = (words: Words, name: string, more: object = {}): object => (
 });
 
 /** A grid with exact margins, so that stacked grids line up. The caller leaves room for the labels. */
-export const grid = (sides: { left: number; right: number; top: number; bottom: number }): object => ({
+export const grid = (
+  sides: { left: number; right: number; top: number } & ({ bottom: number } | { height: number }),
+): object => ({
   ...sides,
   outerBoundsMode: 'none',
 });
@@ -93,10 +96,14 @@ function rowsOf(names: readonly string[], width: number): number {
 }
 
 /** A legend for the named series. `bottom` is where the plot area can start. */
-export function legend(names: readonly string[]): { readonly option: object; readonly bottom: number } {
+export function legend(
+  names: readonly string[],
+  width = pictureWidth,
+  top = 0,
+): { readonly option: object; readonly bottom: number } {
   const option = {
     data: names,
-    top: 0,
+    top,
     left: 'center',
     padding: [4, 6],
     itemWidth: iconWidth,
@@ -104,8 +111,17 @@ export function legend(names: readonly string[]): { readonly option: object; rea
     itemGap,
     textStyle: { color: colours.ink, fontSize: baseFontSize - 1 },
   };
-  return { option, bottom: 12 + rowHeight * rowsOf(names, pictureWidth - 20) };
+  return { option, bottom: top + 12 + rowHeight * rowsOf(names, width - 20) };
 }
+
+/** A line of text at a fixed position, for the option's `title` list. */
+export const text = (line: string, left: number, top: number, style: object = {}): object => ({
+  text: line,
+  left,
+  top,
+  padding: 0,
+  textStyle: { color: colours.ink, fontSize: 12, fontWeight: 'normal', ...style },
+});
 
 /** An axis with about `count` round intervals, which starts and ends on a tick. */
 export function roundAxis(from: number, to: number, count = 6): { min: number; max: number; interval: number } {
@@ -151,8 +167,8 @@ const plain = (svg: string, name: string): string =>
     .replaceAll('dominant-baseline="central"', 'dy="0.35em"')
     .replaceAll(/\bzr\d+-/g, `${name}-`);
 
-export function picture(name: string, option: EChartsCoreOption, height = 300): Picture {
-  const chart = init(null, null, { renderer: 'svg', ssr: true, width: pictureWidth, height });
+export function picture(name: string, option: EChartsCoreOption, height = 300, width = pictureWidth): Picture {
+  const chart = init(null, null, { renderer: 'svg', ssr: true, width, height });
   chart.setOption({
     animation: false,
     backgroundColor: '#ffffff',

@@ -71,6 +71,17 @@ export function bars(all: readonly Bar[], { from, to }: Span, share: number, gri
   };
 }
 
+/** Writes each text to the right of a point in its lane, such as the end of a bar. */
+export const captions = (all: readonly { lane: number; at: number; text: string }[], grid = 0): object => ({
+  type: 'scatter',
+  xAxisIndex: grid,
+  yAxisIndex: grid,
+  symbolSize: 1,
+  itemStyle: { color: 'transparent', opacity: 1 },
+  label: { show: true, position: 'right', color: colours.ink, fontSize: 11, formatter: '{b}' },
+  data: all.map(({ lane, at, text }) => ({ name: text, value: [at, lane] })),
+});
+
 /** An axis with one lane per name, the first on top. */
 export const laneAxis = (words: Words, names: readonly string[], more: object = {}): object =>
   axis(words, '', {
