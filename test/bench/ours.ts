@@ -140,7 +140,8 @@ export async function startOurs(
   best?: number,
   prepare?: (cluster: RealCluster) => void,
 ): Promise<OwnRunning> {
-  const cluster = await RealCluster.plan({ ...options, env: productionDefaults, parent: folder });
+  const env = { ...productionDefaults, ...options.env };
+  const cluster = await RealCluster.plan({ ...options, env, parent: folder });
   prepare?.(cluster);
   const inOrder = async (): Promise<void> => {
     await cluster.ready();
@@ -163,7 +164,7 @@ export async function startOurs(
   return {
     cluster,
     version: version(),
-    settings: { ...productionDefaults, FSYNC: 'always', LOG_LEVEL: 'info' } as Record<string, string>,
+    settings: { FSYNC: 'always', LOG_LEVEL: 'info', ...env } as Record<string, string>,
     folders: cluster.nodes.map(({ dataDir }) => dataDir),
     endpoints: async () => {
       const leader = await cluster.leader();
