@@ -1,5 +1,6 @@
 /** `distributed-log bench`: measures a cluster's latency and throughput as seen from this machine. */
 import { LogError, type Session } from '../../client/node.ts';
+import { ClosedLoop, type LoopClient } from '../closedLoop.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { Ending } from './ending.ts';
 import { askNode, askNodes } from './nodes.ts';
@@ -52,24 +53,24 @@ async function measured(
 ): Promise<Row[]> {
   const rows: Row[] = [];
   const measure = async (what: string, call: Call, calls?: number): Promise<void> => {
-    const times: number[] = [];
+    const loop = new ClosedLoop<number>();
     const beganAt = performance.now();
     let [begun, count] = [0, 0];
-    const isOver = (): boolean => (calls === undefined ? performance.now() - beganAt > spanMs : begun >= calls);
-    const client = async (session: Session<string>): Promise<void> => {
-      while (!isOver()) {
+    const client = (session: Session<string>): LoopClient => ({
+      isDone: () => (calls === undefined ? performance.now() - beganAt > spanMs : begun >= calls),
+      call: async () => {
         signal.throwIfAborted();
         begun++;
         const at = performance.now();
         const more = await call(session);
         count += more;
-        times.push(performance.now() - at);
+        loop.record(performance.now() - at);
         progress.tell(() => `${what}: ${count}`);
-      }
-    };
-    await Promise.all(Array.from({ length: clients }, () => client(log.session())));
+      },
+    });
+    await loop.start(Array.from({ length: clients }, () => client(log.session()))).finished();
     const seconds = (performance.now() - beganAt) / 1000;
-    times.sort((a, b) => a - b);
+    const times = loop.records.sort((a, b) => a - b);
     const rank = (share: number): number => Number((times[Math.ceil(share * times.length) - 1] ?? 0).toFixed(3));
     const spread = { p50_ms: rank(0.5), p99_ms: rank(0.99), max_ms: rank(1) };
     rows.push({ what, clients, count, per_second: Math.round(count / seconds), ...spread });

@@ -94,8 +94,8 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
 
   say('three clients');
   const load = new Load(cluster, now, { name: words.text, homes: ids, moves: true, timeoutMs, thinkMs });
-  const answeredAt = (): readonly number[] => load.writes.filter(isAcknowledged).map(({ atMs, ms }) => atMs + ms);
-  const confirmed = (): number => 1 + load.writes.filter(isAcknowledged).length;
+  const answeredAt = (): readonly number[] => load.records.filter(isAcknowledged).map(({ atMs, ms }) => atMs + ms);
+  const confirmed = (): number => 1 + load.records.filter(isAcknowledged).length;
   const count = (): Promise<void> => stage.count(words.confirmed(numbers.count(confirmed())));
   const counting = setInterval(() => void count().catch(() => {}), countEveryMs);
   try {

@@ -1,5 +1,5 @@
 /**
- * A closed-loop load generator. Each client writes one message at a time and records the response.
+ * The experiments' workload. Each client writes one message at a time and records the response.
  *
  *   const load = new Load(cluster, now, { homes: [8001, 8002], … }).start();  …  const writes = await load.stop();
  *
@@ -7,8 +7,9 @@
  *   until the write is acknowledged, or until long after it was asked to stop. Other clients go on to their next message.
  * - Every attempt is a sample, so a later success does not hide a refusal or an unknown outcome.
  */
+import { ClosedLoop, type LoopClient } from '../closedLoop.ts';
 import { type Cluster, nodeOf, pause } from './cluster.ts';
-import { Connections } from './node.ts';
+import type { LogNode } from './node.ts';
 import type { WriteSample } from './results.ts';
 import { ms } from './statistics.ts';
 
@@ -32,86 +33,59 @@ const againMs = 25;
 /** How long clients keep retrying after `stop`. A cluster that accepts no write for this long is considered dead. */
 const lastTriesMs = 60_000;
 
-export class Load {
+export class Load extends ClosedLoop<WriteSample> {
   readonly #cluster: Cluster;
   readonly #options: LoadOptions;
   readonly #now: () => number;
-  readonly #writes: WriteSample[] = [];
-  #clients: Promise<void>[] = [];
-  #stopping = false;
   #givesUpAt = Number.POSITIVE_INFINITY;
 
   constructor(cluster: Cluster, now: () => number, options: LoadOptions) {
+    super();
     this.#cluster = cluster;
     this.#now = now;
     this.#options = options;
   }
 
-  get writes(): readonly WriteSample[] {
-    return this.#writes;
-  }
-
-  start(): this {
-    this.#clients = this.#options.homes.map((home, client) => this.#write(client + 1, home));
-    return this;
-  }
-
-  /** Resolves when every client has written all of its messages. */
-  async finished(): Promise<readonly WriteSample[]> {
-    await Promise.all(this.#clients);
-    return this.#writes;
+  override start(): this {
+    return super.start(this.#options.homes.map((home, i) => this.#writer(i + 1, home)));
   }
 
   /** Stops the clients and waits for their writes in flight. Retries end after `patienceMs`. */
-  stop(patienceMs = lastTriesMs): Promise<readonly WriteSample[]> {
-    this.#stopping = true;
+  override stop(patienceMs = lastTriesMs): Promise<readonly WriteSample[]> {
     this.#givesUpAt = this.#now() + patienceMs;
-    return this.finished();
+    return super.stop();
   }
 
-  async #write(client: number, home: number): Promise<void> {
-    const { name, thinkMs, textsOf } = this.#options;
-    const textsMax = textsOf?.(client) ?? Number.POSITIVE_INFINITY;
-    const connections = new Connections();
-    let at = home;
-    for (let text = 1; text <= textsMax && !this.#stopping; text++) {
-      at = await this.#writeOne(client, at, `${name} ${client}.${text}`, connections);
-      if (thinkMs > 0) await pause(thinkMs);
-    }
-    connections.close();
+  #writer(client: number, home: number): LoopClient {
+    const { name, moves, thinkMs, textsOf } = this.#options;
+    const nodes = this.#cluster.nodes.map((node) => node.clone());
+    let at = this.#cluster.nodes.indexOf(nodeOf(this.#cluster, home));
+    return {
+      call: async (n) => {
+        for (let tries = 1; ; tries++) {
+          const { outcome } = await this.#attempt(client, nodes[at] as LogNode, `${name} ${client}.${n + 1}`);
+          if (outcome === 'acknowledged' || this.#now() >= this.#givesUpAt) return;
+          if (!moves || tries % nodes.length === 0) await pause(againMs);
+          if (!moves) return;
+          at = (at + 1) % nodes.length; // Safe, because the key deduplicates the retry.
+        }
+      },
+      isDone: (n) => textsOf !== undefined && n >= textsOf(client),
+      pauseMs: () => thinkMs,
+      close: () => {
+        for (const node of nodes) node.close();
+      },
+    };
   }
 
-  /** Writes one message, and returns the node that the client uses next. */
-  async #writeOne(client: number, home: number, message: string, connections: Connections): Promise<number> {
-    const { moves, timeoutMs, onWrite } = this.#options;
-    const key = message.replaceAll(' ', '-');
-    for (let [node, tries] = [home, 1]; ; tries++) {
-      const atMs = this.#now();
-      const written = await nodeOf(this.#cluster, node).write(message, { timeoutMs, key }, connections);
-      const { outcome, id, lamport, code } = written;
-      const sample: WriteSample = {
-        client,
-        node,
-        message,
-        atMs: ms(atMs),
-        ms: ms(this.#now() - atMs),
-        outcome,
-        ...(id !== undefined && { id }),
-        ...(lamport !== undefined && { lamport }),
-        ...(code !== undefined && { code }),
-      };
-      this.#writes.push(sample);
-      onWrite?.(sample);
-      if (outcome === 'acknowledged' || this.#now() >= this.#givesUpAt) return node;
-      if (!moves || tries % this.#cluster.nodes.length === 0) await pause(againMs);
-      if (!moves) return node;
-      node = this.#after(node); // Safe, because the key deduplicates the retry.
-    }
-  }
-
-  #after(node: number): number {
-    const ids = this.#cluster.nodes.map(({ id }) => id);
-    return ids[(ids.indexOf(node) + 1) % ids.length] ?? node;
+  async #attempt(client: number, node: LogNode, message: string): Promise<WriteSample> {
+    const { timeoutMs, onWrite } = this.#options;
+    const atMs = this.#now();
+    const { seen: _, ...written } = await node.write(message, { timeoutMs, key: message.replaceAll(' ', '-') });
+    const sample = { client, node: node.id, message, atMs: ms(atMs), ms: ms(this.#now() - atMs), ...written };
+    this.record(sample);
+    onWrite?.(sample);
+    return sample;
   }
 }
 

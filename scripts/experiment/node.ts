@@ -3,56 +3,15 @@
  *
  * Calls never throw. Without a response they return `undefined`, and a write has one of three outcomes.
  */
-import { Agent, request as requestHttp } from 'node:http';
-import { request as requestHttps, Agent as SecureAgent } from 'node:https';
+import { Agent } from 'node:http';
+import { Agent as SecureAgent } from 'node:https';
+import { type HttpCall, httpCall } from './httpCall.ts';
 import type { Outcome } from './results.ts';
 
 export interface Answer {
   readonly status: number;
   readonly headers: NodeJS.Dict<string | string[]>;
   readonly text: string;
-}
-export interface Call {
-  readonly method?: string;
-  readonly headers?: NodeJS.Dict<string>;
-  readonly body?: string;
-  readonly withinMs?: number;
-}
-
-/** A pool of keep-alive connections. Each client of a load has its own. */
-export class Connections {
-  readonly #agents = { 'http:': new Agent({ keepAlive: true }), 'https:': new SecureAgent({ keepAlive: true }) };
-
-  ask(url: string, path: string, { method, headers, body, withinMs = 20_000 }: Call = {}): Promise<Answer | undefined> {
-    const { protocol } = new URL(url);
-    const isSecure = protocol === 'https:';
-    return new Promise((resolve) => {
-      const call = (isSecure ? requestHttps : requestHttp)(
-        `${url}${path}`,
-        {
-          method: method ?? (body === undefined ? 'GET' : 'POST'),
-          agent: this.#agents[isSecure ? 'https:' : 'http:'],
-          headers: { ...(body !== undefined && { 'Content-Type': 'application/json' }), ...headers },
-          signal: AbortSignal.timeout(withinMs),
-        },
-        (response) => {
-          const chunks: Buffer[] = [];
-          response.on('data', (chunk: Buffer) => chunks.push(chunk));
-          response.on('error', () => resolve(undefined));
-          response.on('end', () => {
-            const text = Buffer.concat(chunks).toString('utf8');
-            resolve({ status: response.statusCode ?? 0, headers: response.headers, text });
-          });
-        },
-      );
-      call.on('error', () => resolve(undefined));
-      call.end(body);
-    });
-  }
-
-  close(): void {
-    for (const agent of Object.values(this.#agents)) agent.destroy();
-  }
 }
 
 export interface Health {
@@ -94,16 +53,17 @@ export class LogNode {
   readonly id: number;
   readonly url: string;
   readonly #token: string | undefined;
-  readonly #connections = new Connections();
+  readonly #agent: Agent;
 
   constructor(id: number, url: string, token?: string) {
     this.id = id;
     this.url = url;
     this.#token = token;
+    this.#agent = new (new URL(url).protocol === 'https:' ? SecureAgent : Agent)({ keepAlive: true });
   }
 
   close(): void {
-    this.#connections.close();
+    this.#agent.destroy();
   }
 
   /** The header that authenticates this client. */
@@ -111,8 +71,17 @@ export class LogNode {
     return this.#token === undefined ? {} : { Authorization: `Bearer ${this.#token}` };
   }
 
-  ask(path: string, call: Call = {}, connections = this.#connections): Promise<Answer | undefined> {
-    return connections.ask(this.url, path, { ...call, headers: { ...this.authorization, ...call.headers } });
+  /** Returns a client for the same node with connections of its own. */
+  clone(): LogNode {
+    return new LogNode(this.id, this.url, this.#token);
+  }
+
+  ask(path: string, call: HttpCall = {}): Promise<Answer | undefined> {
+    const headers = { ...this.authorization, ...call.headers };
+    return httpCall(this.url, path, { withinMs: 20_000, agent: this.#agent, ...call, headers }).then(
+      ({ status, headers, body }) => ({ status, headers, text: body.toString('utf8') }),
+      () => undefined,
+    );
   }
 
   async health(withinMs = 1_000): Promise<Health | undefined> {
@@ -126,20 +95,16 @@ export class LogNode {
     return answer?.status === 200 ? metricsIn(answer.text) : undefined;
   }
 
-  async write(message: string, options: WriteOptions = {}, connections?: Connections): Promise<Written> {
+  async write(message: string, options: WriteOptions = {}): Promise<Written> {
     const { timeoutMs = 10_000, key, lamportTime } = options;
-    const answer = await this.ask(
-      `/?timeout=${timeoutMs}`,
-      {
-        body: JSON.stringify({ message }),
-        headers: {
-          ...(key !== undefined && { 'Idempotency-Key': key }),
-          ...(lamportTime !== undefined && { 'Lamport-Time': `${lamportTime}` }),
-        },
-        withinMs: timeoutMs + 5_000,
+    const answer = await this.ask(`/?timeout=${timeoutMs}`, {
+      body: JSON.stringify({ message }),
+      headers: {
+        ...(key !== undefined && { 'Idempotency-Key': key }),
+        ...(lamportTime !== undefined && { 'Lamport-Time': `${lamportTime}` }),
       },
-      connections,
-    );
+      withinMs: timeoutMs + 5_000,
+    });
     return writtenIn(answer);
   }
 
@@ -169,7 +134,7 @@ export class LogNode {
   async chaos(what: 'kill' | 'revive' | 'cut' | 'heal', order: object | undefined): Promise<string | undefined> {
     const path = what === 'kill' ? '/kill' : `/chaos/${what}`;
     const body = order === undefined ? {} : { body: JSON.stringify(order) };
-    const answer = await this.ask(path, { method: 'POST', withinMs: 7_000, ...body }, new Connections());
+    const answer = await this.clone().ask(path, { method: 'POST', withinMs: 7_000, ...body });
     if (answer === undefined) return what === 'kill' ? undefined : 'it did not answer';
     if (answer.status === 200) return undefined;
     const { error, detail } = jsonIn(answer.text);

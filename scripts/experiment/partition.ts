@@ -98,7 +98,7 @@ export async function partition(context: Context): Promise<Measured<'partition'>
   cluster.broken.delete('cut');
   const agreed = await pollUntil(() => (watch.leaderOfAll === null ? undefined : now()), agreeWithinMs, 5);
   const hasResumed = (): boolean =>
-    load.writes.some((write) => minority.includes(write.node) && isAcknowledged(write) && write.atMs > healedAt);
+    load.records.some((write) => minority.includes(write.node) && isAcknowledged(write) && write.atMs > healedAt);
   await pollUntil(() => hasResumed() || undefined, agreeWithinMs, 20);
   await pause(afterMs);
   const writes = (await load.stop()).map((write) => ({ ...write, atMs: ms(write.atMs - cutAt) }));

@@ -1,61 +1,14 @@
-/** Makes one HTTP request to a local port and reads the whole response. */
-import { type Agent, request } from 'node:http';
-import { request as requestSecurely } from 'node:https';
+/** HTTP requests to a local port. */
+import { type HttpAnswer, type HttpCall, httpCall } from '../../scripts/experiment/httpCall.ts';
 
-export interface HttpAnswer {
-  readonly status: number;
-  readonly headers: NodeJS.Dict<string | string[]>;
-  readonly body: Buffer;
-  readonly json: Record<string, unknown>;
-}
+export type { HttpAnswer, HttpCall };
 
-export interface HttpCall {
-  readonly method?: string;
-  readonly headers?: NodeJS.Dict<string>;
-  readonly body?: string | Buffer;
-  readonly withinMs?: number;
-  /** An agent for reusing connections. Without one, each call opens its own connection. */
-  readonly agent?: Agent;
-  /** If set, the call uses HTTPS and trusts only this certificate. */
-  readonly ca?: string;
-}
+/** Uses HTTPS if `ca` is set. Rejects if no complete response arrives. */
+export const call = (port: number, path: string, options: HttpCall = {}): Promise<HttpAnswer> =>
+  httpCall(`${options.ca === undefined ? 'http' : 'https'}://127.0.0.1:${port}`, path, options);
 
-/** Rejects if no complete response arrives. */
-export function call(
-  port: number,
-  path: string,
-  { method, headers, body, withinMs = 30_000, agent, ca }: HttpCall = {},
-): Promise<HttpAnswer> {
-  return new Promise((resolve, reject) => {
-    const asked = (ca === undefined ? request : requestSecurely)(
-      {
-        ...(ca !== undefined && { ca }),
-        host: '127.0.0.1',
-        port,
-        path,
-        method: method ?? (body === undefined ? 'GET' : 'POST'),
-        agent: agent ?? false,
-        headers: { ...(body !== undefined && { 'Content-Type': 'application/json' }), ...headers },
-        signal: AbortSignal.timeout(withinMs),
-      },
-      (response) => {
-        const chunks: Buffer[] = [];
-        response.on('data', (chunk: Buffer) => chunks.push(chunk));
-        response.on('error', reject);
-        response.on('end', () => {
-          const whole = Buffer.concat(chunks);
-          resolve({
-            status: response.statusCode ?? 0,
-            headers: response.headers,
-            body: whole,
-            get json() {
-              return JSON.parse(whole.toString('utf8')) as Record<string, unknown>;
-            },
-          });
-        });
-      },
-    );
-    asked.on('error', reject);
-    asked.end(body);
-  });
+/** Describes why a call got no response. If it could not even connect, the node cannot have seen the request. */
+export function failureOf(error: unknown): { readonly code: string; readonly isUnsent: boolean } {
+  const { code, message, syscall } = error as NodeJS.ErrnoException;
+  return { code: code === 'ABORT_ERR' ? 'no answer in time' : (code ?? message), isUnsent: syscall === 'connect' };
 }

@@ -8,7 +8,9 @@
  *   most `triesMax` times. Sometimes it is repeated even after that, and the responses must agree.
  */
 import { Agent } from 'node:http';
+import { runClient } from '../../scripts/closedLoop.ts';
 import type { Append, Outcome } from '../history/history.ts';
+import { failureOf } from '../support/httpCall.ts';
 import { now, type Target } from '../support/loadClient.ts';
 import { call, type HttpAnswer, type HttpCall, pause } from '../support/realCluster.ts';
 import type { SeededRandom } from '../support/seededRandom.ts';
@@ -51,10 +53,6 @@ const tokenOf = ({ headers }: HttpAnswer): number | undefined => {
   const token = headers['lamport-time'];
   return typeof token === 'string' ? Number(token) : undefined;
 };
-const codeOf = (error: unknown): string => {
-  const { code, message } = error as NodeJS.ErrnoException;
-  return code === 'ABORT_ERR' ? 'no answer in time' : (code ?? message);
-};
 /** Whether a fault can explain this error status. Any other status is a bug in the node or in this client. */
 const isExpected = (status: number): boolean => status === 503 || status === 507;
 
@@ -75,17 +73,21 @@ export class Client {
     crowd.tokens[number] = 0;
   }
 
-  async run(): Promise<void> {
-    const { thinkMs } = this.#crowd;
-    while (!this.#crowd.stopping) {
-      if (this.#random.chance(0.3)) this.#goOn();
-      const luck = this.#random.next();
-      if (luck < 0.45) await this.#append();
-      else if (luck < 0.95) await this.#read();
-      else this.#hear();
-      await pause(this.#random.between(0, 2 * thinkMs));
-    }
-    this.#agent.destroy();
+  run(): Promise<void> {
+    return runClient({
+      call: () => this.#call(),
+      isDone: () => this.#crowd.stopping,
+      pauseMs: () => this.#random.between(0, 2 * this.#crowd.thinkMs),
+      close: () => this.#agent.destroy(),
+    });
+  }
+
+  async #call(): Promise<void> {
+    if (this.#random.chance(0.3)) this.#goOn();
+    const luck = this.#random.next();
+    if (luck < 0.45) await this.#append();
+    else if (luck < 0.95) await this.#read();
+    else this.#hear();
   }
 
   get #target(): Target {
@@ -217,8 +219,7 @@ export class Client {
     try {
       answer = await this.#ask(path, options, this.#random.pick(timeoutsMs));
     } catch (error) {
-      const code = codeOf(error);
-      const isUnsent = code === 'ECONNREFUSED';
+      const { code, isUnsent } = failureOf(error);
       recorder.call(kind, node, beganAt, isUnsent ? 'unsent' : 'unknown', code);
       return isUnsent ? undefined : { outcome: { kind: 'unknown', code } };
     }
@@ -299,8 +300,8 @@ export class Client {
     try {
       answer = await this.#ask(path, { headers }, this.#random.pick(timeoutsMs));
     } catch (error) {
-      const code = codeOf(error);
-      recorder.call(kind, node, beganAt, code === 'ECONNREFUSED' ? 'unsent' : 'unknown', code);
+      const { code, isUnsent } = failureOf(error);
+      recorder.call(kind, node, beganAt, isUnsent ? 'unsent' : 'unknown', code);
       this.#goOn();
       return undefined;
     }
