@@ -73,14 +73,19 @@ Accounts('T6: reports a long period without an acknowledged write outside of fau
   assert.is(judged([write(1_000)], [fault(1_000, 2_000)]).length, 1);
 });
 
-Accounts('T7: reports a lost message that was acknowledged without an id', () => {
+Accounts('T7: reports a message that was acknowledged without an id and is lost or out of order', () => {
   const recorder = new Recorder();
   const logs = new Map([[1, log(recorder, line(1, 'a'), line(2, 'b'), line(3, 'c'))]]);
   const judged = (...texts: readonly string[]) =>
     judgePromises([{ by: 'client 9', texts }], logs).map(({ invariant, words }) => `${invariant}: ${words}`);
   assert.equal(judged(), []);
   assert.equal(judged('a', 'c'), []);
-  assert.equal(judged('a', 'd', 'c'), ['T7: d was acknowledged to client 9, and is lost']);
+  assert.equal(judged('a', 'd', 'c'), ['T7: d was acknowledged to client 9, but is not in the log']);
+  assert.equal(judged('c', 'b'), ['T7: b was acknowledged to client 9, but comes before c, which was sent first']);
+  const afterFailure = (...texts: readonly string[]) =>
+    judgePromises([{ by: 'client 9', texts, mayBeReordered: true }], logs);
+  assert.equal(afterFailure('c', 'b'), []);
+  assert.is(afterFailure('c', 'd').length, 1, 'a failed write does not excuse a loss');
 });
 
 Accounts('T8: reports a call that ends long after its deadline, whatever its outcome', () => {

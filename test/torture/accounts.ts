@@ -39,13 +39,16 @@ export function judgeSilence(history: History, from: number, to: number): Violat
   return [{ invariant: 'T6', words }];
 }
 
-/** T7: every message that the library acknowledged without an id must be in the log. */
+/** T7: every message that the library acknowledged without an id must be in the log, and in order unless a write failed. */
 export function judgePromises(promises: readonly AcknowledgedTexts[], logs: FinalLogs): Violation[] {
   const [log = []] = logs.values();
-  const there = new Set(log.map(({ text }) => text));
-  return promises.flatMap(({ by, texts }) => {
-    const lost = texts.find((text) => !there.has(text));
-    return lost === undefined ? [] : [{ invariant: 'T7', words: `${lost} was acknowledged to ${by}, and is lost` }];
+  const idOf = new Map(log.map(({ text, id }) => [text, id]));
+  return promises.flatMap(({ by, texts, mayBeReordered }) => {
+    const ids = texts.map((text) => idOf.get(text) ?? 0);
+    const place = ids.findIndex((id, i) => id === 0 || (!mayBeReordered && id <= (ids[i - 1] ?? 0)));
+    if (place < 0) return [];
+    const problem = ids[place] === 0 ? 'is not in the log' : `comes before ${texts[place - 1]}, which was sent first`;
+    return [{ invariant: 'T7', words: `${texts[place]} was acknowledged to ${by}, but ${problem}` }];
   });
 }
 

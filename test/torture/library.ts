@@ -28,7 +28,7 @@ export class LibraryClient {
   /** The first argument gives the client numbers of the two users. */
   constructor([writer, follower]: readonly [number, number], crowd: SharedClientState, random: SeededRandom) {
     const urls = crowd.targets.map(({ port }) => `http://127.0.0.1:${port}`);
-    this.#log = connect(random.shuffle(urls));
+    this.#log = connect(random.shuffle(urls), { notice: () => this.#writer.retries++ });
     this.#crowd = crowd;
     this.#writer = new LibraryUser(writer, this.#log, crowd.recorder, random.fork('writer'));
     this.#follower = new LibraryUser(follower, this.#log, crowd.recorder, random.fork('follower'));

@@ -28,11 +28,14 @@ type Lie =
   | 'has not what it knows'
   | 'leaves out in a tail'
   | 'repeats in a tail'
-  | 'loses of a stream';
+  | 'loses of a stream'
+  | 'reorders a stream'
+  | 'reorders a stream after a retry';
 
 /** An in-memory log for one user that behaves correctly except for one chosen defect. */
 class FalseLog implements Log<string> {
   readonly messages: Message<string>[] = [];
+  onRetry = (): void => {};
   readonly #lie: Lie | undefined;
   readonly #known = new Map<string, Position[]>();
 
@@ -66,6 +69,8 @@ class FalseLog implements Log<string> {
   }
   async appendFrom(values: Iterable<string>, { from = 1, progress }: StreamOptions): Promise<Tally> {
     const taken = [...values];
+    if (this.#lie?.startsWith('reorders')) taken.reverse();
+    if (this.#lie === 'reorders a stream after a retry') this.onRetry();
     const { length: count } = this.#take(taken);
     if (this.#lie === 'loses of a stream') this.messages.pop();
     const done = { count, next: from + count };
@@ -108,6 +113,7 @@ async function found(lie?: Lie): Promise<string[]> {
   const log = new FalseLog(lie);
   const recorder = new Recorder();
   const user = new LibraryUser(1, log, recorder, new SeededRandom('honest'));
+  log.onRetry = () => user.retries++;
   for (let i = 0; i < 20; i++) {
     await user.append();
     await user.read();
@@ -134,6 +140,10 @@ User('finds no violation in a correct log', async () => {
   assert.equal(await found(), []);
 });
 
+User('accepts a reordered stream if the library had to retry a write', async () => {
+  assert.equal(await found('reorders a stream after a retry'), []);
+});
+
 const lies: readonly (readonly [lie: Lie, what: string, invariant: string])[] = [
   ['loses', 'an acknowledged message that is lost', 'H1'],
   ['doubles', 'a message that is there twice', 'H2'],
@@ -144,6 +154,7 @@ const lies: readonly (readonly [lie: Lie, what: string, invariant: string])[] = 
   ['leaves out in a tail', 'a tail that misses one', 'H17'],
   ['repeats in a tail', 'a tail that shows one twice', 'H17'],
   ['loses of a stream', 'a value of a stream that is lost', 'T7'],
+  ['reorders a stream', 'a stream that is out of order although no write failed', 'T7'],
 ];
 for (const [lie, what, invariant] of lies)
   User(`finds ${what}`, async () => {

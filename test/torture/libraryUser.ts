@@ -42,6 +42,8 @@ export class LibraryUser {
   readonly random: SeededRandom;
   /** The highest id that this user has written or read. */
   newestId = 0;
+  /** How often the library has retried or switched nodes by itself. The owner of the connection counts this. */
+  retries = 0;
   readonly #number: number;
   readonly #log: Log<string>;
   readonly #recorder: Recorder;
@@ -128,6 +130,7 @@ export class LibraryUser {
     const texts = Array.from({ length: 1 + random.int(300) }, (_, i) => `${name}-${i}`);
     const token = this.#token;
     const streamBeganAt = now();
+    const retriesBefore = this.retries;
     const outcomes: Outcome[] = [];
     let next = 1;
     for (let tries = 0; next <= texts.length && tries < triesMax; tries++) {
@@ -151,7 +154,8 @@ export class LibraryUser {
         outcomes.push({ kind: outcome === 'not_done' ? 'not_done' : 'unknown', code: codeOf(error) });
       }
     }
-    this.#recorder.promises.push({ by: `client ${this.#number}`, texts: texts.slice(0, next - 1) }); // For T7.
+    const mayBeReordered = outcomes.length > 0 || this.retries > retriesBefore;
+    this.#recorder.promises.push({ by: `client ${this.#number}`, texts: texts.slice(0, next - 1), mayBeReordered }); // For T7.
     for (const [i, text] of texts.entries())
       this.#recorder.event({
         ...this.#call(streamBeganAt, token),

@@ -29,7 +29,10 @@ export interface CallRecord {
 /** Messages that were acknowledged without their position in the log. */
 export interface AcknowledgedTexts {
   readonly by: string;
+  /** In the order in which they were sent. */
   readonly texts: readonly string[];
+  /** Set for a stream in which a write failed, because the API allows later frames to overtake that write. */
+  readonly mayBeReordered?: boolean;
 }
 
 export const longText = (name: string, length: number): string => `${name}:${length}:`.padEnd(length, '.');

@@ -13,7 +13,8 @@
  * T4. The nodes' own counter of causality violations stays at 0.
  * T5. Every response is one that the API allows.
  * T6. Outside of faults, the gap between acknowledged writes never exceeds `silentMsMax`. This also only detects hangs.
- * T7. Whatever the library acknowledged in a stream, or reported as done without an id, is in the log.
+ * T7. Whatever the library acknowledged in a stream, or reported as done without an id, is in the log. It is there in the order
+ *     in which it was sent, except in a stream with a failed write.
  * T8. Every library call ends within its deadline, plus `lateMsMax` for a busy machine.
  */
 
