@@ -97,7 +97,7 @@ class Contest {
       const found = new Map(sides.map(({ name }, i) => [name, took[i]!]));
       this.#note('delivery, p50', found, 'ms');
       const all = [...found].map(([name, each]) => `${name} ${median(each).toFixed(2)}`).join(', ');
-      this.judge.look(median(found.get('ours')!) <= deliveryMs, `delivery in ms: ${all}; aim ${deliveryMs}`);
+      this.judge.look(median(found.get('ours')!) <= deliveryMs, `delivery in ms: ${all}; target ${deliveryMs}`);
     } finally {
       for (const { load } of sides) await load.end();
     }
@@ -118,7 +118,7 @@ class Contest {
       const ratioOf = (name: string): number => median(found.get(name)!.map((rate, turn) => rate / others[turn]!));
       const limits = bare.filter((name) => side === 'ours' && name !== beside && found.has(name));
       const all = [side, ...limits].map((name) => `${name} ${ratioOf(name).toFixed(2)}`).join(', ');
-      this.judge.look(ratioOf(side) >= least, `${what}, of ${beside}: ${all}; aim ${least.toFixed(2)}`);
+      this.judge.look(ratioOf(side) >= least, `${what}, relative to ${beside}: ${all}; target ${least.toFixed(2)}`);
     }
   }
 
@@ -140,7 +140,7 @@ async function run(stage: Stage): Promise<void> {
     for (const system of [...bare, 'etcd', 'redis'].map(systemOf)) {
       const missing = system.missing();
       if (missing !== null) {
-        contest.judge.tell(`not beside ${system.name}: ${missing}`);
+        contest.judge.tell(`not compared with ${system.name}: ${missing}`);
         continue;
       }
       const folder = join(stage.folder, system.name);
@@ -163,7 +163,7 @@ async function run(stage: Stage): Promise<void> {
 
 export const aims = {
   name: 'aims',
-  words: 'by turns with etcd, Redis and bare majorities of disks: closed loops, delivery, keys, the peak',
+  words: 'checks the speed targets in alternating runs with etcd, Redis and a bare disk quorum',
   isLong: true,
   systems: [ours],
   run,

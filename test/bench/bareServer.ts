@@ -28,6 +28,6 @@ const makers: Readonly<Record<string, () => Server>> = {
 };
 
 const server = makers[process.argv[2] ?? '']?.();
-if (!server) throw new Error(`there is no server ${process.argv[2]}`);
+if (!server) throw new Error(`unknown server: ${process.argv[2]}`);
 server.listen({ host: '127.0.0.1', port: 0 }, () => process.send?.((server.address() as AddressInfo).port));
 process.on('disconnect', () => process.exit(0));

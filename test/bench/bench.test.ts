@@ -213,8 +213,8 @@ Keyed('report a leader change in one of several runs, even though the median hid
   const { held, lines } = keptTheLead(found.measured(), 'ours');
   assert.is(held, false);
   assert.equal(lines, [
-    'held: 8 streams x 512 under way, with keys: elections in each run 0, 0, 0',
-    'NOT HELD: 8 streams x 512 under way, without keys: elections in each run 0, 1, 0',
+    'held: 8 streams x 512 in flight, with keys: elections in each run 0, 0, 0',
+    'NOT HELD: 8 streams x 512 in flight, without keys: elections in each run 0, 1, 0',
   ]);
 });
 

@@ -145,7 +145,7 @@ async function measure(wanted: BenchOptions): Promise<number> {
     try {
       mkdirSync(folder, { recursive: true });
     } catch (error) {
-      process.stderr.write(`npm run bench: results need a folder of their own: ${(error as Error).message}\n`);
+      process.stderr.write(`npm run bench: cannot create the results folder: ${(error as Error).message}\n`);
       return 2;
     }
   }
@@ -155,7 +155,7 @@ async function measure(wanted: BenchOptions): Promise<number> {
     const why = systemOf(name).missing();
     if (why === null) continue;
     missing.set(name, why);
-    say(`${name} is left out: ${why}`);
+    say(`${name} is skipped: ${why}`);
   }
   const book = new SampleStore();
   const records: Bench['records'] = new Map();
@@ -174,9 +174,9 @@ async function measure(wanted: BenchOptions): Promise<number> {
   writeFileSync(`${path}.json`, `${JSON.stringify(result, null, 1)}\n`);
   if (result.figures.length > 0) writeFileSync(`${path}.svg`, pictureOf(result));
   say(`\n${tableOf(result)}\n`);
-  for (const { system, scenario, words } of result.failures) say(`failed: ${scenario} of ${system}: ${words}`);
+  for (const { system, scenario, words } of result.failures) say(`failed: ${scenario} (${system}): ${words}`);
   for (const { system, scenario, held, lines } of result.verdicts)
-    say(`${scenario} of ${system}: ${held ? 'held' : 'NOT HELD'}\n${lines.map((line) => `  ${line}`).join('\n')}`);
+    say(`${scenario} (${system}): ${held ? 'held' : 'NOT HELD'}\n${lines.map((line) => `  ${line}`).join('\n')}`);
   say(`${path}.json`);
   return result.failures.length === 0 && result.verdicts.every(({ held }) => held) ? 0 : 1;
 }

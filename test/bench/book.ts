@@ -36,7 +36,7 @@ export interface Measured {
 
 /** For an even number of samples, returns the mean of the middle two. */
 export function median(samples: readonly number[]): number {
-  if (samples.length === 0) throw new Error('the median of nothing');
+  if (samples.length === 0) throw new Error('cannot take the median of no samples');
   const sorted = [...samples].sort((a, b) => a - b);
   const middle = sorted.length >> 1;
   return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
@@ -51,7 +51,8 @@ export class SampleStore {
   readonly failures: { scenario: string; system: string; words: string }[] = [];
 
   add(row: Row, system: string, sample: number, note?: string): void {
-    if (!Number.isFinite(sample)) throw new Error(`${row.id} of ${system} is ${sample}`);
+    if (!Number.isFinite(sample))
+      throw new Error(`the sample for ${row.id} (${system}) is ${sample}, not a finite number`);
     this.#rows.set(row.id, row);
     const key = `${row.id} ${system}`;
     const entry = this.#samples.get(key) ?? { row, system, samples: [], ...(note !== undefined && { note }) };

@@ -74,23 +74,23 @@ async function measure(stage: Stage): Promise<void> {
   await pause(wanted.warmMs);
   const leading = await cluster.leader();
   for (const { process } of cluster.nodes)
-    book.add(row('memory', 'memory of a node', 'MiB', 'low'), system.name, residentMiB(process?.pid ?? 0));
+    book.add(row('memory', 'memory per node', 'MiB', 'low'), system.name, residentMiB(process?.pid ?? 0));
 
   const newcomer = await cluster.join(4);
   const last = Number((await leading.post('the last one')).json.id);
   newcomer.start();
   await until(
-    'the newcomer to begin',
+    'the new node to start copying',
     async () => (await newcomer.health().catch(() => undefined)) !== undefined,
     mostMs,
   );
   const beganAt = performance.now();
   const hasLast = async (): Promise<true | undefined> =>
     (await newcomer.call(`/messages/${last}`).catch(() => undefined))?.status === 200 || undefined;
-  await until('the newcomer to have it all', hasLast, mostMs);
+  await until('the new node to catch up', hasLast, mostMs);
   const seconds = (performance.now() - beganAt) / 1000;
   const rate = (await bytesIn(newcomer.dataDir)) / mebibyte / seconds;
-  book.add(row('copy', 'copied to an empty disk', 'MiB/s', 'high'), system.name, rate);
+  book.add(row('copy', 'catch-up from an empty disk', 'MiB/s', 'high'), system.name, rate);
   const plain = await plainCopy(leading.dataDir, join(folder, 'copy'));
   book.add(row('plain', 'a plain copy over a socket', 'MiB/s', 'high'), system.name, plain);
   say(`    copied in ${seconds.toFixed(1)} s: ${rate.toFixed(0)} MiB/s, a plain copy ${plain.toFixed(0)} MiB/s`);
@@ -98,7 +98,7 @@ async function measure(stage: Stage): Promise<void> {
 
 export const catchUp: Scenario = {
   name: 'catch-up',
-  words: 'memory for so many messages; and a new node copies them, beside a plain copy',
+  words: 'memory use with a large log, and how fast a new node catches up compared with a plain copy',
   isLong: true,
   unfit: onlyOurs,
   run: measure,

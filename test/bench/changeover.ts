@@ -17,7 +17,7 @@ const afterMs = 4_000;
 
 export const changeover = {
   name: 'changeover',
-  words: 'a cluster of the first release goes over to TLS and to another secret: longest gap in acknowledged writes',
+  words: 'a cluster of the first release switches to TLS and a new secret: longest gap in acknowledged writes',
   isLong: true,
   systems: [ours],
   run: async ({ system, folder, wanted, book, say }: Stage): Promise<void> => {

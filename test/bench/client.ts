@@ -41,7 +41,7 @@ function appendersAt(url: string): Readonly<Record<Way, () => Promise<unknown>>>
     const call = { method: 'POST', headers, body, signal: stop.signal };
     try {
       const answer = await fetch(`${url}/messages?timeout=${timeoutMs}`, call);
-      if (!answer.ok) throw new Error(`a bare append was answered by ${answer.status}`);
+      if (!answer.ok) throw new Error(`an append with bare fetch returned ${answer.status}`);
       const lamport = answer.headers.get('lamport-time') ?? '0';
       seen = { 'Key-Since': lamport, 'Lamport-Time': lamport, 'Log-Id': answer.headers.get('log-id') ?? '' };
       return await answer.json();
@@ -126,7 +126,7 @@ async function measure({ running, system, wanted, book, say }: Stage): Promise<v
 
 export const client: Scenario = {
   name: 'client',
-  words: 'the client library beside bare fetch: appends of 1, 16 and 256 callers, and reading all',
+  words: 'the client library compared with bare fetch: appends by 1, 16 and 256 callers, and reading the whole log',
   isLong: true,
   unfit: onlyOurs,
   runsOf: ({ runs }) => times(runs).map(() => measure),

@@ -87,7 +87,7 @@ export class Engine {
     const shape: Shape = { bytes: this.#job.bytes, batch: this.#job.batch, numbered: this.#job.numbered === true };
     const late = setTimeout(() => {
       const why = this.#slots.map(({ trouble }) => trouble).find((each) => each !== undefined);
-      this.#late(new Error(`not all clients got a connection within ${connectedMs} ms: ${why ?? 'no answer'}`));
+      this.#late(new Error(`some clients could not connect within ${connectedMs} ms: ${why ?? 'no answer'}`));
     }, connectedMs);
     await Promise.race([Promise.all(this.#slots.map((slot) => slot.open(this.#way, shape))), this.#tooLate]);
     clearTimeout(late);

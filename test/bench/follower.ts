@@ -10,7 +10,7 @@ const loads = ['socket', 'http'].flatMap((way) =>
 
 export const follower = {
   name: 'follower',
-  words: `closed loop at a follower, by turns with release ${release}`,
+  words: `closed loop at a follower, alternating with release ${release}`,
   isLong: true,
   systems: [ours],
   run: (stage: Stage): Promise<void> =>

@@ -41,7 +41,7 @@ async function allocatedIn(folder: string): Promise<number> {
 async function change(node: RealNode, order: object): Promise<void> {
   const headers = { 'Content-Type': 'application/json' };
   const { status, body } = await node.call('/cluster', { method: 'PATCH', headers, body: JSON.stringify(order) });
-  if (status !== 200) throw new Error(`${JSON.stringify(order)} was answered by ${status}: ${body}`);
+  if (status !== 200) throw new Error(`${JSON.stringify(order)} was answered with ${status}: ${body}`);
 }
 
 interface Tenth {
@@ -123,8 +123,8 @@ async function measure(stage: Stage): Promise<void> {
       tenths.push(tenth);
       const [disk, memory] = [(tenth.diskBytes / gigabyte).toFixed(2), tenth.memoryMiB.toFixed(0)];
       say(`    ${words(((i + 1) * count) / 10)} of 1 KiB: ${words(tenth.rate)}/s, ${disk} GB, ${memory} MiB`);
-      book.add(row('rate', 'written with a limit of 1 GB', 'messages/s', 'high'), system.name, tenth.rate);
-      book.add(row('disk', 'the most that a node had on disk', 'GB'), system.name, tenth.diskBytes / gigabyte);
+      book.add(row('rate', 'throughput with a retention limit of 1 GB', 'messages/s', 'high'), system.name, tenth.rate);
+      book.add(row('disk', 'peak disk use per node', 'GB'), system.name, tenth.diskBytes / gigabyte);
     }
   } finally {
     await load.end();
@@ -133,25 +133,25 @@ async function measure(stage: Stage): Promise<void> {
   const last = rest.at(-1) ?? second;
   const most = Math.max(...tenths.map(({ diskBytes }) => diskBytes));
   const judge = new VerdictBuilder();
-  judge.look(most <= mostBytes, `a node had at most ${(most / gigabyte).toFixed(2)} GB on disk`);
+  judge.look(most <= mostBytes, `peak disk use per node was ${(most / gigabyte).toFixed(2)} GB`);
   judge.look(
     last.rate >= second.rate * leastPart,
-    `the last tenth ${words(last.rate)}/s, the second ${words(second.rate)}/s`,
+    `throughput was ${words(second.rate)}/s in the second tenth and ${words(last.rate)}/s in the last`,
   );
   judge.look(
     last.memoryMiB - second.memoryMiB <= mostGrowthMiB,
     `memory ${second.memoryMiB.toFixed(0)} MiB in the second tenth, ${last.memoryMiB.toFixed(0)} in the last`,
   );
   const first = await firstIdAt(leading);
-  judge.look(first > 1, `a reader from the beginning is told that the log begins with ${words(first)}`);
+  judge.look(first > 1, `reading from the start reports that the log now begins at ${words(first)}`);
 
   const gaps = await gapsOf(stage, leading);
-  for (const gap of gaps.calm) book.add(row('calm', 'the longest gap beside light load', 'ms'), system.name, gap);
-  for (const gap of gaps.trim) book.add(row('gap', 'the same while files go', 'ms'), system.name, gap);
+  for (const gap of gaps.calm) book.add(row('calm', 'longest gap under light load', 'ms'), system.name, gap);
+  for (const gap of gaps.trim) book.add(row('gap', 'longest gap while segments are deleted', 'ms'), system.name, gap);
   const [calm, trim] = [median(gaps.calm), median(gaps.trim)];
   judge.look(
     trim <= Math.max(mostGapMs, calm),
-    `longest gap while files go ${trim.toFixed(0)} ms, else ${calm.toFixed(0)}: medians of ${trims}`,
+    `longest gap ${trim.toFixed(0)} ms while segments are deleted, otherwise ${calm.toFixed(0)} ms (medians of ${trims})`,
   );
   book.verdicts.push(
     judge.verdict('keep', system.name, {
@@ -164,7 +164,7 @@ async function measure(stage: Stage): Promise<void> {
 
 export const keep: Scenario = {
   name: 'keep',
-  words: 'fifty times more is written than is kept: disk, memory and speed stay; and gaps while files go',
+  words: 'writes fifty times the retention limit: disk use, memory, throughput, and gaps while segments are deleted',
   isLong: true,
   unfit: onlyOurs,
   run: measure,

@@ -31,7 +31,7 @@ export const loads: readonly KeyedLoad[] = windows.flatMap((window) => [
 ]);
 
 const loadWords = ({ window, isKeyed }: KeyedLoad): string =>
-  `${streams} streams x ${words(window)} under way, ${isKeyed ? 'with' : 'without'} keys`;
+  `${streams} streams x ${words(window)} in flight, ${isKeyed ? 'with' : 'without'} keys`;
 
 export function rowsOf(load: KeyedLoad) {
   const row = (id: string, text: string, unit: string, best: Row['best'] = 'low'): Row => ({
@@ -43,7 +43,7 @@ export function rowsOf(load: KeyedLoad) {
   });
   return {
     rate: row('', '', 'messages/s', 'high'),
-    cpu: row('-cpu', ': processor time at the leader', 'µs/message'),
+    cpu: row('-cpu', ': CPU time at the leader', 'µs/message'),
     leader: row('-memory-leader', ': peak memory of the leader', 'MiB'),
     follower: row('-memory-follower', ': peak memory of a follower', 'MiB'),
     elections: row('-elections', ': elections', ''),
@@ -104,7 +104,7 @@ async function measure(stage: Stage, load: KeyedLoad): Promise<void> {
     say(
       [
         `    ${loadWords(load)}: ${words(perSecond(seen))}/s, p99 ${words(seen.latencyMs.p99)} ms`,
-        `${cpu.toFixed(1)} µs a message at the leader`,
+        `${cpu.toFixed(1)} µs per message at the leader`,
         `${words(atLeader)} MiB, followers ${words(atFollower)}`,
         `elections ${elections}`,
         ...troubles.map(([why, count]) => `${words(count)} ${why}`),
@@ -117,7 +117,7 @@ async function measure(stage: Stage, load: KeyedLoad): Promise<void> {
 
 export const keyed: Scenario = {
   name: 'keyed',
-  words: `${streams} streams with an Idempotency-Key a message, and without: throughput, processor, memory, elections`,
+  words: `${streams} streams with and without an Idempotency-Key per message: throughput, CPU, memory, elections`,
   isLong: true,
   unfit: onlyOurs,
   runsOf: ({ runs }) => {

@@ -34,7 +34,7 @@ const copiedBy = async (node: RealNode): Promise<number> => {
 };
 /** Waits until the node has at least one message, even if it has only just started, and returns its last id. */
 const copies = (node: RealNode): Promise<number> =>
-  until('the newcomer to copy', async () => (await copiedBy(node).catch(() => 0)) || undefined, 60_000);
+  until('the learner to start copying', async () => (await copiedBy(node).catch(() => 0)) || undefined, 60_000);
 
 interface Copy {
   /** For each group of four, the clients' throughput during copying as a fraction of that while the learner is paused. */
@@ -93,7 +93,7 @@ async function measure(stage: Stage): Promise<void> {
     messages: count,
   });
   await writer.finished().finally(() => writer.end());
-  say(`    ${words(count)} messages of 1 KiB are there`);
+  say(`    ${words(count)} messages of 1 KiB written`);
 
   const judge = new VerdictBuilder();
   const newcomer = await cluster.join(4);
@@ -112,17 +112,20 @@ async function measure(stage: Stage): Promise<void> {
       await copies(newcomer);
       const { parts, mibPerSecond } = await copyBeside(clients, newcomer, count);
       const { before, after } = await killedAndBack(newcomer);
-      for (const part of parts) book.add(row('', ': lost beside a copy', '%', 'low'), system.name, (1 - part) * 100);
+      for (const part of parts)
+        book.add(row('', ': throughput lost while a learner catches up', '%', 'low'), system.name, (1 - part) * 100);
       for (const rate of mibPerSecond) book.add(row('-copy', ': copied', 'MiB/s', 'high'), system.name, rate);
       const [loss, rate] = [1 - median(parts), median(mibPerSecond)];
-      say(`    ${name}: ${(loss * 100).toFixed(0)} % lost beside a copy of ${rate.toFixed(1)} MiB/s`);
+      say(
+        `    ${name}: ${(loss * 100).toFixed(0)} % of throughput lost while the learner copied ${rate.toFixed(1)} MiB/s`,
+      );
       judge.look(
         loss < mostLoss,
-        `${name} lost ${(loss * 100).toFixed(0)} % beside a copy of ${rate.toFixed(1)} MiB/s`,
+        `${name} lost ${(loss * 100).toFixed(0)} % of throughput while the learner copied ${rate.toFixed(1)} MiB/s`,
       );
       judge.look(
         after >= before - untoldMessages,
-        `killed with ${words(before)} messages, the copy went on from ${words(after)}`,
+        `the learner was killed at ${words(before)} messages and resumed at ${words(after)}`,
       );
     } finally {
       await clients.end();
@@ -135,7 +138,7 @@ async function measure(stage: Stage): Promise<void> {
 
 export const learner: Scenario = {
   name: 'learner',
-  words: 'a fourth node copies a big log while clients write: what they lose, and how fast it copies',
+  words: 'a learner copies a large log while clients write: how fast it copies, and how much throughput they lose',
   isLong: true,
   unfit: onlyOurs,
   run: measure,

@@ -32,7 +32,7 @@ async function start(name: string, script: string, args: readonly string[]): Pro
   all.add(child);
   const ports = await new Promise<number[]>((resolve, reject) => {
     child.once('message', (told) => resolve([told].flat() as number[]));
-    child.once('exit', (code, signal) => reject(new Error(`the bare server ended: ${signal ?? code}`)));
+    child.once('exit', (code, signal) => reject(new Error(`the bare server exited: ${signal ?? code}`)));
   });
   const [leader, ...others] = ports.map((port) => ({ host: '127.0.0.1', port }));
   return {
@@ -67,7 +67,7 @@ function echoSpeaker({ bytes, numbered }: Shape): ClientCodec {
 
 const http: WritePath = {
   name: 'http',
-  words: 'POST, kept alive; the body is read and a short JSON answered',
+  words: 'POST with keep-alive; the server reads the body and returns a short JSON response',
   isSingle: true,
   peaks: () => [],
   connect: (at, { bytes }, told) => {
@@ -78,7 +78,7 @@ const http: WritePath = {
 };
 const echo: WritePath = {
   name: 'echo',
-  words: 'the bytes come back',
+  words: 'the server echoes the bytes',
   isSingle: true,
   peaks: () => [],
   connect: (at, shape, told) => tcpClient(at, echoSpeaker(shape), told),
@@ -86,7 +86,7 @@ const echo: WritePath = {
 
 const bare = (name: string, way: WritePath): System => ({
   name,
-  ackMeans: 'received; nothing is kept',
+  ackMeans: 'received, but not stored',
   ways: [way],
   missing: () => null,
   start: () => start(name, './bareServer.js', [name]),
@@ -94,7 +94,7 @@ const bare = (name: string, way: WritePath): System => ({
 /** A bare quorum acknowledges by the same rule as this log but does nothing else, so the difference is the log's own overhead. */
 const quorum = (name: string, way: WritePath, speaks: 'tcp' | 'webSockets'): System => ({
   ...bare(name, way),
-  ackMeans: 'synced to disk by a majority; nothing can be read again',
+  ackMeans: 'synced to disk by a majority, but not readable',
   start: (folder) => start(name, './bareQuorum.js', [speaks, folder]),
   tail: async ({ host, port }, got) => {
     const reader = connect({ host, port }).on('data', numbersIn(got));

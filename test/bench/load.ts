@@ -32,7 +32,7 @@ export class LoadProcess {
     });
     this.#child.on('exit', (code, signal) => {
       all.delete(this.#child);
-      const error = new Error(`the load generator ended: ${signal ?? code}`);
+      const error = new Error(`the load generator exited: ${signal ?? code}`);
       for (const { reject } of this.#waiting.splice(0)) reject(error);
     });
   }
@@ -71,18 +71,18 @@ export class LoadProcess {
 
   async deliver(system: string, way: string, job: DeliveryJob): Promise<Delivered> {
     const told = await this.#ask({ type: 'deliver', system, way, job });
-    if (told.type !== 'delivered') throw new Error(`unexpected: ${told.type}`);
+    if (told.type !== 'delivered') throw new Error(`unexpected reply from the load generator: ${told.type}`);
     return told;
   }
   async read(system: string, at: Endpoint): Promise<{ readonly messages: number; readonly ms: number }> {
     const told = await this.#ask({ type: 'read', system, at });
-    if (told.type !== 'read') throw new Error(`unexpected: ${told.type}`);
+    if (told.type !== 'read') throw new Error(`unexpected reply from the load generator: ${told.type}`);
     return told;
   }
 
   async #seen(order: LoadCommand): Promise<LoadStats> {
     const told = await this.#ask(order);
-    if (told.type !== 'seen') throw new Error(`unexpected: ${told.type}`);
+    if (told.type !== 'seen') throw new Error(`unexpected reply from the load generator: ${told.type}`);
     return told.seen;
   }
   /** Replies arrive in request order, except the reply to `finish`. Do not send anything else while waiting for that one. */

@@ -48,7 +48,7 @@ let engine: Engine | undefined;
 
 const wayOf = (system: string, name: string) => {
   const way = systemOf(system).ways.find((each) => each.name === name);
-  if (!way) throw new Error(`${system} has no way ${name}`);
+  if (!way) throw new Error(`${system} has no write path called ${name}`);
   return way;
 };
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -68,7 +68,7 @@ async function deliver(system: string, way: string, job: DeliveryJob): Promise<D
     messages.push({ sentAt: performance.timeOrigin + at, arrivedAt: performance.timeOrigin + now });
     arrived();
   });
-  if (!tail) throw new Error(`${system} has no tail`);
+  if (!tail) throw new Error(`${system} does not support live reads`);
   let broken: string | undefined;
   const shape = { bytes: job.bytes, batch: 1, numbered: true };
   const client = await new Promise<ReturnType<ReturnType<typeof wayOf>['connect']>>((resolve) => {
@@ -95,7 +95,7 @@ async function deliver(system: string, way: string, job: DeliveryJob): Promise<D
     sentAt.set(n, performance.now());
     client.send(n);
     await Promise.race([here, pause(5_000)]);
-    if (broken !== undefined) throw new Error(`the writer was told ${broken}`);
+    if (broken !== undefined) throw new Error(`the write failed: ${broken}`);
     if (sentAt.size > 0) throw new Error('a message did not arrive within 5 s');
     if (job.pauseMs > 0) await pause(job.pauseMs);
   }
@@ -128,7 +128,7 @@ async function obey(order: LoadCommand): Promise<LoadReply> {
   }
 }
 function seen(): LoadStats {
-  if (!engine) throw new Error('there is no load');
+  if (!engine) throw new Error('no load is running');
   return engine.look();
 }
 

@@ -73,7 +73,7 @@ async function caughtUp(leader: RealNode, follower: RealNode, each: () => Promis
 
 const soak: Scenario = {
   name: 'soak',
-  words: 'ten million messages at a steady rate with a follower away; it catches up while writes go on',
+  words: 'ten million messages at a steady rate while a follower is down; it then catches up under load',
   isLong: true,
   unfit: onlyOurs,
   run: async (stage) => {
@@ -88,7 +88,7 @@ const soak: Scenario = {
     await measured(stage, way, job, wanted.warmMs);
     const capacity = perSecond(await measured(stage, way, job));
     const rate = Math.round(capacity * soakPart);
-    say(`    takes ${words(capacity)}/s; ${words(rate)}/s go in from now on, without node ${away.id}`);
+    say(`    capacity ${words(capacity)}/s; now writing ${words(rate)}/s without node ${away.id}`);
     await away.kill('SIGTERM');
 
     const judge = new VerdictBuilder();
@@ -99,12 +99,12 @@ const soak: Scenario = {
       const slowest = Math.min(...tenths.map((tenth) => tenth.rate));
       judge.look(
         slowest >= first.rate * leastPart,
-        `slowest tenth ${words(slowest)}/s, the first one ${words(first.rate)}/s`,
+        `slowest tenth ${words(slowest)}/s, first tenth ${words(first.rate)}/s`,
       );
       const growth = Math.max(...last.resident.map((mib, i) => mib - fifth.resident[i]!));
       judge.look(
         growth <= mostGrowthMiB,
-        `memory grew by ${growth.toFixed(0)} MiB from two tenths of ${words(count)} messages to the end`,
+        `memory grew by ${growth.toFixed(0)} MiB over the last 80 % of ${words(count)} messages`,
       );
 
       await load.mark();
@@ -113,17 +113,17 @@ const soak: Scenario = {
       let peak = 0;
       await caughtUp(leading, away, async () => {
         peak = Math.max(peak, ...residents(cluster));
-        if (performance.now() - beganAt > 600_000) throw new Error('the follower has not caught up within ten minutes');
+        if (performance.now() - beganAt > 600_000) throw new Error('the follower did not catch up within ten minutes');
       });
       const seconds = (performance.now() - beganAt) / 1000;
       const meanwhile = await load.look();
       judge.tell(`node ${away.id} caught up in ${seconds.toFixed(1)} s`);
       judge.look(
         perSecond(meanwhile) >= last.rate * leastPart,
-        `meanwhile ${words(perSecond(meanwhile))}/s were acknowledged, ${percent(perSecond(meanwhile) / last.rate)} of before; ` +
+        `meanwhile ${words(perSecond(meanwhile))}/s were acknowledged, ${percent(perSecond(meanwhile) / last.rate)} of the earlier rate; ` +
           `p99 ${meanwhile.latencyMs.p99.toFixed(1)} ms, before ${last.p99.toFixed(1)} ms`,
       );
-      judge.look(peak <= mostMiB, `a node took at most ${peak.toFixed(0)} MiB while it caught up`);
+      judge.look(peak <= mostMiB, `peak memory per node during catch-up was ${peak.toFixed(0)} MiB`);
       const row = (id: string, text: string, unit: string, best: Row['best']): Row => ({
         id,
         scenario: 'soak',
@@ -132,7 +132,7 @@ const soak: Scenario = {
         best,
       });
       book.add(
-        row('soak-catchup', 'a follower catches up on all that it missed, while writes go on', 'messages/s', 'high'),
+        row('soak-catchup', 'catch-up of a follower under load', 'messages/s', 'high'),
         system.name,
         count / seconds,
       );
@@ -163,7 +163,7 @@ const floodMs = 10_000;
 
 const overload: Scenario = {
   name: 'overload',
-  words: 'twice what it can do: throughput, refusals, memory, elections, and how soon latency is back',
+  words: 'load at twice the capacity: throughput, refusals, memory, elections, and how soon latency recovers',
   isLong: true,
   unfit: onlyOurs,
   run: async (stage) => {
@@ -177,7 +177,7 @@ const overload: Scenario = {
     const capacity = perSecond(await measured(stage, way, { ...at, ...full }, capacityMs));
     const calm = (await measured(stage, way, { ...at, clients: 1, window: 1, batch: 1 })).latencyMs.p50;
     const electionsBefore = await elections(cluster);
-    say(`    takes ${words(capacity)}/s; alone a message takes ${calm.toFixed(2)} ms`);
+    say(`    capacity ${words(capacity)}/s; idle latency ${calm.toFixed(2)} ms`);
 
     const ms = Math.max(floodMs, wanted.seconds * 1000);
     const patienceMs = 60_000;
@@ -220,24 +220,24 @@ const overload: Scenario = {
     const through = perSecond(flooded);
     judge.look(
       through >= capacity * leastPart,
-      `${words(through)}/s acknowledged of ${words(capacity * floodFactor)}/s wanted, ${percent(through / capacity)} of what it takes unhurried`,
+      `${words(through)}/s acknowledged of ${words(capacity * floodFactor)}/s offered, ${percent(through / capacity)} of capacity`,
     );
     const refusals = Object.entries(flooded.refused);
     judge.look(
       refusals.every(([why]) => /^(429|503) .*with Retry-After$/.test(why)) && flooded.lost === 0,
       `refused: ${refusals.map(([why, n]) => `${words(n)} by ${why}`).join(', ') || 'none'}; ${words(flooded.lost)} lost; ` +
-        `${words(flooded.heldBack)} not sent, since their connection had ${flood.window} unanswered`,
+        `${words(flooded.heldBack)} not sent, because their connection already had ${flood.window} in flight`,
     );
     const peak = Math.max(...memory);
-    judge.look(peak <= mostMiB, `a node took at most ${peak.toFixed(0)} MiB`);
+    judge.look(peak <= mostMiB, `peak memory per node was ${peak.toFixed(0)} MiB`);
     const held = (await elections(cluster)) - electionsBefore;
     judge.look(held === 0, `${held} elections`);
-    judge.look(Number.isFinite(backMs), `latency was back ${words(backMs)} ms after the load`);
+    judge.look(Number.isFinite(backMs), `latency recovered ${words(backMs)} ms after the load ended`);
     book.add(
       {
         id: 'overload',
         scenario: 'overload',
-        words: 'acknowledged at twice the load it takes',
+        words: 'throughput when offered twice the capacity',
         unit: 'messages/s',
         best: 'high',
       },

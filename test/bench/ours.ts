@@ -31,7 +31,7 @@ const inBatch = (count: number, bytes: number): number => (bytes > 500 ? count /
 
 const http: WritePath = {
   name: 'http',
-  words: 'HTTP/1.1 kept alive: POST / with JSON; POST /messages with NDJSON',
+  words: 'HTTP/1.1 with keep-alive: POST / with JSON; POST /messages with NDJSON',
   isSingle: true,
   isBatched: true,
   peaks: (bytes) => [
@@ -51,7 +51,7 @@ const http: WritePath = {
 
 const socket: WritePath = {
   name: 'socket',
-  words: 'WebSocket /append: a text frame a message, or NDJSON frames',
+  words: 'WebSocket /append: one text frame per message, or NDJSON frames',
   isSingle: true,
   peaks: (bytes) => [
     { clients: 4, window: inBatch(256, bytes), batch: 1 },
@@ -70,7 +70,7 @@ const socket: WritePath = {
 /** Each connection gets a new session. Nothing is resumed here, and a repeated key would not create a new message. */
 const session: WritePath = {
   name: 'session',
-  words: 'WebSocket /append?session=…: a text frame a message, each with an Idempotency-Key of its own',
+  words: 'WebSocket /append?session=…: one text frame per message, each with its own Idempotency-Key',
   isSingle: false,
   peaks: () => [],
   connect: (at, shape, told) => {
@@ -186,7 +186,7 @@ export async function startOurs(
       await Promise.all(cluster.nodes.map((node) => node.kill('SIGTERM')));
       const beganAt = performance.now();
       cluster.start();
-      await until('a write to pass', async () => {
+      await until('a write to succeed', async () => {
         for (const node of cluster.nodes) {
           const answer = await node.call('/', { body: '{"message":"again"}', withinMs: 20_000 }).catch(() => undefined);
           if (answer?.status === 200) return true;
@@ -203,7 +203,7 @@ export async function startOurs(
 
 export const ours = {
   name: 'ours',
-  ackMeans: 'on the disks of a majority (fdatasync), in one order for all',
+  ackMeans: 'a majority has it on disk (fdatasync), in the same order on every node',
   ways: [http, socket, session],
   missing: () => null,
   start: (folder) => startOurs(folder),

@@ -7,11 +7,11 @@ import type { OwnRunning } from './ours.ts';
 import { pause, type Stage } from './stage.ts';
 import type { System, WritePath } from './systems.ts';
 
-export const onlyOurs = ({ name }: System): string | null => (name === 'ours' ? null : 'is not asked for this');
+export const onlyOurs = ({ name }: System): string | null => (name === 'ours' ? null : 'is not part of this scenario');
 export const clusterOf = ({ running }: Stage): RealCluster => (running as OwnRunning).cluster;
 export const wayCalled = ({ ways }: System, name: string): WritePath => {
   const found = ways.find((way) => way.name === name);
-  if (!found) throw new Error(`there is no way ${name}`);
+  if (!found) throw new Error(`unknown write path: ${name}`);
   return found;
 };
 

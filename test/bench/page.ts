@@ -49,7 +49,7 @@ async function visit(browser: Browser, port: number, pid: number): Promise<{ ms:
 
 export const page = {
   name: 'page',
-  words: 'the dashboard in a browser, with a million messages: first view, and what it costs its node',
+  words: "the dashboard in a browser, with a million messages: time to the first view, and the node's CPU use",
   isLong: true,
   systems: [ours],
   run: async (stage: Stage): Promise<void> => {
@@ -72,9 +72,9 @@ export const page = {
     const judge = new VerdictBuilder();
     judge.look(
       ms <= firstViewMostMs,
-      `first view of ${words(count)} messages: ${words(ms)} ms, allowed ${firstViewMostMs}`,
+      `first view of ${words(count)} messages: ${words(ms)} ms, limit ${firstViewMostMs}`,
     );
-    judge.look(percent < mostPercent, `an open page: ${percent.toFixed(2)} % of a core, allowed ${mostPercent}`);
+    judge.look(percent < mostPercent, `an open page: ${percent.toFixed(2)} % of a core, limit ${mostPercent}`);
     book.verdicts.push(judge.verdict('page', system.name));
   },
 };

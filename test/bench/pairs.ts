@@ -94,7 +94,7 @@ export async function compare(
       const ratio = median(own.map((rate, pair) => rate / others[pair]!));
       judge.look(
         ratio >= least,
-        `${load.name}: ${ratio.toFixed(2)} of ${names[1]} in ${own.length} pairs, wanted ${least}`,
+        `${load.name}: ${ratio.toFixed(2)} of ${names[1]} in ${own.length} pairs, target ${least}`,
       );
     }
   } finally {

@@ -26,7 +26,7 @@ Profile('attributes time by purpose, charges built-ins to their caller and ignor
       Object.entries({
         'garbage collection': 10,
         actors: 25,
-        'sockets, streams and queues in node': 7,
+        'sockets, streams and queues in Node.js': 7,
         XState: 3,
         'sending: system calls': 4,
       }).map(([what, time]) => [what, time * ms]),

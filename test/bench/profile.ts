@@ -31,23 +31,23 @@ export interface CpuProfile {
 /** Categories by function name, for work done by the engine and the kernel. */
 const natives: readonly (readonly [RegExp, string])[] = [
   [/^\(garbage collector\)$/, 'garbage collection'],
-  [/^\(program\)$/, 'the engine and libuv'],
+  [/^\(program\)$/, 'V8 and libuv'],
   [/^(writev|writeBuffer|writeUtf8String|writeLatin1String|writeAsciiString)$/, 'sending: system calls'],
 ];
 /** Categories by file. The first match wins. */
 const places: readonly (readonly [RegExp, string])[] = [
   [/node_modules\/xstate\//, 'XState'],
   [/node_modules\/ws\//, 'WebSocket (ws)'],
-  [/node_modules\//, 'Koa and its like'],
-  [/^node:.*http/, 'HTTP in node'],
-  [/^node:/, 'sockets, streams and queues in node'],
+  [/node_modules\//, 'Koa and other packages'],
+  [/^node:.*http/, 'HTTP in Node.js'],
+  [/^node:/, 'sockets, streams and queues in Node.js'],
   [/dist[^/]*\/actors\/protocol\//, 'protocol: formats and decisions'],
   [/dist[^/]*\/actors\/(?:log\/|store)/, 'log store'],
   [/dist[^/]*\/actors\//, 'actors'],
   [/dist[^/]*\/transport\//, 'peer links'],
   [/dist[^/]*\/storage\//, 'disk'],
   [/dist[^/]*\/http\//, 'client API'],
-  [/./, 'the rest'],
+  [/./, 'other'],
 ];
 
 const fitting = (rules: readonly (readonly [RegExp, string])[], text: string): string | undefined =>
@@ -100,14 +100,14 @@ const percent = (part: number): string => `${(part * 100).toFixed(1)} %`.padStar
 
 export const profile = {
   name: 'profile',
-  words: 'where the processor time of leader and follower goes',
+  words: 'where the leader and a follower spend their CPU time',
   isLong: true,
   systems: ['socket', 'http'].map(underProfiler),
   run: async (stage: Stage): Promise<void> => {
     const { system, running, wanted, folder, book, say } = stage;
     const { cluster } = running as Awaited<ReturnType<typeof startOurs>>;
     const way = system.ways.find(({ name }) => system.name.startsWith(name));
-    if (!way) throw new Error(`there is no way ${system.name}`);
+    if (!way) throw new Error(`${system.name} has no such write path`);
     const { leader } = await running.endpoints();
     const leading = (await cluster.leader()).id;
     const ms = Math.max(3_000, wanted.seconds * 1000);
@@ -125,11 +125,11 @@ export const profile = {
       return { role, spent: spentOn(JSON.parse(readFileSync(path, 'utf8')) as CpuProfile, ms) };
     });
     const [lead, follow] = ['leader', 'follower'].map((role) => roles.find((each) => each.role === role)?.spent);
-    if (!lead || !follow) throw new Error('a leader and a follower are needed');
+    if (!lead || !follow) throw new Error('profiling needs a leader and a follower');
     const sums = [lead, follow].map((spent) => [...spent.values()].reduce((sum, us) => sum + us, 0));
     sums.forEach((us, i) => {
       const role = i === 0 ? 'leader' : 'follower';
-      const row = { id: `profile-${role}`, scenario: 'profile', words: `processor time at the ${role}` };
+      const row = { id: `profile-${role}`, scenario: 'profile', words: `CPU time at the ${role}` };
       book.add({ ...row, unit: 'µs/message', best: 'low' }, system.name, us / seen.acknowledged);
     });
     const purposes = [...new Set([...lead.keys(), ...follow.keys()])];
@@ -138,8 +138,8 @@ export const profile = {
     const lines = purposes
       .sort((a, b) => partOf(lead, 0, b) - partOf(lead, 0, a))
       .map((what) => `${what.padEnd(38)}${percent(partOf(lead, 0, what))}${percent(partOf(follow, 1, what))}`);
-    lines.unshift(`${'of what a node is busy'.padEnd(38)}  leader  follower`);
-    say(`    profiles in ${wanted.out}`);
+    lines.unshift(`${'share of busy time'.padEnd(38)}  leader  follower`);
+    say(`    the profiles are in ${wanted.out}`);
     book.verdicts.push({ scenario: 'profile', system: system.name, held: true, lines });
   },
 };

@@ -95,7 +95,8 @@ async function lastOf(log: Log<string>): Promise<number> {
 
 export const inRegions = {
   name: 'regions',
-  words: 'three regions: writes, linearizable reads and delivery at each node, beside the round trip to the leader',
+  words:
+    'three regions: writes, linearizable reads and delivery at each node, compared with the round trip to the leader',
   isLong: true,
   systems: regions.map(clusterLedFrom),
   run: measure,

@@ -8,6 +8,6 @@ export const comparedSystems: readonly System[] = [ours, ...peers];
 
 export function systemOf(name: string): System {
   const found = [...comparedSystems, ...bareServers].find((system) => system.name === name);
-  if (!found) throw new Error(`there is no system ${name}`);
+  if (!found) throw new Error(`unknown system: ${name}`);
   return found;
 }

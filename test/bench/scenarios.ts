@@ -62,7 +62,8 @@ async function measureSingle(stage: Stage, row: Row, way: WritePath, clients: nu
 
 const single: Scenario = {
   name: 'single',
-  words: 'closed loop of 1, 16, 64 and 256 clients, one message of 100 B outstanding each; 64 at a follower',
+  words:
+    'closed loop of 1, 16, 64 and 256 clients, each with one 100 B message in flight; also 64 clients at a follower',
   unfit: () => null,
   run: async (stage) => {
     const { leader, others } = await stage.running.endpoints();
@@ -88,7 +89,7 @@ const single: Scenario = {
 const batches: Scenario = {
   name: 'batches',
   words: 'requests of 16, 64 and 512 messages, 100 B and 1 KiB, 8 clients',
-  unfit: ({ ways }) => (ways.some(({ isBatched }) => isBatched) ? null : 'has no requests of many messages'),
+  unfit: ({ ways }) => (ways.some(({ isBatched }) => isBatched) ? null : 'does not support batches'),
   run: async (stage) => {
     const { system, running, book, wanted, say } = stage;
     const { leader } = await running.endpoints();
@@ -116,7 +117,7 @@ const batches: Scenario = {
 };
 
 const loadWords = (way: WritePath, { clients, window, batch }: Load): string =>
-  `${way.name}: ${clients} clients x ${window} outstanding x ${batch} a request`;
+  `${way.name}: ${clients} clients x ${window} in flight x ${batch} per request`;
 
 /** Tries each load briefly, then measures the best one. */
 async function measurePeak(
@@ -147,8 +148,8 @@ export const peakTries = ({ ways }: System, bytes: number) =>
 
 const peaks: Scenario = {
   name: 'peaks',
-  words: 'the most that goes in, 100 B and 1 KiB: pipelined single messages, and any way at all',
-  unfit: (system) => (peakTries(system, textBytes).length > 0 ? null : 'has no peak'),
+  words: 'peak throughput for 100 B and 1 KiB, with pipelined single messages and with the fastest method',
+  unfit: (system) => (peakTries(system, textBytes).length > 0 ? null : 'has no peak loads to try'),
   run: async (stage) => {
     for (const bytes of [textBytes, bigTextBytes]) {
       const all = peakTries(stage.system, bytes);
@@ -175,8 +176,8 @@ const peaks: Scenario = {
 
 const delivery: Scenario = {
   name: 'delivery',
-  words: 'from a write at one node to its arrival at a reader that waits at another',
-  unfit: ({ tail }) => (tail ? null : 'has no tail'),
+  words: 'the time from a write at one node until a live reader at another node receives it',
+  unfit: ({ tail }) => (tail ? null : 'does not support live reads'),
   run: async (stage) => {
     const { system, book, wanted, say } = stage;
     // Each system uses its own protocol, as it does for single messages.
@@ -189,7 +190,7 @@ const delivery: Scenario = {
         const row: Row = {
           id: `delivery-${part}`,
           scenario: 'delivery',
-          words: `delivery to a tail at another node, ${part}`,
+          words: `delivery to a reader at another node, ${part}`,
           unit: 'ms',
           best: 'low',
         };
@@ -205,7 +206,7 @@ const delivery: Scenario = {
 
 const gapRow = (id: string, text: string): Row => ({ id, scenario: 'failover', words: text, unit: 'ms', best: 'low' });
 const crashRow = gapRow('failover', 'kill -9 of the leader: longest gap in acknowledged writes');
-const returnRow = gapRow('handover', 'it comes back (and leads again): longest gap');
+const returnRow = gapRow('handover', 'the old leader returns (and leads again): longest gap');
 /** How long to keep measuring after the leader is killed and after it returns. This covers any leader change that follows. */
 const afterMs = 3_000;
 
@@ -257,7 +258,7 @@ const short = (count: number): string =>
 
 const million: Scenario = {
   name: 'million',
-  words: 'a million messages of 100 B: memory, disk, reading all, starting again',
+  words: 'a million messages of 100 B: memory, disk, reading the whole log, restarting',
   unfit: (system) => (peakTries(system, textBytes).length > 0 ? null : 'has no fast way to write'),
   run: async ({ system, running, book, wanted, say }) => {
     const count = wanted.messages ?? wanted.million;
@@ -290,7 +291,7 @@ const million: Scenario = {
     const after = await Promise.all(running.folders.map(bytesIn));
     for (const [i, bytes] of after.entries())
       book.add(
-        row('disk', 'disk for a message of 100 B on a node', 'bytes'),
+        row('disk', 'disk use per 100 B message on one node', 'bytes'),
         system.name,
         (bytes - before[i]!) / count,
       );
@@ -304,7 +305,7 @@ const million: Scenario = {
       for (const _ of times(wanted.runs)) {
         const reader = new LoadProcess();
         const { messages, ms } = await reader.read(system.name, leader).finally(() => reader.end());
-        if (messages < count) throw new Error(`a reader of all got ${messages} of ${count}`);
+        if (messages < count) throw new Error(`reading the whole log returned ${messages} of ${count} messages`);
         book.add(
           row('read', 'catch-up read of the whole log', 'messages/s', 'high'),
           system.name,
@@ -317,11 +318,11 @@ const million: Scenario = {
       for (const _ of times(wanted.runs)) {
         const ms = await running.reopen();
         book.add(
-          row('restart', `all start again with ${short(count)} messages: until a write passes`, 'ms'),
+          row('restart', `restart of all nodes with ${short(count)} messages: time to the first write`, 'ms'),
           system.name,
           ms,
         );
-        say(`    started again in ${words(ms)} ms`);
+        say(`    restarted in ${words(ms)} ms`);
       }
     }
   },
@@ -332,7 +333,7 @@ const million: Scenario = {
 /** Measures the limits of the machine. This runs once, whichever systems are selected. */
 export const limits = {
   name: 'limits',
-  words: 'bare node:http, bare Koa, a TCP echo, a majority of synced disks without a log, and group commits on one',
+  words: 'bare node:http, bare Koa, a TCP echo, a disk quorum without a log, and group commit on one disk',
   systems: bareServers,
   names: [...bareServers.map(({ name }) => name), 'disk'],
   runServer: async (stage: Stage): Promise<void> => {
@@ -348,7 +349,7 @@ export const limits = {
       const row: Row = {
         id: `disk-${batch}`,
         scenario: 'limits',
-        words: `one file, an fdatasync for ${batch === 1 ? 'every entry' : `each ${batch} entries`} of 100 B`,
+        words: `one file, an fdatasync after ${batch === 1 ? 'every entry' : `every ${batch} entries`} of 100 B`,
         unit: 'entries/s',
         best: 'high',
       };

@@ -53,7 +53,7 @@ class IdleConnections {
 
 export const strangers = {
   name: 'strangers',
-  words: `${rate} writes a second, while strangers open hundreds of connections a second and say nothing, or half a greeting`,
+  words: `${rate} writes per second, while other clients open hundreds of connections per second and send nothing or half a request`,
   isLong: true,
   systems: [ours],
   run: async (stage: Stage): Promise<void> => {
@@ -83,15 +83,15 @@ export const strangers = {
           const row = (which: string): Row => ({
             id: `strangers-${place}-${which}`,
             scenario: 'strangers',
-            words: `strangers at ${place}: ${which} of writes`,
+            words: `idle connections to ${place}: ${which} of writes`,
             unit: 'ms',
             best: 'low',
           });
           for (const which of ['p50', 'p99'] as const) book.add(row(which), system.name, latencyMs[which]);
           const troubles = Object.keys(refused).length + lost;
-          judge.look(troubles === 0, `strangers at ${place}: ${words(acknowledged)} writes, ${troubles} in vain`);
+          judge.look(troubles === 0, `idle connections to ${place}: ${words(acknowledged)} writes, ${troubles} failed`);
           say(
-            `    ${crowd.opened} strangers at ${place}: p50 ${latencyMs.p50.toFixed(1)}, p99 ${latencyMs.p99.toFixed(1)} ms`,
+            `    ${crowd.opened} idle connections to ${place}: p50 ${latencyMs.p50.toFixed(1)}, p99 ${latencyMs.p99.toFixed(1)} ms`,
           );
         }
       }
@@ -103,7 +103,7 @@ export const strangers = {
       median((found.get(place) ?? []).map((each) => each[which]));
     for (const which of ['p50', 'p99'] as const) {
       const [idle, beside, flooded] = ['nobody', 'a bare server', 'the nodes'].map((place) => middle(place, which));
-      const line = `${which} ${idle?.toFixed(1)} ms; strangers at a bare server ${beside?.toFixed(1)}, at the nodes ${flooded?.toFixed(1)}`;
+      const line = `${which} ${idle?.toFixed(1)} ms; with idle connections to a bare server ${beside?.toFixed(1)}, to the nodes ${flooded?.toFixed(1)}`;
       if (which === 'p50') judge.look((flooded ?? 0) - (beside ?? 0) < mostMs, line);
       else judge.tell(line);
     }

@@ -9,12 +9,12 @@ import { type Stage, words } from './stage.ts';
 const loads = [
   { name: '64 clients, one message each', clients: 64, window: 1, batch: 1 },
   { name: 'requests of 64, 8 clients', clients: 8, window: 1, batch: 64 },
-  { name: 'requests of 512, 8 clients, 4 under way', clients: 8, window: 4, batch: 512 },
+  { name: 'requests of 512, 8 clients, 4 in flight', clients: 8, window: 4, batch: 512 },
 ] as const;
 
 export const tls = {
   name: 'tls',
-  words: 'what encryption between the nodes costs: throughput and processor time with and without it, by turns',
+  words: 'the cost of TLS between nodes: throughput and CPU time in alternating runs with and without it',
   isLong: true,
   systems: [ours],
   run: async (stage: Stage): Promise<void> => {
@@ -22,7 +22,7 @@ export const tls = {
     for (const bytes of [200, 7_000, 60_000]) {
       const costs = await frameCosts(bytes);
       for (const [how, cost] of Object.entries(costs)) {
-        const text = `a frame of ${words(bytes)} B, ${how}: processor time of both ends`;
+        const text = `a frame of ${words(bytes)} B, ${how}: CPU time at both ends`;
         book.add(
           { id: `frame-${bytes}-${how}`, scenario: 'tls', words: text, unit: 'µs', best: 'low' },
           system.name,
@@ -33,7 +33,7 @@ export const tls = {
     }
     await compare(stage, {
       scenario: 'tls',
-      names: ['by TLS', 'plain'],
+      names: ['with TLS', 'plain'],
       makeOther: (node) => Object.assign(node.env, { PEER_TLS: 'off' }),
       at: 'leader',
       loads: loads.map((load) => ({ ...load, way: 'socket' })),

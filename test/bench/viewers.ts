@@ -45,7 +45,7 @@ class Viewers {
 
   #ask(order: ViewersOrder, answer: ViewersTold['type']): Promise<ViewersTold> {
     return new Promise((resolve, reject) => {
-      const end = (): void => reject(new Error('the viewers ended'));
+      const end = (): void => reject(new Error("the viewers' process exited"));
       const hear = (said: ViewersTold): void => {
         if (said.type !== answer && said.type !== 'failed') return;
         this.#child.off('message', hear);
@@ -78,7 +78,7 @@ const loss = (ratio: number): string => `${((1 - ratio) * 100).toFixed(1)} %`;
 
 export const viewers = {
   name: 'viewers',
-  words: `${clients} clients, and ${count} dashboards that look and look away, ${fours} times`,
+  words: `${clients} clients, and ${count} dashboards that connect and disconnect, ${fours} times`,
   isLong: true,
   systems: [ours],
   run: async (stage: Stage): Promise<void> => {
@@ -100,16 +100,16 @@ export const viewers = {
         const after = await rateOf(load);
         const [alone, watched] = [(before + after) / 2, median(beside)];
         ratios.push(watched / alone);
-        say(`    ${words(alone)}/s while nobody looks, ${words(watched)}/s while ${count} do`);
+        say(`    ${words(alone)}/s without dashboards, ${words(watched)}/s with ${count}`);
       }
       const seconds = (2 * fours * (windowMs + settleMs)) / 1000;
       const [low, high] = quarters(ratios);
-      const row = { id: 'viewers', scenario: 'viewers', words: `throughput beside ${count} dashboards` };
+      const row = { id: 'viewers', scenario: 'viewers', words: `throughput with ${count} dashboards` };
       for (const ratio of ratios) book.add({ ...row, unit: 'part', best: 'high' }, system.name, ratio);
       const held = median(ratios) >= 1 - mostLoss;
       const lines = [
         `${held ? 'held' : 'NOT HELD'}: lost ${loss(median(ratios))} (median of ${fours}; the middle half lost ${loss(high)} to ${loss(low)})`,
-        `${words((await dashboards.bytes()) / count / seconds / 1024)} KiB a second to each viewer`,
+        `${words((await dashboards.bytes()) / count / seconds / 1024)} KiB/s to each viewer`,
       ];
       book.verdicts.push({ scenario: 'viewers', system: system.name, held, lines, series: { ratios } });
     } finally {

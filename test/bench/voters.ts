@@ -12,7 +12,7 @@ import { pause, type Scenario, type Stage, textBytes, times, words } from './sta
 
 const usual = [3, 4, 5];
 const changes: readonly { readonly id: string; readonly name: string; readonly voters: readonly number[] }[] = [
-  { id: 'follower', name: 'another follower votes', voters: [2, 4, 5] },
+  { id: 'follower', name: 'a follower is replaced', voters: [2, 4, 5] },
   { id: 'leader', name: 'the leader leaves', voters: [2, 3, 4] },
   { id: 'five', name: 'three voters become five', voters: [1, 2, 3, 4, 5] },
 ];
@@ -32,7 +32,7 @@ async function vote(cluster: RealCluster, voters: readonly number[]): Promise<vo
     if (!(answer instanceof Error) && answer.status === 200) return;
     if (tries === triesMax) {
       const why = answer instanceof Error ? answer.message : answer.body;
-      throw new Error(`${voters.join(', ')} do not vote: ${why}`);
+      throw new Error(`could not change the voters to ${voters.join(', ')}: ${why}`);
     }
     await pause(200);
   }
@@ -61,7 +61,7 @@ async function measure(stage: Stage): Promise<void> {
   try {
     await pause(wanted.warmMs);
     for (const _ of times(wanted.rounds)) {
-      await gapOf('calm', 'nothing happens', () => pause(0));
+      await gapOf('calm', 'no change', () => pause(0));
       for (const { id, name, voters } of changes) {
         await gapOf(id, name, () => vote(cluster, voters));
         await gapOf(`${id}-back`, `${name}, and back`, async () => {
@@ -69,7 +69,7 @@ async function measure(stage: Stage): Promise<void> {
           await cluster.leads(5);
         });
       }
-      await gapOf('handover', 'the leader is stopped, and hands over', async () => {
+      await gapOf('handover', 'the leader stops and transfers leadership', async () => {
         await cluster.kill(5, 'SIGTERM');
       });
       cluster.node(5).start();
@@ -87,7 +87,8 @@ async function measure(stage: Stage): Promise<void> {
 
 export const voters: Scenario = {
   name: 'voters',
-  words: 'voters are exchanged under steady load: longest gap in acknowledged writes, beside a hand-over',
+  words:
+    'membership changes under steady load: longest gap in acknowledged writes, compared with a leadership transfer',
   isLong: true,
   unfit: onlyOurs,
   run: measure,

@@ -80,7 +80,11 @@ async function latency(place: Place): Promise<void> {
     const job = { at: [endpointOf(place, client)], clients: 8, window: 1, batch: 1, bytes: textBytes };
     const { latencyMs } = await measured(asOurs(place), wayCalled('http'), job, Math.max(3, wanted.seconds) * 1000);
     const floor = floorMs(leader, client);
-    book.add(row(`floor-${client}`, `commit, client in ${client}: floor set by the links`, 'ms'), system.name, floor);
+    book.add(
+      row(`floor-${client}`, `commit, client in ${client}: lower bound set by the network`, 'ms'),
+      system.name,
+      floor,
+    );
     book.add(row(`p50-${client}`, `commit, client in ${client}: p50`, 'ms'), system.name, latencyMs.p50);
     book.add(row(`p95-${client}`, `commit, client in ${client}: p95`, 'ms'), system.name, latencyMs.p95);
     say(`    from ${client}: ${words(latencyMs.p50)} ms, p95 ${words(latencyMs.p95)}, floor ${floor}`);
@@ -142,7 +146,7 @@ async function calm(place: Place): Promise<void> {
     const seen = await load.look();
     const elected = (await elections(place)) - before;
     const held = elected === 0 && seen.acknowledged > 0;
-    const line = `${elected} elections in ${wanted.calmMs / 1000} s of ${words(perSecond(seen))} writes a second`;
+    const line = `${elected} elections in ${wanted.calmMs / 1000} s of ${words(perSecond(seen))} writes per second`;
     book.add(row('elections', 'elections under steady load', ''), system.name, elected);
     book.verdicts.push({ scenario: 'wan', system: system.name, held, lines: [line] });
     say(`    ${line}; longest gap ${words(seen.longestGapMs)} ms`);
@@ -173,7 +177,7 @@ async function failover(place: Place): Promise<void> {
         crash.longestGapMs,
       );
       book.add(
-        row('handover', 'it comes back and is handed the lead: longest gap', 'ms'),
+        row('handover', 'the old leader returns and takes over: longest gap', 'ms'),
         system.name,
         back.longestGapMs,
       );
@@ -187,7 +191,8 @@ async function failover(place: Place): Promise<void> {
 /** Runs only if it is selected by name. Each leader location gets its own column. */
 export const wan = {
   name: 'wan',
-  words: 'three regions, by where the leader is: commit latency beside its floor, throughput, elections, failover',
+  words:
+    'three regions, with the leader in each in turn: commit latency and its lower bound, throughput, elections, failover',
   isLong: true,
   systems: regions.map(clusterLedFrom),
   run: async (stage: Stage): Promise<void> => {

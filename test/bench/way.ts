@@ -53,7 +53,7 @@ const marked: System = {
 
 export const way = {
   name: 'way',
-  words: 'when one message passes which place on its way to a reader at another node',
+  words: 'the timeline of one message, from the write to a reader at another node',
   isLong: true,
   systems: [marked],
   run: async (stage: Stage): Promise<void> => {
@@ -74,7 +74,7 @@ export const way = {
         place: `${nameOf(port)} ${place}`,
       })),
     );
-    const lines = [...wayOf(messages, marks), ['the reader has it', latencyMs.p50] as const].map(
+    const lines = [...wayOf(messages, marks), ['the reader receives it', latencyMs.p50] as const].map(
       ([place, ms]) => `${ms.toFixed(2).padStart(6)} ms  ${place}`,
     );
     book.verdicts.push({ scenario: 'way', system: system.name, held: true, lines });

@@ -25,7 +25,7 @@ function note<T extends { prototype: object }>(
   };
 }
 
-note(Leader, 'stamped', 'makes a batch of it');
+note(Leader, 'stamped', 'puts it in a batch');
 note(Follower, 'append', 'gets the batch', ({ frame }: Parameters<Follower['append']>[0]) => frame.batch !== null);
 note(Core, 'persisted', 'has it on disk');
 note(Core, 'commitTo', 'knows that a majority has it');

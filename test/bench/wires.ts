@@ -99,7 +99,7 @@ export function httpSpeaker(encode: (n: number) => Buffer): ClientCodec {
       if (end < 0) break;
       const head = bytes.toString('latin1', at, end);
       const length = lengthHeader.exec(head)?.[1];
-      if (length === undefined) throw new Error(`an answer without Content-Length: ${head.slice(0, 80)}`);
+      if (length === undefined) throw new Error(`the response has no Content-Length: ${head.slice(0, 80)}`);
       const whole = end + 4 + Number(length);
       const isDone = head.charCodeAt(9) === 50; // "HTTP/1.1 2xx"
       if (!isDone && whole > bytes.length) break; // The reason is in the body.
@@ -190,7 +190,7 @@ export function socketSpeaker(path: string, encode: (n: number) => Buffer): Clie
     const head = greeting.toString('latin1', 0, end);
     if (!head.startsWith('HTTP/1.1 101')) {
       const code = codeMember.exec(greeting.toString('latin1', end))?.[1] ?? '';
-      throw new Error(`no WebSocket: ${head.slice(9, 12)} ${code}`);
+      throw new Error(`the WebSocket upgrade failed: ${head.slice(9, 12)} ${code}`);
     }
     const after = greeting.subarray(end + 4);
     greeting = undefined;
@@ -198,7 +198,7 @@ export function socketSpeaker(path: string, encode: (n: number) => Buffer): Clie
   };
   const count = (line: string, sum: { done: number; refused: number; why: string }): void => {
     const n = Number(/"n":(\d+)/.exec(line)?.[1] ?? Number.NaN);
-    if (Number.isNaN(n)) throw new Error(`not an answer: ${line.slice(0, 120)}`);
+    if (Number.isNaN(n)) throw new Error(`malformed acknowledgement: ${line.slice(0, 120)}`);
     const code = codeMember.exec(line)?.[1];
     if (code === undefined) sum.done += n - answered;
     else {

@@ -19,7 +19,7 @@ Finds('T3: a node that exits unexpectedly or stays down, and still checks the hi
   });
   assert.equal(
     violations.map(({ invariant, words }) => [invariant, words]),
-    [['T3', 'node 1 has ended by itself after kill 1: without a word']],
+    [['T3', 'node 1 exited unexpectedly after kill 1: it printed no error']],
   );
   assert.ok(messages > 0);
 });

@@ -42,14 +42,14 @@ Accounts('T1: detects a message that is lost, changed or moved on any node after
 
 Accounts('T4: reports causality violations that a node counted itself', () => {
   assert.equal(judgeCounters(0), []);
-  assert.equal(judgeCounters(2), [{ invariant: 'T4', words: 'a node counted 2 violations of the order' }]);
+  assert.equal(judgeCounters(2), [{ invariant: 'T4', words: 'a node counted 2 causality violations' }]);
 });
 
 Accounts('T5: reports up to ten responses that the API does not allow', () => {
   const recorder = new Recorder();
   assert.equal(judgeAnswers(recorder.complaints), []);
   recorder.message({ id: 1, content: 5 });
-  assert.match(judgeAnswers(recorder.complaints)[0]?.words ?? '', 'no message: {"id":1,"content":5}');
+  assert.match(judgeAnswers(recorder.complaints)[0]?.words ?? '', 'malformed message: {"id":1,"content":5}');
   for (let i = 0; i < 30; i++) recorder.complain('more');
   assert.is(judgeAnswers(recorder.complaints).length, 10);
 });
@@ -62,7 +62,7 @@ Accounts('T6: reports a long period without an acknowledged write outside of fau
   const judged = (events: readonly Append[], faults: readonly FaultWindow[] = []) =>
     judgeSilence({ events, faults }, 0, endedAt).map(({ invariant, words }) => `${invariant}: ${words}`);
   const silence = [write(10_000), write(10_001 + silentMsMax), write(endedAt)];
-  const words = 'T6: no write was acknowledged for 45.0 s, from 10.0 s on, while nothing was broken';
+  const words = 'T6: no write was acknowledged for 45.0 s, starting at 10.0 s, although no fault was active';
 
   assert.equal(judged(silence), [words]);
   assert.equal(judged([...silence, write(30_000, { outcome: notDone })]), [words], 'a refusal is no acknowledgement');
@@ -97,7 +97,9 @@ Accounts('T8: reports a call that ends long after its deadline, whatever its out
   };
   assert.equal(took(100_000), [], 'it had none');
   assert.equal(took(lateMsMax, 500), []);
-  assert.equal(took(lateMsMax + 600, 500), ['T8: libraryWrite had 0.5 s and took 10.6 s: unknown TIMEOUT']);
+  assert.equal(took(lateMsMax + 600, 500), [
+    'T8: libraryWrite had a deadline of 0.5 s but took 10.6 s: unknown TIMEOUT',
+  ]);
 });
 
 Accounts.run();

@@ -16,7 +16,7 @@ export function judgeRestart(before: FinalLogs, after: FinalLogs): Violation[] {
 export const judgeCounters = (causalityViolations: number): Violation[] =>
   causalityViolations === 0
     ? []
-    : [{ invariant: 'T4', words: `a node counted ${causalityViolations} violations of the order` }];
+    : [{ invariant: 'T4', words: `a node counted ${causalityViolations} causality violations` }];
 
 const mostComplaints = 10;
 
@@ -35,7 +35,7 @@ export const silentMsMax = 45_000;
 export function judgeSilence(history: History, from: number, to: number): Violation[] {
   const { ms, at } = unavailability(history, from, to, graceMs).outside;
   if (ms <= silentMsMax) return [];
-  const words = `no write was acknowledged for ${seconds(ms)}, from ${seconds(at - from)} on, while nothing was broken`;
+  const words = `no write was acknowledged for ${seconds(ms)}, starting at ${seconds(at - from)}, although no fault was active`;
   return [{ invariant: 'T6', words }];
 }
 
@@ -62,5 +62,5 @@ export const judgeDeadlines = (calls: readonly CallRecord[]): Violation[] =>
     .slice(0, mostComplaints)
     .map(({ kind, ms, withinMs = 0, outcome, code }) => ({
       invariant: 'T8',
-      words: `${kind} had ${seconds(withinMs)} and took ${seconds(ms)}: ${outcome} ${code}`.trim(),
+      words: `${kind} had a deadline of ${seconds(withinMs)} but took ${seconds(ms)}: ${outcome} ${code}`.trim(),
     }));

@@ -227,7 +227,7 @@ export class Client {
     if (status === 200) {
       recorder.call(kind, node, beganAt, 'acknowledged');
       const token = tokenOf(answer);
-      if (token === undefined) recorder.complain(`node ${node} acknowledged without a Lamport-Time`);
+      if (token === undefined) recorder.complain(`node ${node} acknowledged a write without a Lamport-Time header`);
       return { outcome: this.#doneOf(json, kind, count), ...(token !== undefined && { token }) };
     }
     const code = `${status} ${json.code}`;
@@ -247,7 +247,9 @@ export class Client {
     const firstLamport = messages[0]?.lamport_timestamp ?? 0;
     const isRow = messages.every((each, i) => each.id === firstId + i && each.lamport_timestamp === firstLamport + i);
     if (json.count !== count || messages.length !== count || !isRow) {
-      this.#crowd.recorder.complain(`the answer to ${count} messages is no row of them: ${JSON.stringify(json)}`);
+      this.#crowd.recorder.complain(
+        `a batch of ${count} messages did not get consecutive positions: ${JSON.stringify(json)}`,
+      );
     }
     return { kind: 'done', firstId, firstLamport };
   }

@@ -20,7 +20,7 @@ LeftOut('are reported by kind', () => {
 
 LeftOut('are reported with the reason and how to include them', () => {
   assert.match(leftOut(faultsWithCables)[0]?.reason ?? '', /^.+; use --faults packets$/);
-  assert.is(leftOut(faultsWithPackets)[0]?.reason, 'not chosen; run without --faults');
+  assert.is(leftOut(faultsWithPackets)[0]?.reason, 'not selected; run without --faults to include them');
 });
 
 LeftOut.run();

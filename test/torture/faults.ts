@@ -40,7 +40,7 @@ function assertGracefulExit(world: World, id: number, end: NodeEnd | undefined):
   const lines = node.logLines();
   if (lines.at(-1)?.event === 'stop_late') return;
   if (end?.signal === 'SIGTERM' && !lines.some(({ pid }) => pid === node.process?.pid)) return;
-  throw new Error(`node ${id} was told to stop and ended with ${end?.code ?? end?.signal}`);
+  throw new Error(`node ${id} was asked to stop, but exited with ${end?.code ?? end?.signal}`);
 }
 
 const endOf = ({ name, pick, signal, alone = false }: EndOfNodes): Fault => ({
@@ -348,7 +348,7 @@ export const allFaults: readonly Fault[] = [...faultsWithCables, ...packetFaults
 export const isOfCables = (fault: Fault): boolean => cableFaults.includes(fault);
 export const isOfPackets = (fault: Fault): boolean => packetFaults.includes(fault);
 
-const notChosen = (): string => 'not chosen; run without --faults';
+const notChosen = (): string => 'not selected; run without --faults to include them';
 const kinds: readonly { readonly name: string; readonly faults: readonly Fault[]; readonly why: () => string }[] = [
   { name: 'process faults', faults: processFaults, why: notChosen },
   { name: 'cable faults', faults: cableFaults, why: notChosen },
@@ -356,7 +356,7 @@ const kinds: readonly { readonly name: string; readonly faults: readonly Fault[]
   {
     name: 'packet faults',
     faults: packetFaults,
-    why: () => `${packetFaults[0]?.needs ?? 'they need a run of their own'}; use --faults packets`,
+    why: () => `${packetFaults[0]?.needs ?? 'they need a separate run'}; use --faults packets`,
   },
 ];
 

@@ -50,7 +50,7 @@ export class LibraryClient {
     const { newestId } = this.#writer;
     await this.#follower.follow(comeWithinMs, newestId);
     if (this.#follower.newestId < newestId)
-      this.#crowd.recorder.complain(`a follower stands at ${this.#follower.newestId}, and ${newestId} is there`);
+      this.#crowd.recorder.complain(`follow() reached message ${this.#follower.newestId}, but the log has ${newestId}`);
     const last = this.#writer.append();
     await this.#log.close();
     await last;

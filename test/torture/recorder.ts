@@ -77,7 +77,7 @@ export class Recorder {
     const { id, content, lamport_timestamp: lamport, node_id: origin, seen } = json as Record<string, unknown>;
     const numbers = [id, lamport, origin, seen];
     if (typeof content !== 'string' || !numbers.every((number) => Number.isSafeInteger(number))) {
-      this.complain(`no message: ${JSON.stringify(json).slice(0, 200)}`);
+      this.complain(`malformed message: ${JSON.stringify(json).slice(0, 200)}`);
     }
     const text = shortened(String(content));
     const known = this.#shown.get(id as number);

@@ -64,7 +64,7 @@ export async function reported(options: ReportOptions): Promise<Result> {
       mkdirSync(out, { recursive: true });
       // Disk images are sparse files, and a copy made by Node would fill in the holes.
       execFileSync('cp', [process.platform === 'linux' ? '-a' : '-pR', cluster.folder, `${base}-data`]);
-      say(`data and logs of the nodes: ${base}-data`);
+      say(`the nodes' data and logs are in ${base}-data`);
     },
   });
   const skipped = [...leftOut(faults), ...run.skipped];
@@ -75,6 +75,6 @@ export async function reported(options: ReportOptions): Promise<Result> {
   mkdirSync(out, { recursive: true });
   writeFileSync(`${base}.json`, `${JSON.stringify(result, null, 1)}\n`);
   writeFileSync(`${base}.svg`, pictureOf(result));
-  say(`${isWell ? 'nothing was violated' : 'VIOLATED, see above'}: ${base}.json, ${base}.svg`);
+  say(`${isWell ? 'no violations' : 'VIOLATED, see above'}: ${base}.json, ${base}.svg`);
   return result;
 }

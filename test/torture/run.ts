@@ -101,14 +101,14 @@ export async function torture(options: TortureOptions): Promise<Torture> {
 
 const within = <T>(ms: number, work: Promise<T>): Promise<T> =>
   new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`not over after ${ms} ms`)), ms);
+    const timer = setTimeout(() => reject(new Error(`timed out after ${ms} ms`)), ms);
     work.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 
 /** The reason that a node printed for exiting. */
 const lastWords = ({ process }: RealNode): string => {
   const lines = process?.stderr.trim().split('\n') ?? [];
-  return lines.find((line) => line.startsWith('node ')) ?? 'without a word';
+  return lines.find((line) => line.startsWith('node ')) ?? 'it printed no error';
 };
 
 class Run {
@@ -202,7 +202,7 @@ class Run {
       try {
         await clientOf(number).run();
       } catch (error) {
-        recorder.complain(`client ${number} cannot go on: ${error instanceof Error ? error.stack : error}`);
+        recorder.complain(`client ${number} crashed: ${error instanceof Error ? error.stack : error}`);
       }
     });
     return {
@@ -233,7 +233,7 @@ class Run {
     }
     const done = new Set(this.#windows.map(({ name }) => name));
     for (const { name } of this.#faults)
-      if (!done.has(name)) this.#world.skip('the run was over before; a longer one has them', name);
+      if (!done.has(name)) this.#world.skip('the run ended first; a longer run includes them', name);
   }
 
   /** Picks the next fault. Each round runs every fault once, in a new random order. Returns undefined after the last round. */
@@ -287,7 +287,7 @@ class Run {
     for (const node of this.#cluster.nodes) {
       if (node.running) continue;
       const why = lastWords(node);
-      this.#violations.push({ invariant: 'T3', words: `node ${node.id} has ended by itself after ${words}: ${why}` });
+      this.#violations.push({ invariant: 'T3', words: `node ${node.id} exited unexpectedly after ${words}: ${why}` });
       node.start();
     }
     try {
@@ -312,7 +312,7 @@ class Run {
 
   async #stateOf(node: RealNode): Promise<string> {
     const health = node.running ? await node.health() : undefined;
-    return `node ${node.id} ${node.running ? `says ${health?.body.toString().trim() ?? 'nothing'}` : `has ended: ${lastWords(node)}`}`;
+    return `node ${node.id} ${node.running ? `says ${health?.body.toString().trim() ?? 'nothing'}` : `has exited: ${lastWords(node)}`}`;
   }
 
   async #serving(): Promise<void> {
@@ -363,7 +363,7 @@ class Run {
     } catch (error) {
       this.#violations.push({
         invariant: 'T2',
-        words: `in the end: ${error instanceof Error ? error.message : error}`,
+        words: `during the final checks: ${error instanceof Error ? error.message : error}`,
       });
       return new Map();
     }

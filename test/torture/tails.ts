@@ -81,7 +81,7 @@ export class TailClient {
         const outcome = status === 200 ? 'acknowledged' : status > 0 ? 'refused' : 'unknown';
         recorder.call('tail', node, beganAt, failure === 'ECONNREFUSED' ? 'unsent' : outcome, failure || `${status}`);
         if (status !== 0 && status !== 200 && status !== 503) {
-          recorder.complain(`node ${node} answered a tail with ${status}`);
+          recorder.complain(`node ${node} answered a live read with ${status}`);
         }
         if (status === 200) {
           recorder.event({
@@ -111,7 +111,7 @@ export class TailClient {
     if (data === undefined) return; // A heartbeat, or the reconnection delay.
     const message = this.#crowd.recorder.message(JSON.parse(data));
     const id = lines.find((line) => line.startsWith('id: '))?.slice(4);
-    if (id !== `${message.id}`) this.#crowd.recorder.complain(`an event has id ${id} and message ${message.id}`);
+    if (id !== `${message.id}`) this.#crowd.recorder.complain(`the event with id ${id} contains message ${message.id}`);
     shown.push(message);
   }
 }

@@ -49,7 +49,7 @@ export class TortureWorld implements World {
 
   take(random: SeededRandom, wanted?: number): number {
     const free = this.cluster.ids.filter((id) => !this.#held.has(id));
-    if (free.length === 0) throw new Error('every node is broken already');
+    if (free.length === 0) throw new Error('every node already has a fault');
     const drawn = random.pick(free);
     const id = wanted !== undefined && free.includes(wanted) ? wanted : drawn;
     this.#held.add(id);

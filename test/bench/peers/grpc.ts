@@ -227,7 +227,7 @@ export class GrpcConnection {
       ended: (stream, isGood) => {
         const call = this.#calls.get(stream);
         this.#calls.delete(stream);
-        call?.ended(isGood ? undefined : 'an answer without a body');
+        call?.ended(isGood ? undefined : 'the response has no body');
       },
     };
     this.#socket = connect({ host, port, noDelay: true });

@@ -55,7 +55,7 @@ export function natsReader(got: (line: string, payload: Buffer) => void): (chunk
       }
       const from = end + 2;
       const to = from + Number(line.slice(line.lastIndexOf(' ') + 1));
-      if (Number.isNaN(to)) throw new Error(`not a message: ${line}`);
+      if (Number.isNaN(to)) throw new Error(`malformed message: ${line}`);
       if (to + 2 > bytes.length) break;
       got(line, bytes.subarray(from, to));
       at = to + 2;
@@ -190,7 +190,7 @@ async function ask(at: Endpoint, subject: string, body: unknown, withinMs?: numb
  * retries, because servers that have only just learned their leader may ignore the first requests.
  */
 const consume = (at: Endpoint, policy: 'all' | 'new', got: (payload: Buffer) => void): Promise<Session> =>
-  untilDone('making a consumer', () => tryConsume(at, policy, got));
+  untilDone('creating a consumer', () => tryConsume(at, policy, got));
 
 async function tryConsume(at: Endpoint, policy: 'all' | 'new', got: (payload: Buffer) => void): Promise<Session> {
   const reading = session(at);
@@ -279,7 +279,7 @@ export const nats: System = {
       isFailingOver: true,
       async prepare() {
         const config = { name: stream, subjects: [stream], storage: 'file', num_replicas: 3 };
-        await untilDone('making the stream', () => ask(nodes[0]!.at, `$JS.API.STREAM.CREATE.${stream}`, config));
+        await untilDone('creating the stream', () => ask(nodes[0]!.at, `$JS.API.STREAM.CREATE.${stream}`, config));
       },
       async status(alive): Promise<PeerStatus | undefined> {
         const { cluster } = await Promise.any(alive.map((index) => streamInfo(nodes[index]!.at)));
@@ -298,7 +298,7 @@ export const nats: System = {
   },
 
   async readAll(at) {
-    const { messages } = await untilDone('asking how many there are', () => streamInfo(at));
+    const { messages } = await untilDone('counting the messages', () => streamInfo(at));
     let count = 0;
     let finish: () => void = () => undefined;
     const finished = new Promise<void>((resolve) => {

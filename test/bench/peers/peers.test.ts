@@ -224,7 +224,7 @@ Nats('reads lines and messages from chunks of any size, whatever the payload con
 });
 
 Nats('throws on a message without a length', () => {
-  assert.throws(() => natsReader(() => undefined)(Buffer.from('MSG log 1 x\r\n')), /not a message/);
+  assert.throws(() => natsReader(() => undefined)(Buffer.from('MSG log 1 x\r\n')), /malformed message/);
 });
 
 Nats('finds the reply subject of a message', () => {
@@ -266,7 +266,7 @@ Redis('reads every kind of reply from chunks of any size, including nested array
 });
 
 Redis('throws on input that is not a reply', () => {
-  assert.throws(() => respReader(() => undefined)(Buffer.from('HTTP/1.1 200\r\n')), /not a reply: HTTP/);
+  assert.throws(() => respReader(() => undefined)(Buffer.from('HTTP/1.1 200\r\n')), /malformed reply: HTTP/);
 });
 
 Redis.run();

@@ -80,7 +80,7 @@ export function respReader(got: (reply: Reply) => void): (chunk: Buffer) => void
         else open.push({ items: [], missing: Number(line) });
         return next;
       default:
-        throw new Error(`not a reply: ${bytes.toString('latin1', at, Math.min(end, at + 80))}`);
+        throw new Error(`malformed reply: ${bytes.toString('latin1', at, Math.min(end, at + 80))}`);
     }
   };
   return (chunk) => {
@@ -186,7 +186,7 @@ const infoOf = (text: Reply): Map<string, string> =>
 
 export const redis: System = {
   name: 'redis',
-  ackMeans: 'the primary has it on disk (fsync), a replica has received it; no consensus, no failover by itself',
+  ackMeans: 'the primary has it on disk (fsync), a replica has received it; no consensus, no automatic failover',
   isLeaderOnly: true,
   ways: [xadd],
   missing: () => missing('redis-server', 'redis-server'),
@@ -205,7 +205,7 @@ export const redis: System = {
     });
     return runPeer({
       command: 'redis-server',
-      settings: { ...settings, save: 'none', failover: 'none by itself' },
+      settings: { ...settings, save: 'none', failover: 'manual' },
       nodes,
       way: xadd,
       isFailingOver: false,

@@ -142,10 +142,10 @@ export async function runPeer(peer: Peer): Promise<Running> {
   const leading = (): Promise<PeerStatus> => until(`a leader of ${peer.command}`, look, startLimitMs, askEveryMs);
   const inStep = async (): Promise<void> => {
     await until(
-      `all nodes of ${peer.command} in step`,
+      `all nodes of ${peer.command} to be in sync`,
       async () => {
         const dead = servers.find(({ pid }) => pid === undefined);
-        if (dead) throw new Error(`${peer.command} ended: ${dead.said}`);
+        if (dead) throw new Error(`${peer.command} exited: ${dead.said}`);
         const status = await look();
         return status?.isInStep ? status : undefined;
       },

@@ -32,8 +32,8 @@ const trial = `folder=$(mktemp -d); trap 'umount "$folder/disk" 2> /dev/null; rm
 cd "$folder"; truncate -s 32M image; mkdir disk; mke2fs ${makeOptions.join(' ')} image; mount -o ${mountOptions} image disk
 echo synced > disk/synced; sync disk/synced; sync disk; echo lost > disk/lost
 perl -e '${shutdownScript}' disk; umount disk; mount -o ${mountOptions} image disk
-grep -q synced disk/synced || { echo 'a power cut loses what was synced' >&2; exit 1; }
-[ ! -e disk/lost ] || { echo 'a power cut loses nothing here' >&2; exit 1; }`;
+grep -q synced disk/synced || { echo 'a simulated power cut loses synced data here' >&2; exit 1; }
+[ ! -e disk/lost ] || { echo 'a simulated power cut keeps unsynced data here' >&2; exit 1; }`;
 
 /** Why this machine cannot give nodes their own disks, or undefined if it can. */
 export const reasonAgainstDisks = (): string | undefined =>

@@ -36,7 +36,7 @@ async function prepareDisks(world: World): Promise<void> {
 
 const theDisks = ({ cluster }: World): Disks => {
   const disks = disksOf.get(cluster);
-  if (!disks) throw new Error('the nodes were started without disks of their own');
+  if (!disks) throw new Error('the nodes were started without separate disks');
   return disks;
 };
 
@@ -77,7 +77,7 @@ const powerCut = ({ name, alone = false, pick, again }: PowerCut): Fault => ({
       mend: start,
     });
     const times = pauses.map((ms) => `, again after ${seconds(ms)}`).join('');
-    return `${name}: ${ids.join(', ')}${times}, dark for ${seconds(darkMs)}`;
+    return `${name}: ${ids.join(', ')}${times}, off for ${seconds(darkMs)}`;
   },
 });
 
@@ -99,7 +99,7 @@ const fullDisk: Fault = {
       },
       mend: () => disks.makeRoom(id),
     });
-    const noticed = timesFull(world, id) > saidBefore ? 'it refused writes' : 'it needed no room meanwhile';
+    const noticed = timesFull(world, id) > saidBefore ? 'it refused writes' : 'it needed no new space';
     return `full disk: ${id} for ${seconds(ms)}, ${noticed}`;
   },
 };
@@ -132,7 +132,7 @@ const failingSync: Fault = {
     await broken(world, [id], 'disk', {
       during: async () => {
         tracer = await failSyncs(node.process?.pid ?? 0, nth);
-        await until(`node ${id} to end after a failed fsync`, () => (node.running ? undefined : true), endsMs);
+        await until(`node ${id} to exit after a failed fsync`, () => (node.running ? undefined : true), endsMs);
         world.mark(id, 'down');
         await world.pause(darkMs);
       },
@@ -141,7 +141,7 @@ const failingSync: Fault = {
         if (!node.running) node.start();
       },
     });
-    return `failing fsync: ${id}, from number ${nth} of each thread on; it ended by itself`;
+    return `failing fsync: ${id}, starting with call ${nth} of each thread; the node exited as it should`;
   },
 };
 
@@ -170,7 +170,7 @@ const noRoom: Fault = {
       },
     });
     const refused = timesFull(world, id) > saidBefore ? 'it refused writes' : 'it wrote nothing';
-    return `no room to write: ${id} for ${seconds(ms)}, ${ended ? 'it had to save a promise, and ended' : refused}`;
+    return `no room to write: ${id} for ${seconds(ms)}, ${ended ? 'it could not save a promise and exited' : refused}`;
   },
 };
 

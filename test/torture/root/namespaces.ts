@@ -173,7 +173,7 @@ export class Namespaces {
 
   #roomOf(id: number): PrivateNamespace {
     const room = this.#rooms.get(id);
-    if (!room) throw new Error(`there is no namespace of ${id}`);
+    if (!room) throw new Error(`node ${id} has no network namespace`);
     return room;
   }
 
@@ -212,7 +212,7 @@ export class Namespaces {
     await Promise.race([
       once(gate, 'message'),
       once(gate, 'close').then(() => {
-        throw new Error('a gate ended at once');
+        throw new Error('a port forwarder exited right after it started');
       }),
     ]);
     outside.close(); // From now on only the gate listens.

@@ -21,7 +21,7 @@ async function prepareNetwork(world: World): Promise<void> {
   networkOf.set(cluster, network);
   world.atEnd(() => network.end());
   const refuse = (): never => {
-    throw new Error('no cables join nodes that are in namespaces');
+    throw new Error('cable faults do not work on nodes in network namespaces');
   };
   cluster.trouble = refuse;
   cluster.silence = refuse;

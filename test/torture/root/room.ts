@@ -41,7 +41,7 @@ export function whyNamespaceFails(
   ...commands: (keyof typeof packages)[]
 ): string | undefined {
   if (process.platform !== 'linux') return `${process.platform} has no namespaces`;
-  if (process.getuid?.() !== 0) return 'only root makes namespaces';
+  if (process.getuid?.() !== 0) return 'only root can create namespaces';
   for (const command of ['unshare', 'nsenter', ...commands] as const) {
     const reason = lacking(command);
     if (reason !== undefined) return reason;
@@ -69,7 +69,7 @@ export class PrivateNamespace {
     });
     holder.on('error', () => {});
     const [said] = await Promise.race([once(holder.stdout, 'data'), once(holder, 'close').then(() => [''])]);
-    if (!String(said).includes('here')) throw new Error(`no ${kind} namespace: unshare failed`);
+    if (!String(said).includes('here')) throw new Error(`unshare could not create a ${kind} namespace`);
     return new PrivateNamespace(kind, holder);
   }
 
@@ -109,7 +109,7 @@ export function startBy(node: RealNode, command: readonly string[]): void {
   commandsOf.set(node, under);
   under.push(...command);
   node.start = () => {
-    if (node.running) throw new Error(`${node.id} runs already`);
+    if (node.running) throw new Error(`node ${node.id} is already running`);
     node.process = new NodeProcess(node.env, under, node.release);
   };
 }

@@ -20,7 +20,8 @@ export function reasonAgainstTracing(): string | undefined {
   const reason = lacking('strace');
   if (reason !== undefined) return reason;
   const scope = existsSync(scopeFile) ? Number(readFileSync(scopeFile, 'utf8')) : 0;
-  if (scope > 2 || (scope > 0 && process.getuid?.() !== 0)) return `only children may be traced here (${scopeFile})`;
+  if (scope > 2 || (scope > 0 && process.getuid?.() !== 0))
+    return `only child processes may be traced here (${scopeFile})`;
   const failing = ['-f', '-qq', '-o', '/dev/null', '-e', `inject=fsync,fdatasync:error=EIO`, 'sync', tmpdir()];
   const { stderr } = spawnSync('strace', failing, { encoding: 'utf8' });
   return /Input\/output error/.test(stderr) ? undefined : `strace cannot make system calls fail here: ${stderr.trim()}`;
@@ -53,9 +54,9 @@ export class Tracer {
     tracer.#child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       tracer.#said += text;
     });
-    await until(`a tracer at ${pid}`, () => {
+    await until(`strace to attach to ${pid}`, () => {
       if (/attached/.test(tracer.#said)) return true;
-      if (tracer.#ended) throw new Error(`no tracer at ${pid}: ${tracer.#said}`);
+      if (tracer.#ended) throw new Error(`strace could not attach to ${pid}: ${tracer.#said}`);
       return undefined;
     });
     return tracer;
@@ -68,7 +69,7 @@ export class Tracer {
   /** Resolves when the tracer has detached from the process. */
   async detach(): Promise<void> {
     if (!this.#ended) this.#child.kill('SIGINT');
-    await until('the tracer to end', () => (this.#ended ? true : undefined));
+    await until('strace to exit', () => (this.#ended ? true : undefined));
   }
 }
 
