@@ -23,15 +23,16 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { isNodeId, type NodeId } from '../actors/protocol/epoch.ts';
 import { ByteReader, ByteWriter } from '../actors/protocol/formats/bytes.ts';
+import { isLegacy } from '../actors/protocol/formats/frames.ts';
 
-/** The newest version of the protocol that follows the handshake. Version 1 carries exactly the frames of release 0.1.0. */
+/** The newest version of the protocol that follows the handshake. The only other one is 1, that of release 0.1.0. */
 export const highestVersion = 6;
 export const speaksHeader = 'dlog-speaks';
 
 /** The version that a listener chooses for a dialler that sent this header. */
 export function agreedVersion(header: string | string[] | undefined): number {
   const theirs = typeof header === 'string' && /^\d{1,3}$/.test(header) ? Number(header) : 1;
-  return Math.max(1, Math.min(theirs, highestVersion));
+  return theirs >= highestVersion ? highestVersion : 1;
 }
 
 export const nonceBytes = 32;
@@ -177,7 +178,7 @@ export function answerChallenge(
   const challenge = decodeChallenge(bytes);
   if (challenge === 'malformed') return refuse('malformed challenge: is this address a peer port?');
   const { version } = challenge;
-  if (version < 1 || version > highestVersion) return otherVersion(version, `1 to ${highestVersion}`);
+  if (version !== highestVersion && !isLegacy(challenge)) return otherVersion(version, `1 and ${highestVersion}`);
   if (challenge.listener !== listener) {
     return refuse(`node ${challenge.listener} answers at the address of node ${listener}: check the peers' addresses`);
   }
@@ -219,9 +220,10 @@ function verifyDecodedAnswer(
   const secret = [self.secret, self.otherSecret].find((each) => each && isProof(each, 'dialler', transcript, proof));
   if (secret === undefined) return refuse(wrongSecret);
   if (dialler === self.id) return refuse(`two nodes have the id ${self.id}`);
-  // From version 3 on, any node that knows the secret may join. A joining node has to dial, because no member knows of it yet.
-  if (version < 3 && !isPeer(dialler)) return refuse(`unknown id ${dialler}: not a peer of node ${self.id}`);
-  if (version < 3 && dialler < self.id) return refuse(`the higher id dials, and ${dialler} is lower than ${self.id}`);
+  // Except in release 0.1.0, any node that knows the secret may join. It has to dial, because no member knows of it yet.
+  if (isLegacy({ version }) && !isPeer(dialler)) return refuse(`unknown id ${dialler}: not a peer of node ${self.id}`);
+  if (isLegacy({ version }) && dialler < self.id)
+    return refuse(`the higher id dials, and ${dialler} is lower than ${self.id}`);
   return { ok: true, dialler, welcome: encodeWelcome({ proof: proofOf(secret, 'listener', transcript) }) };
 }
 

@@ -10,7 +10,7 @@
 import type { PastOfPeer } from '../facade.ts';
 import type { Clock, Past, WallClock } from '../ports.ts';
 import type { NodeId } from '../protocol/epoch.ts';
-import type { FrameOf } from '../protocol/formats/frames.ts';
+import { type FrameOf, isLegacy } from '../protocol/formats/frames.ts';
 import { maxPartBytes, maxPastBytes } from '../protocol/formats/watching.ts';
 import { send } from '../runtime/post.ts';
 import { type Scope, tell } from '../runtime/system.ts';
@@ -25,8 +25,6 @@ export interface RecallInput {
 
 /** The timeout for a query. A live peer answers much sooner. */
 const patienceMs = 2000;
-/** The first connection version that supports RECALL and RECALLED. */
-const sinceVersion = 6;
 
 interface Answering {
   readonly parts: Buffer[];
@@ -66,9 +64,9 @@ export class Recall {
     this.#asked.set(nonce, asked);
     for (const peer of this.#look.peers) {
       const isThere = this.#look.chart(`link:${peer}`)?.matches({ connected: 'up' }) ?? false;
-      const version = this.#look.inside(`wire:${peer}`)?.version ?? 0;
+      const wire = this.#look.inside(`wire:${peer}`);
       if (!isThere) asked.done.push({ peer, kind: 'unreachable' });
-      else if (version < sinceVersion) asked.done.push({ peer, kind: 'too_old' });
+      else if (!wire || isLegacy(wire)) asked.done.push({ peer, kind: 'too_old' });
       else asked.open.set(peer, { parts: [], sentAt: 0, clocks: null });
     }
     for (const peer of asked.open.keys()) this.#askPart(nonce, asked, peer);

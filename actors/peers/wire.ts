@@ -16,7 +16,7 @@ import type { Clock, Connection, LogLines } from '../ports.ts';
 import { RoundTrips } from '../protocol/election/timing.ts';
 import type { NodeId } from '../protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../protocol/formats/frameCodec.ts';
-import { type Frame, type FrameKind, maxFrameBytes } from '../protocol/formats/frames.ts';
+import { type Frame, type FrameKind, isLegacy, maxFrameBytes } from '../protocol/formats/frames.ts';
 import type { FrameCounts, WireEvent } from '../runtime/events.ts';
 import { type Scope, type ServiceLogic, service, tell, tellLink, tellWire } from '../runtime/system.ts';
 import { Outbox } from './outbox.ts';
@@ -32,6 +32,8 @@ export interface WireInput {
 
 /** The frames that may arrive before the peer's HELLO is accepted. */
 const handshakeFrames: ReadonlySet<FrameKind> = new Set(['hello', 'proposal', 'doubled']);
+/** The frames that release 0.1.0 does not know (R39). */
+const newerFrames: ReadonlySet<FrameKind> = new Set(['ask', 'told', 'voters', 'recall', 'recalled', 'doubled']);
 
 /** Enough for one flow control window in each direction, the control frames, and one frame of the maximum size. */
 export const maxBufferedBytes = 4 * 1024 * 1024 + maxFrameBytes;
@@ -144,10 +146,7 @@ export class Wire {
     const connection = this.#connection;
     this.#hasSentHello ||= frame.kind === 'hello';
     if (!connection || !this.#hasSentHello) return;
-    if ((frame.kind === 'ask' || frame.kind === 'told') && connection.version < 3) return;
-    if (frame.kind === 'voters' && connection.version < 5) return;
-    if ((frame.kind === 'recall' || frame.kind === 'recalled') && connection.version < 6) return;
-    if (frame.kind === 'doubled' && !connection.caller && connection.version < 2) return; // The peer may be too old.
+    if (isLegacy(connection) && newerFrames.has(frame.kind)) return;
     const now = this.#input.clock.now();
     const isReceiving = frame.kind === 'ping' && this.#isReceiving(connection);
     if (isReceiving) {
@@ -190,15 +189,14 @@ export class Wire {
   }
 
   /** Prepares a frame for sending: adds the echo to a ping, and removes fields that an older peer does not understand (R39). */
-  #completed(frame: Frame, { version }: Connection, receiving: boolean): Frame {
-    if (frame.kind === 'readIndex' && version < 2) return { ...frame, epoch: null };
-    if (frame.kind === 'hello' && version < 3) return { ...frame, about: null };
-    if (frame.kind === 'hello' && frame.about && version < 4) return { ...frame, about: { ...frame.about, format: 2 } };
-    if (frame.kind === 'promise' && version < 3) return { ...frame, configuration: null };
+  #completed(frame: Frame, connection: Connection, receiving: boolean): Frame {
+    if (frame.kind === 'readIndex' && isLegacy(connection)) return { ...frame, epoch: null };
+    if (frame.kind === 'hello' && isLegacy(connection)) return { ...frame, about: null };
+    if (frame.kind === 'promise' && isLegacy(connection)) return { ...frame, configuration: null };
     if (frame.kind !== 'ping') return frame;
     const now = this.#input.clock.now();
     const ping = { ...frame, sentAt: now, echo: this.#theirSentAt, heldMs: now - this.#theirSentAtSince, receiving };
-    return version < 5 ? { ...ping, start: 0, space: null } : ping;
+    return isLegacy(connection) ? { ...ping, start: 0, space: null } : ping;
   }
 
   /** Whether data, but no ping, has arrived since our last ping. Then the peer is alive, and its pings are queued behind data. */

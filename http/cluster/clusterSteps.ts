@@ -44,8 +44,7 @@ export function stepsFor(view: ClusterView): readonly Step[] {
       replacement,
       ...limits,
     ];
-  // If a node has not reported its format, assume the lowest one that it could have.
-  const knows = (node: MemberView): boolean => (node.format ?? (node.release ? 2 : 1)) >= format.known;
+  const knows = (node: MemberView): boolean => (node.format ?? 1) >= format.known;
   const canUpgrade = format.agreed < format.known && down.length === 0 && voters.every(knows);
   return [...(canUpgrade ? [{ kind: 'upgrade', ...upgrade } as const] : []), ...limits];
 }

@@ -6,7 +6,7 @@
 import type { Connection } from '../../actors/ports.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
-import { type Hello, maxFrameBytes, protocolVersion } from '../../actors/protocol/formats/frames.ts';
+import { type Hello, isLegacy, maxFrameBytes, protocolVersion } from '../../actors/protocol/formats/frames.ts';
 import type { Identity } from '../../actors/protocol/formats/identityRecord.ts';
 import { newestFormat, type Voter } from '../../actors/protocol/membership/configuration.ts';
 import type { WebSocketLinks } from '../../transport/webSocketLinks.ts';
@@ -40,7 +40,7 @@ const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Ide
   priority: 0,
   maxFrameBytes,
   memoryLost: false,
-  about: version < 3 ? null : { release, address: '', format: version < 4 ? 2 : newestFormat },
+  about: isLegacy({ version }) ? null : { release, address: '', format: newestFormat },
 });
 
 export function askVoter(links: WebSocketLinks, { id, disk, address }: Voter, identity: Identity): Promise<Answer> {

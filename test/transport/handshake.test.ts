@@ -93,15 +93,15 @@ Handshake("refuses a dialler's own proof sent back as the welcome", () => {
 });
 
 Handshake('agrees on the highest version that both sides speak (R39)', () => {
-  const headers = [undefined, '1', '2', '7', '', '0', '-1', '2.5', 'two', ['2', '1']];
-  assert.equal(headers.map(agreedVersion), [1, 1, 2, highestVersion, 1, 1, 1, 1, 1, 1]);
+  const headers = [undefined, '1', '2', '6', '7', '', '0', '-1', '2.5', 'two', ['2', '1']];
+  assert.equal(headers.map(agreedVersion), [1, 1, 1, highestVersion, highestVersion, 1, 1, 1, 1, 1, 1]);
   const listener = aListener();
   const old = encodeChallenge({ version: 1, listener: listener.id, nonce: listener.nonce });
   const answered = answerChallenge(aDialler(), listener.id, old);
   assert.ok(answered.ok && answered.transcript.version === 1);
   if (!answered.ok) return;
   assert.ok(verifyAnswer(listener, isPeer, answered.answer, 1).ok);
-  assert.match(refusalOf(verifyAnswer(listener, isPeer, answered.answer, 2)), /version 1, this node speaks 2 here/);
+  assert.match(refusalOf(verifyAnswer(listener, isPeer, answered.answer, 6)), /version 1, this node speaks 6 here/);
 });
 
 Handshake('covers every field: a proof is valid for only one role, one pair of ids and one pair of nonces', () => {
@@ -141,24 +141,23 @@ Handshake('gives a readable reason for an unknown id, a lower id, a wrong addres
     const answered = answerChallenge(aDialler({ id }), listener.id, challenge);
     return answered.ok ? refusalOf(verifyAnswer(listener, isPeer, answered.answer, version)) : 'no answer';
   };
-  assert.is(answers(9, aListener(), 2), 'unknown id 9: not a peer of node 1');
-  assert.is(answers(1, aListener({ id: 2 }), 2), 'the higher id dials, and 1 is lower than 2');
+  assert.is(answers(9, aListener(), 1), 'unknown id 9: not a peer of node 1');
+  assert.is(answers(1, aListener({ id: 2 }), 1), 'the higher id dials, and 1 is lower than 2');
   for (const [id, listener] of [
     [9, aListener()],
     [1, aListener({ id: 2 })],
   ] as const)
-    assert.is(answers(id, listener, 3), 'accepted', 'it may join');
+    assert.is(answers(id, listener, highestVersion), 'accepted', 'it may join');
   assert.match(
     refusalOf(answerChallenge(aDialler(), 1, challengeOf(aListener({ id: 3 })))),
     /node 3 answers at the address of node 1/,
   );
   const { answer: elsewhere } = answerOf(aDialler(), aListener({ id: 3 }));
   assert.is(refusalOf(verifyAnswer(aListener(), isPeer, elsewhere)), 'this is node 1, not 3');
-  const newer = encodeChallenge({ version: highestVersion + 1, listener: 1, nonce: nonce(1) });
-  assert.match(
-    refusalOf(answerChallenge(aDialler(), 1, newer)),
-    new RegExp(`version ${highestVersion + 1}, this node speaks 1 to ${highestVersion}`),
-  );
+  for (const version of [0, 5, highestVersion + 1]) {
+    const challenge = encodeChallenge({ version, listener: 1, nonce: nonce(1) });
+    assert.match(refusalOf(answerChallenge(aDialler(), 1, challenge)), `version ${version}, this node speaks 1 and 6`);
+  }
 });
 
 Handshake('reveals nothing about the members to a caller without the secret', () => {

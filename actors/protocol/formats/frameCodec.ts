@@ -109,7 +109,7 @@ function withWrites(
 }
 
 function readAbout(from: ByteReader): FrameOf<'hello'>['about'] {
-  const [release, address, format] = [from.text(64), from.text(maxAddressBytes), from.left > 0 ? from.u16() : 2];
+  const [release, address, format] = [from.text(64), from.text(maxAddressBytes), from.u16()];
   if (format < 2) from.fail();
   return { release, address, format };
 }
@@ -141,8 +141,7 @@ const codecs: { readonly [K in FrameKind]: Codec<FrameOf<K>> } = {
         .u16(f.priority + 32_768)
         .u32(f.maxFrameBytes)
         .bool(f.memoryLost);
-      if (f.about) out.text(f.about.release).text(f.about.address);
-      if (f.about && f.about.format > 2) out.u16(f.about.format);
+      if (f.about) out.text(f.about.release).text(f.about.address).u16(f.about.format);
     },
     read: (from) => ({
       version: from.u16(),

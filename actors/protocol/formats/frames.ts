@@ -8,6 +8,8 @@ import type { Wanted } from './watching.ts';
 import type { EncodedWrite } from './write.ts';
 
 export const protocolVersion = 1;
+/** Whether a connection carries only the frames and fields of release 0.1.0 (R39). Its version is 1 then, and 6 otherwise. */
+export const isLegacy = ({ version }: { readonly version: number }): boolean => version === 1;
 /** The largest frame: one batch plus room for the fields before it. */
 export const maxFrameBytes = maxBatchBytes + 4096;
 /** The maximum number of writes in one FORWARD. */
@@ -29,7 +31,7 @@ export interface Hello {
   readonly maxFrameBytes: number;
   /** Whether the sender kept its log only in memory and has lost it. */
   readonly memoryLost: boolean;
-  /** Null on connections below version 3. */
+  /** Null on legacy connections. */
   readonly about: (About & Knowledge) | null;
 }
 /** Information about a node for operators and for other nodes. */
@@ -39,7 +41,7 @@ export interface About {
   readonly address: string;
 }
 interface Knowledge {
-  /** The newest log format that the node supports. Always 2 on connections below version 4. */
+  /** The newest log format that the node supports. */
   readonly format: number;
 }
 export const formatOf = ({ about }: Pick<Hello, 'about'>): number => about?.format ?? 1;
@@ -51,7 +53,7 @@ export interface Proposal {
 }
 /**
  * The voters in the sender's newest configuration, with their addresses. It omits the sender and any voter whose address the
- * sender does not know. Sent on connections of version 5 and later.
+ * sender does not know. Not sent on legacy connections.
  */
 export interface Voters {
   readonly kind: 'voters';
@@ -101,9 +103,9 @@ export interface Ping {
   /** `confirmRound` is the newest read round received from the leader of `confirmEpoch`, or 0 for none. */
   readonly confirmEpoch: Epoch;
   readonly confirmRound: number;
-  /** The agreed start index of the log (R35). Set only by a leader, and 0 on connections below version 5. */
+  /** The agreed start index of the log (R35). Set only by a leader, and 0 on legacy connections. */
   readonly start: Index;
-  /** Null if unknown, and on connections below version 5. */
+  /** Null if unknown, and on legacy connections. */
   readonly space: DiskSpace | null;
 }
 /** The size of the log and the free space on its disk, in bytes. */
@@ -141,7 +143,7 @@ export interface Promised {
   readonly kind: 'promise';
   readonly epoch: Epoch;
   readonly position: Position;
-  /** The newest configuration in the sender's log (R29). Null on connections below version 3, where it cannot have changed. */
+  /** The newest configuration in the sender's log (R29). Null on legacy connections, where it cannot have changed. */
   readonly configuration: Configuration | null;
 }
 export interface Nack {
@@ -260,7 +262,7 @@ export interface ReadIndex {
   readonly nonce: number;
   /**
    * The epoch that the sender has promised, if it counts as a voter. For this read, that confirms the leader of that epoch
-   * (R6a). Null for non-voters and on connections of version 1, which lack this field.
+   * (R6a). Null for non-voters and on legacy connections, which lack this field.
    */
   readonly epoch: Epoch | null;
 }
@@ -275,7 +277,7 @@ export interface ReadIndexNo {
   readonly nonce: number;
 }
 
-/** An admin request forwarded to the leader (R28). TOLD is the reply. Sent on connections of version 3 and later. */
+/** An admin request forwarded to the leader (R28). TOLD is the reply. Not sent on legacy connections. */
 export interface Ask {
   readonly kind: 'ask';
   readonly nonce: number;
@@ -303,7 +305,7 @@ export interface View {
   readonly bytes: Buffer;
 }
 
-/** Asks for the recipient's incident history of some period. Sent on connections of version 6 and later. */
+/** Asks for the recipient's incident history of some period. Not sent on legacy connections. */
 export interface RecallAsked {
   readonly kind: 'recall';
   readonly nonce: number;

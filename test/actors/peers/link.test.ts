@@ -32,7 +32,7 @@ const aConnection = (peer: number, process?: string): Connection => ({
   peer,
   dialled: process === undefined,
   caller: process === undefined ? null : { process, place: `at ${process}` },
-  version: 2,
+  version: 6,
   send: () => undefined,
   bufferedBytes: 0,
   receivedBytes: 0,
@@ -339,7 +339,7 @@ function aWire(greeted = true, more: Partial<Connection> = {}): WireWorld {
     peer: 2,
     dialled: false,
     caller: null,
-    version: 2,
+    version: 6,
     bufferedBytes: 0,
     receivedBytes: 0,
     send: (frame: Buffer) => void out.push(frame),
@@ -378,8 +378,8 @@ Wires('encode outgoing frames and decode incoming ones, with their Lamport time'
 
 Wires('omit the ping fields that a peer of an older release does not know (R39)', () => {
   for (const [version, start] of [
-    [4, 0],
-    [5, 17],
+    [1, 0],
+    [6, 17],
   ] as const) {
     const world = aWire();
     world.wire.receive({
@@ -424,10 +424,10 @@ Wires('send nothing before their HELLO, and accept only the handshake until the 
 
 Wires('send VOTERS only to releases that know this frame (R39)', () => {
   const frame: Frame = { kind: 'voters', revision: 1, voters: [{ id: 3, address: 'there:1' }] };
-  for (const version of [1, 4, 5]) {
+  for (const version of [1, 6]) {
     const world = aWire(true, { version });
     world.wire.receive({ type: 'frame.out', frame, lamport: 0 });
-    assert.is(world.out.length, version < 5 ? 0 : 1, `version ${version}`);
+    assert.is(world.out.length, version === 1 ? 0 : 1, `version ${version}`);
   }
 });
 
