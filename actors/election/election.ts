@@ -70,7 +70,7 @@ const chart = setup({
   types: { input: {} as ElectionInput, context: {} as ElectionContext, events: {} as Events },
   delays: {
     probing: ({ context }) => context.ballot.timing.probingMs,
-    candidate: ({ context }) => context.ballot.campaignMs,
+    candidate: ({ context }) => context.ballot.schedule.campaignMs,
     adopting: ({ context }) => context.ballot.timing.adoptingMs,
     handover: ({ context }) => context.ballot.timing.handoverMs,
   },
@@ -192,9 +192,9 @@ const chart = setup({
     countOk: ({ context: { ballot }, event }) => {
       if (event.type === 'probeOk.received' && event.frame.nonce === ballot.nonce) ballot.oks.add(event.peer);
     },
-    backOff: ({ context }) => context.ballot.retryAfterRefusal(now({ context }), context.random.next()),
-    noteInVain: ({ context }) => context.ballot.noteFailedCampaign(),
-    retryLater: ({ context }) => context.ballot.retryAfterFailure(now({ context }), context.random.next()),
+    backOff: ({ context }) => context.ballot.schedule.retryAfterRefusal(now({ context }), context.random.next()),
+    noteInVain: ({ context }) => context.ballot.schedule.noteFailedCampaign(),
+    retryLater: ({ context }) => context.ballot.schedule.retryAfterFailure(now({ context }), context.random.next()),
     campaign: ({ context, self, system }, token: HandoverToken | null) => campaign({ context, self, system }, token),
     /** Campaigns again with a higher epoch, without a pre-vote, to win back nodes that promised a failed campaign (R18). */
     renew: ({ context, self, system }) => campaign({ context, self, system }, null),

@@ -123,7 +123,7 @@ export function noteLate({ context }: Args): void {
 }
 export function armWake({ ballot, wake, clock }: ElectionContext): void {
   const at = clock.now();
-  const due = ballot.leaderAlive(at) ? ballot.leaderHeardAt + ballot.timing.suspectMs + 1 : ballot.probeAt(at);
+  const due = ballot.leaderAlive(at) ? ballot.leaderHeardAt + ballot.timing.suspectMs + 1 : ballot.schedule.probeAt(at);
   wake.by(Math.max(at + minWakeMs, due));
 }
 /** The shortest interval at which a node without a leader checks whether it may start a pre-vote. */
@@ -258,7 +258,7 @@ export function answerProbe({ context, event, self, system }: Acting, standing: 
   // This is the Bully algorithm's OK: we outrank the sender, so we campaign ourselves, but not before the boot grace period
   // ends.
   if (verdict === 'bully') {
-    ballot.takeOver(now({ context }));
+    ballot.schedule.takeOver(now({ context }));
     armWake(context);
   }
 }
@@ -269,7 +269,7 @@ export function promiseToCandidate({ context, event, self, system }: Acting): vo
   const { epoch, handover } = event.frame;
   const isRenewal = ballot.leader?.id === event.peer;
   loseLeader(context, handover !== null ? 'handed over' : isRenewal ? 'renewed' : 'silent');
-  ballot.awaitCandidate(now({ context }), event.frame);
+  ballot.schedule.awaitCandidate(now({ context }), event.frame);
   promise({ context, self, system }, epoch);
   log.write('info', 'promise_given', `promises node ${event.peer} to follow it in epoch ${epoch}`, { epoch });
   announceLeader({ context, self, system });

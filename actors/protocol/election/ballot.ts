@@ -1,12 +1,13 @@
 /**
  * A voter's knowledge of the leadership, and the election decisions that follow from it: pre-vote, voting and check quorum
- * (R2-R4, R12-R18, R20, R23). It reads no clock and sends nothing; the election actor drives it.
+ * (R2-R4, R12-R18, R20, R23). It reads no clock and sends nothing; the election actor drives it. schedule.ts decides when
+ * this node may run for leader.
  *
  * - `promised` never decreases (R1).
  * - While this voter hears a leader, it votes only for that leader or for the target of its leadership transfer (R12, R17).
  */
 
-import { comparePositions, type Epoch, type NodeId, nextEpoch, ownerOf, type Position } from '../epoch.ts';
+import { type Epoch, type NodeId, nextEpoch, ownerOf, type Position } from '../epoch.ts';
 import type { HandoverToken, Nack, Ping, Prepare, ProbeNo, Unelectable } from '../formats/frames.ts';
 import { invariant } from '../logicalLog.ts';
 import { type Configuration, formedWith, type Incarnation, type Roster } from '../membership/configuration.ts';
@@ -14,6 +15,7 @@ import { Handover } from './handover.ts';
 import { Measures } from './measures.ts';
 import { PeerTable, type PeerTableInput } from './peerTable.ts';
 import { type PromiseGiven, winnerAmong } from './promises.ts';
+import { Schedule } from './schedule.ts';
 import { type Measured, type Timing, type TimingConfig, timingFrom } from './timing.ts';
 
 export interface BallotInput extends PeerTableInput {
@@ -41,13 +43,8 @@ export interface Standing {
 
 const bulliesMax = 4;
 const greyDoublingsMax = 6;
-const patienceDoublingsMax = 6;
-/** A higher node may preempt the candidate that it voted for (R14), but only until this many votes have produced no leader. */
-const fruitlessVotesMax = 3;
 /** A peer that has been silent for less than this many TS may be restarting, so it still counts when we look for disk space. */
 const missedSuspicions = 4;
-/** How long a new cluster's first candidate waits for higher nodes that it has not seen yet, in multiples of TS. */
-const firstSuspicions = 3;
 
 export class Ballot {
   readonly self: NodeId;
@@ -74,17 +71,9 @@ export class Ballot {
   leaderHeardAt = Number.NEGATIVE_INFINITY;
   /** Whether the leader's last ping said that it no longer leads. */
   #hasResigned = false;
-  noLeaderSince: number;
-  nextTryAt: number;
-  /** Whether the cluster was formed during this boot and has not had a leader yet. */
-  #isFirst = false;
-  #backoffMs = 0;
+  readonly schedule: Schedule;
   #bullied = 0;
-  /** The number of consecutive campaigns that produced no leader: our own that timed out, and others that we voted for. */
-  #failedCampaigns = 0;
-  /** After several fruitless votes, we do not preempt the candidate that we voted for before this time, even if it is lower. */
-  #awaitsUntil = Number.NEGATIVE_INFINITY;
-  #graceUntil = Number.NEGATIVE_INFINITY;
+  graceUntil = Number.NEGATIVE_INFINITY;
   #greyUntil = Number.NEGATIVE_INFINITY;
   #greys = 0;
 
@@ -109,19 +98,15 @@ export class Ballot {
     this.position = input.position;
     this.bound = input.bound;
     this.damaged = input.damaged;
-    // Wait TS after booting: before it crashed, this node may have heard a leader that relies on it not to vote (R21).
-    this.noLeaderSince = input.now + this.timing.suspectMs;
-    this.nextTryAt = this.noLeaderSince;
+    this.schedule = new Schedule(this, input.now);
   }
 
-  /** Called when the cluster is formed. Restarts the boot grace period, or the first node to hear the news would always win. */
+  /** Called when the cluster is formed. */
   bind(roster: Roster, now: number): void {
     if (this.bound) return;
     this.bound = true;
     this.table.configuration = formedWith(roster);
-    this.#isFirst = true;
-    this.noLeaderSince = now + this.timing.suspectMs;
-    this.nextTryAt = this.noLeaderSince;
+    this.schedule.noteFormed(now);
   }
 
   get promised(): Epoch {
@@ -165,11 +150,11 @@ export class Ballot {
   /** A late timer means that this process was paused, so it must read its sockets before it suspects any peer (R20). */
   noteTimer(dueAt: number, now: number): void {
     const lateMs = Math.max(0, now - dueAt);
-    if (lateMs > this.timing.suspectMs / 3) this.#graceUntil = now + this.timing.heartbeatMs + this.measured.rttP99Ms;
+    if (lateMs > this.timing.suspectMs / 3) this.graceUntil = now + this.timing.heartbeatMs + this.measured.rttP99Ms;
     else this.#measures.lags.add(lateMs);
   }
   inGrace(now: number): boolean {
-    return now < this.#graceUntil;
+    return now < this.graceUntil;
   }
   retime(): void {
     this.timing = timingFrom(this.#config, this.measured);
@@ -202,6 +187,10 @@ export class Ballot {
   /** Whether no majority has disk space. No write could be committed then, and a different leader would not help. */
   lacksRoom(now: number): boolean {
     return this.table.lacksRoom(this.diskFull, now, missedSuspicions * this.timing.suspectMs);
+  }
+  /** Whether this node should let every other voter run for leader before it does. */
+  runsLast(now: number): boolean {
+    return now < this.#greyUntil || this.diskFull || this.isOutgoing;
   }
   /** The reason why this node should not lead, or 'none'. */
   unelectable(now: number): Unelectable {
@@ -242,17 +231,15 @@ export class Ballot {
     this.leader = { id: ownerOf(epoch), epoch };
     this.leaderHeardAt = now;
     this.#hasResigned = false;
-    this.#isFirst = false;
     this.#bullied = 0;
-    this.#failedCampaigns = 0;
-    this.#backoffMs = 0;
+    this.schedule.noteLeader();
     if (news) this.handover.noteTerm(ownerOf(epoch), now);
     return news;
   }
   loseLeader(now: number): void {
     this.leader = null;
     this.leaderHeardAt = Number.NEGATIVE_INFINITY;
-    this.noLeaderSince = now;
+    this.schedule.noLeaderSince = now;
     this.#bullied = 0;
   }
 
@@ -266,6 +253,17 @@ export class Ballot {
     this.see(epoch);
   }
 
+  /**
+   * Whether this node may start a pre-vote now. On a full disk, a promise can be stuck behind a write that does not fit
+   * (writer.ts). The node cannot win then, and each further promise in memory would make the leader renew its epoch (R18).
+   */
+  mayProbe(now: number): boolean {
+    const isDue = !this.leaderAlive(now) && now >= this.schedule.probeAt(now);
+    const isWaiting = this.diskFull && this.durable < this.#promised;
+    const canWin = this.mayVote && this.#isVoter && !this.leaving && !isWaiting;
+    return canWin && isDue && this.quorumConnected(now) && this.#isTimed;
+  }
+
   /** Answers a pre-vote: refuses while a leader is heard (R12) or to run instead (R14). Compares no epochs and no logs (R13). */
   judgeProbe(from: NodeId, standing: Standing, now: number): 'ok' | ProbeNo['reason'] {
     if (!this.mayVote) return 'abstain';
@@ -275,7 +273,7 @@ export class Ballot {
       this.table.outranks(this.self, from) &&
       this.unelectable(now) === 'none' &&
       this.table.ownLogIsNear(this.position, now) &&
-      now - this.noLeaderSince < deferenceMs &&
+      now - this.schedule.noLeaderSince < deferenceMs &&
       this.#bullied < bulliesMax
     ) {
       this.#bullied++;
@@ -333,89 +331,6 @@ export class Ballot {
         position: this.promises.get(this.self)?.position ?? this.position,
       }
     );
-  }
-  // --------------------------------------------------------------------------------------------------- timing
-
-  /**
-   * The time at which a node without a leader may start a pre-vote (R15, R21). Each failed round postpones it.
-   *
-   * A newly formed cluster waits longer, because a higher node may still be on its way: nodes do not start at the same moment,
-   * and a distant node learns late that it has a majority. If a lower node wins the first race, that costs a leadership
-   * transfer. Later boots do not add this wait, since a node that waits longer than others defer to it (R14) loses the race.
-   */
-  probeAt(now: number): number {
-    const bootMs = this.#isFirst && this.#awaitsHigher(now) ? firstSuspicions * this.timing.suspectMs : 0;
-    const rank = this.table.rank(this.position, now, this.timing.suspectMs);
-    const greyMs =
-      now < this.#greyUntil || this.diskFull || this.isOutgoing ? this.#voterCount * this.timing.staggerMs : 0;
-    const stagger = rank * this.timing.staggerMs + greyMs + bootMs;
-    return Math.max(this.nextTryAt, this.noLeaderSince + stagger, this.#graceUntil);
-  }
-  #awaitsHigher(now: number): boolean {
-    const { table, timing, position } = this;
-    return table.peers.some(
-      (peer) => table.outranks(peer, this.self) && !table.electable(peer, position, now, timing.suspectMs),
-    );
-  }
-  /**
-   * Whether this node may start a pre-vote now. On a full disk, a promise can be stuck behind a write that does not fit
-   * (writer.ts). The node cannot win then, and each further promise in memory would make the leader renew its epoch (R18).
-   */
-  mayProbe(now: number): boolean {
-    const isDue = !this.leaderAlive(now) && now >= this.probeAt(now);
-    const isWaiting = this.diskFull && this.durable < this.#promised;
-    const canWin = this.mayVote && this.#isVoter && !this.leaving && !isWaiting;
-    return canWin && isDue && this.quorumConnected(now) && this.#isTimed;
-  }
-  /** Having answered "bully" (R14), probe as soon as the boot grace period and any wait for a candidate we voted for are over. */
-  takeOver(now: number): void {
-    this.nextTryAt = Math.min(this.nextTryAt, Math.max(now, this.noLeaderSince, this.#awaitsUntil));
-  }
-  /** Backs off for a random time after a failed round (R15). A node that cannot win waits longer, to let one that can win run. */
-  retryAfterFailure(now: number, random: number): void {
-    const restMs = this.#isOutvoted ? this.campaignMs : 0;
-    this.nextTryAt = now + restMs + this.timing.staggerMs * (0.5 + 2.5 * random);
-  }
-  /** Whether a more complete log than ours says that this node is no longer a voter (R29). */
-  get #isOutvoted(): boolean {
-    const disk = this.table.diskOf(this.self);
-    return [...this.promises.values()].some(
-      ({ position, configuration }) =>
-        comparePositions(position, this.position) > 0 && !configuration.hasVoter(this.self, disk),
-    );
-  }
-  /** A voter refused because it still hears a leader (R14). Backs off exponentially, up to TS. */
-  retryAfterRefusal(now: number, random: number): void {
-    this.#backoffMs = Math.min(this.timing.suspectMs, Math.max(this.timing.staggerMs / 4, this.#backoffMs * 2));
-    this.nextTryAt = now + this.#backoffMs * (0.5 + random);
-  }
-
-  /** Records that a campaign timed out because votes came too late or not at all. */
-  noteFailedCampaign(): void {
-    this.#failedCampaigns++;
-  }
-  /**
-   * The campaign timeout. It doubles after each failed campaign, because the majority may include disks of unknown slowness.
-   *
-   * In a leadership transfer it is at least twice the transfer timeout: once for as long as the leader waits, and once more for
-   * the votes. No other node competes, and a disk that was idle so far may be slow without having been measured. Giving up
-   * earlier would leave promises to an epoch that has no leader (R17).
-   */
-  get campaignMs(): number {
-    const { candidateMs, handoverMs } = this.timing;
-    const patientMs = candidateMs * 2 ** Math.min(patienceDoublingsMax, this.#failedCampaigns);
-    return this.token === null ? patientMs : Math.max(patientMs, 2 * handoverMs);
-  }
-  /**
-   * Gives the candidate that we voted for time to win, since our own pre-vote would disrupt it (R15). The time doubles after each
-   * vote that produced no leader. Otherwise two candidates could keep interrupting each other when a majority has slow disks.
-   */
-  awaitCandidate(now: number, { handover }: Prepare): void {
-    const { candidateMs, handoverMs } = this.timing;
-    const patientMs = candidateMs * 2 ** Math.min(patienceDoublingsMax, this.#failedCampaigns++);
-    const until = now + (handover === null ? patientMs : Math.max(patientMs, handoverMs));
-    if (this.#failedCampaigns > fruitlessVotesMax) this.#awaitsUntil = until;
-    this.nextTryAt = Math.max(this.nextTryAt, until);
   }
 
   // -------------------------------------------------------------------------------------------------- leading

@@ -15,10 +15,10 @@ const Starts = suite('when a node starts a pre-vote (R15, R20, R21, R23)');
 Starts('a booting node waits TS plus one D per rank (R15, R21)', () => {
   const ballot = aBallot({ self: 1 });
   see(ballot, 0);
-  assert.is(ballot.probeAt(0), TS + 2 * D);
+  assert.is(ballot.schedule.probeAt(0), TS + 2 * D);
   see(ballot, 0, [3], { unelectable: 'damaged' });
-  assert.is(ballot.probeAt(0), TS + D);
-  assert.is(aBallot({ self: 3 }).probeAt(0), TS);
+  assert.is(ballot.schedule.probeAt(0), TS + D);
+  assert.is(aBallot({ self: 3 }).schedule.probeAt(0), TS);
 });
 
 Starts('a node probes only if it has a quorum, is bound, is undamaged and is not leaving', () => {
@@ -62,54 +62,54 @@ Starts(
     ballot.bind(rosterOf([1, 2, 3]), 0);
     see(ballot, TS, [1, 3]);
     see(ballot, TS, [3], { quorumConnected: false });
-    assert.is(ballot.probeAt(TS), 4 * TS);
+    assert.is(ballot.schedule.probeAt(TS), 4 * TS);
     see(ballot, TS, [3], { quorumConnected: true });
-    assert.is(ballot.probeAt(TS), TS + D, 'now it comes first by its rank');
+    assert.is(ballot.schedule.probeAt(TS), TS + D, 'now it comes first by its rank');
   },
 );
 
 Starts('a failed round is retried after a random delay between D/2 and 3·D', () => {
   const ballot = aBallot({ self: 3 });
-  ballot.retryAfterFailure(1000, 0);
-  assert.is(ballot.probeAt(1000), 1000 + D / 2);
-  ballot.retryAfterFailure(1000, 1);
-  assert.is(ballot.probeAt(1000), 1000 + 3 * D);
+  ballot.schedule.retryAfterFailure(1000, 0);
+  assert.is(ballot.schedule.probeAt(1000), 1000 + D / 2);
+  ballot.schedule.retryAfterFailure(1000, 1);
+  assert.is(ballot.schedule.probeAt(1000), 1000 + 3 * D);
 });
 
 Starts('the campaign timeout doubles after each failure until there is a leader (R15)', () => {
   const ballot = aBallot({ self: 3 });
   const { candidateMs } = ballot.timing;
-  assert.is(ballot.campaignMs, candidateMs);
+  assert.is(ballot.schedule.campaignMs, candidateMs);
   for (const times of [2, 4, 8]) {
-    ballot.noteFailedCampaign();
-    assert.is(ballot.campaignMs, times * candidateMs);
+    ballot.schedule.noteFailedCampaign();
+    assert.is(ballot.schedule.campaignMs, times * candidateMs);
   }
-  for (let i = 0; i < 20; i++) ballot.noteFailedCampaign();
-  assert.is(ballot.campaignMs, 64 * candidateMs, 'it has a bound');
+  for (let i = 0; i < 20; i++) ballot.schedule.noteFailedCampaign();
+  assert.is(ballot.schedule.campaignMs, 64 * candidateMs, 'it has a bound');
   ballot.hearLeader(one, TS);
-  assert.is(ballot.campaignMs, candidateMs);
+  assert.is(ballot.schedule.campaignMs, candidateMs);
 });
 
 Starts('a node that is told about a leader backs off exponentially, up to TS (R14)', () => {
   const ballot = aBallot({ self: 3 });
   const waits = Array.from({ length: 8 }, () => {
-    ballot.retryAfterRefusal(1000, 0.5);
-    return ballot.probeAt(1000) - 1000;
+    ballot.schedule.retryAfterRefusal(1000, 0.5);
+    return ballot.schedule.probeAt(1000) - 1000;
   });
   assert.equal(waits, [10, 20, 40, 80, 160, 250, 250, 250]);
   ballot.hearLeader(one, 2000);
   ballot.loseLeader(2000);
-  ballot.retryAfterRefusal(3000, 0.5);
-  assert.is(ballot.probeAt(3000), 3010);
+  ballot.schedule.retryAfterRefusal(3000, 0.5);
+  assert.is(ballot.schedule.probeAt(3000), 3010);
 });
 
 Starts('after answering "bully" a node probes immediately, but not before its boot grace period ends (R14)', () => {
   const ballot = aBallot({ self: 3 });
-  ballot.takeOver(10);
-  assert.is(ballot.probeAt(10), TS);
-  ballot.retryAfterFailure(TS, 1);
-  ballot.takeOver(TS + 5);
-  assert.is(ballot.probeAt(TS + 5), TS + 5);
+  ballot.schedule.takeOver(10);
+  assert.is(ballot.schedule.probeAt(10), TS);
+  ballot.schedule.retryAfterFailure(TS, 1);
+  ballot.schedule.takeOver(TS + 5);
+  assert.is(ballot.schedule.probeAt(TS + 5), TS + 5);
 });
 
 Starts('a node that was paused suspects no peer until it has read its sockets (R20)', () => {
@@ -134,7 +134,7 @@ Starts('a grey node waits an extra n·D, and stays grey for longer each time (R2
   const ballot = aBallot({ self: 3 });
   ballot.turnGrey(1000);
   assert.is(ballot.unelectable(1000), 'grey');
-  assert.is(ballot.probeAt(1000), TS + 3 * D);
+  assert.is(ballot.schedule.probeAt(1000), TS + 3 * D);
   assert.not.equal(ballot.unelectable(1000 + 10 * TS), 'grey');
   ballot.turnGrey(10_000);
   assert.is(ballot.unelectable(10_000 + 20 * TS - 1), 'grey');
@@ -147,7 +147,7 @@ Starts('a grey node waits an extra n·D, and stays grey for longer each time (R2
 Starts('a node with a full disk lets others go first, and does not run while a promise waits for space (R18)', () => {
   const ballot = aBallot({ self: 3, voters: [3] });
   ballot.diskFull = true;
-  assert.is(ballot.probeAt(0), TS + D);
+  assert.is(ballot.schedule.probeAt(0), TS + D);
   assert.ok(ballot.mayProbe(10_000));
   const epoch = ballot.openEpoch();
   assert.not.ok(ballot.mayProbe(10_000));
@@ -158,9 +158,9 @@ Starts('a node with a full disk lets others go first, and does not run while a p
 Starts('binding to a cluster restarts the boot grace period, but only once (R25)', () => {
   const ballot = aBallot({ self: 3, bound: false });
   ballot.bind(rosterOf([1, 2, 3]), 5000);
-  assert.is(ballot.probeAt(5000), 5000 + TS);
+  assert.is(ballot.schedule.probeAt(5000), 5000 + TS);
   ballot.bind(rosterOf([1, 2, 3]), 9000);
-  assert.is(ballot.probeAt(9000), 5000 + TS);
+  assert.is(ballot.schedule.probeAt(9000), 5000 + TS);
 });
 
 Starts.run();

@@ -89,12 +89,12 @@ Promises('a candidate backs off longer if a better log does not list it as a vot
     const ballot = aBallot({ position: at(e(1, 1), 2) });
     ballot.openEpoch();
     ballot.notePromise(1, at(e(1, 1), index), votersAre(voters));
-    ballot.retryAfterFailure(0, 0);
-    return ballot.nextTryAt;
+    ballot.schedule.retryAfterFailure(0, 0);
+    return ballot.schedule.nextTryAt;
   };
   const usual = retriesAt([1, 2, 3], 3);
   assert.is(retriesAt([1, 3, 4], 2), usual, 'that log is not better');
-  assert.is(retriesAt([1, 3, 4], 3), usual + aBallot().campaignMs);
+  assert.is(retriesAt([1, 3, 4], 3), usual + aBallot().schedule.campaignMs);
 });
 
 Promises.run();
