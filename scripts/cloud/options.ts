@@ -139,13 +139,15 @@ function setFrom(words: Arguments, zones: readonly string[]): Readonly<Record<st
 }
 
 export function parseOptions([word = 'help', ...args]: readonly string[], env: Environment): Parsed<Options> {
-  if (word === 'help' || [word, ...args].some((one) => one === '--help' || one === '-h')) return { help: true };
+  // Everything after `--` belongs to the remote command, including its -h.
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  const own = args.slice(0, end);
+  if (word === 'help' || [word, ...own].some((one) => one === '--help' || one === '-h')) return { help: true };
   const command = commands.find((one) => one === word);
   if (command === undefined) return { faults: [`${word}: unknown command; the commands are ${commands.join(', ')}`] };
   const names = (takeValue: boolean): string[] =>
     rows.filter(({ value }) => (value !== undefined) === takeValue).map(({ name }) => name.slice(2));
-  const end = args.includes('--') ? args.indexOf('--') : args.length;
-  return parse(args.slice(0, end), { flags: names(false), values: names(true), files: [0, Infinity] }, (words) =>
+  return parse(own, { flags: names(false), values: names(true), files: [0, Infinity] }, (words) =>
     optionsFrom(words, command, args.slice(end + 1), env),
   );
 }

@@ -73,6 +73,12 @@ Options('of ssh are a node, and a command after --', () => {
   assert.equal([node, rest], ['log-node-1', ['docker', 'ps', '--all']]);
   assert.match(faultsOf('ssh'), 'ssh: requires a node');
 });
+Options('leave -h and --help after -- to the remote command', () => {
+  for (const flag of ['-h', '--help']) {
+    assert.equal(optionsOf('ssh', 'log-node-1', '--', 'df', flag).rest, ['df', flag]);
+    assert.ok('help' in parseOptions(['ssh', 'log-node-1', flag, '--', 'df'], {}));
+  }
+});
 Options('accept an image by tag, digest or full name, from a registry that VMs can reach', () => {
   const sha = `sha256:${'a'.repeat(64)}`;
   const whole = `europe-west1-docker.pkg.dev/p-one/images/distributed-log@${sha}`;
