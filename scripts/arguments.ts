@@ -43,7 +43,7 @@ export class Arguments {
         this.faults.push(`${rawName}: unknown option; accepted: ${[...known].map((one) => `--${one}`).join(', ')}`);
       else if (flags.includes(name) && value !== undefined) this.faults.push(`${rawName}: takes no value`);
       else if (values.includes(name) && (value === undefined || isNextOption || (value === '' && !lenient)))
-        this.faults.push(`${rawName}: (nothing given)`);
+        this.faults.push(`${rawName}: needs a value`);
       else if (this.has(name) && !lenient) this.faults.push(`${rawName}: given twice`);
       else this.#given.set(name, [...this.all(name), value ?? '']);
     }
@@ -65,22 +65,26 @@ export class Arguments {
   }
   /** Reports an invalid value, and says what is accepted instead. */
   refuse(name: string, accepted: string, value = this.text(name)): undefined {
-    this.faults.push(`--${name}: ${value || '(nothing given)'}; accepted: ${accepted}`);
+    this.faults.push(`--${name}: ${value || 'needs a value'}; accepted: ${accepted}`);
   }
   /** Without a pattern, any value that is not blank is accepted. */
   matching(name: string, accepted: string, pattern: Pick<RegExp, 'test'> = /\S/): string | undefined {
+    // The constructor reports a missing value, but does not know what the option accepts.
+    const missing = this.faults.indexOf(`--${name}: needs a value`);
+    if (missing >= 0) this.faults[missing] += `; accepted: ${accepted}`;
     const text = this.text(name);
     return text === undefined || pattern.test(text) ? text : this.refuse(name, accepted);
   }
   oneOf<T extends string>(name: string, choices: readonly T[]): T | undefined {
-    if (!this.has(name)) return undefined;
-    return choices.find((one) => one === this.text(name)) ?? this.refuse(name, choices.join(', '));
+    const text = this.matching(name, choices.join(', '), { test: (text) => choices.some((one) => one === text) });
+    return choices.find((one) => one === text);
   }
   /** Reads a comma-separated list of choices. */
   someOf<T extends string>(name: string, choices: readonly T[]): readonly T[] | undefined {
+    const accepted = `any of ${choices.join(', ')}`;
     const chosen = (word: string) =>
-      choices.find((one) => one === word.trim()) ?? this.refuse(name, `any of ${choices.join(', ')}`, word) ?? [];
-    return this.text(name)?.split(',').flatMap(chosen);
+      choices.find((one) => one === word.trim()) ?? this.refuse(name, accepted, word) ?? [];
+    return this.matching(name, accepted, /^/)?.split(',').flatMap(chosen);
   }
   number(name: string, accepted: string, isValid: (value: number) => boolean): number | undefined {
     const text = this.matching(name, accepted, { test: (text) => text.trim() !== '' && isValid(Number(text)) });

@@ -72,12 +72,12 @@ Arguments('that are invalid are all reported at once', () => {
   assert.equal(found, {
     faults: [
       '--only: nope; accepted: any of single, peaks, soak',
-      '--systems: (nothing given); accepted: any of ours, etcd, redis',
+      '--systems: needs a value; accepted: any of ours, etcd, redis',
       '--runs: 0; accepted: integer 1..100',
       '--seconds: x; accepted: a number from 0.1 to 3600',
       '--messages: 9; accepted: integer 10000..1000000000',
       '--clients: 1,x; accepted: integers 1..10000, separated by commas',
-      '--out: (nothing given); accepted: a folder',
+      '--out: needs a value; accepted: a folder',
     ],
   });
 });

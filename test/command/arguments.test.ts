@@ -24,9 +24,23 @@ Given('report all errors at once', () => {
   assert.equal(one.faults, [
     '--aftr: unknown option; accepted: --json, --after, --last, --urls, --timeout',
     '--json: takes no value',
-    '--last: (nothing given)',
+    '--last: needs a value',
     'a: only one file is accepted',
     '--after: x; accepted: integer 0 or greater',
+  ]);
+});
+Given('say what an option accepts when its value is missing', () => {
+  const one = given('--after= --last= --urls');
+  const read = [
+    one.integer('after', { min: 1, max: 7 }),
+    one.oneOf('last', ['a', 'b']),
+    one.someOf('urls', ['c', 'd']),
+  ];
+  assert.equal(read, [undefined, undefined, undefined]);
+  assert.equal(one.faults, [
+    '--after: needs a value; accepted: integer 1..7',
+    '--last: needs a value; accepted: a, b',
+    '--urls: needs a value; accepted: any of c, d',
   ]);
 });
 Given('are strict about repeats, dashes and number notation, except in npm scripts', () => {
@@ -37,8 +51,8 @@ Given('are strict about repeats, dashes and number notation, except in npm scrip
   read(strict);
   assert.equal(strict.faults, [
     '--last: given twice',
-    '--urls: (nothing given)',
-    '--timeout: (nothing given)',
+    '--urls: needs a value',
+    '--timeout: needs a value',
     '--after: 1e3; accepted: integer 0 or greater',
   ]);
 });

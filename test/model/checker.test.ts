@@ -204,7 +204,7 @@ Command('reports all invalid arguments at once', () => {
   assert.equal(planOf('lifecycle --voters 0 --change 0 --candidates 122 --second-change 12'.split(' ')), {
     faults: [`--voters: 0; ${disks}`, `--second-change: 12; ${disks}`, `--candidates: 122; ${disks}`],
   });
-  assert.equal(planOf(['--writes']), { faults: ['--writes: (nothing given)'] });
+  assert.equal(planOf(['--writes']), { faults: ['--writes: needs a value; accepted: integer 0..999'] });
   assert.equal(planOf(['--help']), { help: true });
 });
 

@@ -50,7 +50,7 @@ Arguments('that are invalid are all reported together', () => {
 });
 
 Arguments('do not mistake the next option for a value', () => {
-  assert.equal(faultsOf('--nodes', '--fresh'), ['--nodes: (nothing given)']);
+  assert.equal(faultsOf('--nodes', '--fresh'), ['--nodes: needs a value; accepted: 1, 3, 5 or 7']);
 });
 
 Arguments('leave room for the peer ports', () => {

@@ -43,7 +43,7 @@ Arguments('that are invalid are reported together', () => {
   const understood = asked('--lang fr --speed 0 --out= --no-record');
   const faults = 'faults' in understood ? understood.faults : [];
   assert.is(faults.length, 4, faults.join('\n'));
-  for (const [i, name] of ['--lang: fr', '--speed: 0', '--out: (nothing given)', '--out and --no-record'].entries()) {
+  for (const [i, name] of ['--lang: fr', '--speed: 0', '--out: needs a value', '--out and --no-record'].entries()) {
     assert.ok(faults[i]?.startsWith(name), faults[i]);
   }
   assert.ok('faults' in asked('--speed 21'));

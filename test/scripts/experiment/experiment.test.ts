@@ -84,7 +84,7 @@ Arguments('that are invalid are reported together', () => {
     /^--urls: ftp:\/\/b; accepted: http:\/\/host:port/m,
     /^--urls: 1 given; accepted: all nodes of a cluster, at least 3/m,
     /^--label: moon; accepted: local, wan, cloud/m,
-    /^--out: \(nothing given\); accepted: a folder/m,
+    /^--out: needs a value; accepted: a folder/m,
     /^--node: x; accepted/m,
   ])
     assert.match(faults, found);

@@ -68,7 +68,7 @@ Options('report all errors at once, each with the accepted values', () => {
   assert.is(told.length, 6);
   for (const [i, words] of [
     /^--what: unknown/,
-    /^--base: \(nothing given\)/,
+    /^--base: needs a value; accepted: the name of an image$/,
     /^COMMAND: push twice; /,
     /^--engine: rkt; accepted: podman, docker$/,
     /^--tag: a b; /,
