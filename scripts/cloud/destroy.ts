@@ -8,10 +8,6 @@ import { preflight } from './preflight.ts';
 import { dryRunLines, Runner } from './run.ts';
 import { Stop, type World } from './world.ts';
 
-const noSecrets = (): never => {
-  throw new Error('a removal must not ask for a secret');
-};
-
 export async function destroy(world: World, asked: Options): Promise<number> {
   const { project, deleteData } = asked;
   if (asked.dryRun) {
@@ -22,7 +18,7 @@ export async function destroy(world: World, asked: Options): Promise<number> {
   await preflight(world, asked);
   const options = { ...asked, zones: asked.zones ?? (await deployedZones(world, project)) };
   const steps = removals(options);
-  const runner = new Runner(world, noSecrets);
+  const runner = new Runner(world);
   const found = await runner.look(steps);
   const there = steps.filter((step) => found.get(step)?.kind !== 'absent');
   if (there.length === 0) {

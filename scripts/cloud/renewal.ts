@@ -77,10 +77,6 @@ const restartsWith = (project: string, { place }: Machine, image: string): reado
   { argv: sshCommand(project, place, 'sudo systemctl reboot') },
 ];
 
-const noSecrets = (): never => {
-  throw new Error('creating a VM must not ask for a secret');
-};
-
 /** Starts the restart or replacement. The caller waits for the node to come back. */
 export async function renew(
   world: World,
@@ -91,7 +87,7 @@ export async function renew(
 ): Promise<void> {
   if (isOutdated || isLost(machine)) {
     const { disks, vm, member } = stepsFor(world, project, machine, image);
-    const runner = new Runner(world, noSecrets);
+    const runner = new Runner(world);
     await runner.remove([vm]);
     await runner.make([...disks, vm, member]);
     return;

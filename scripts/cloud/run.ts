@@ -1,5 +1,6 @@
 /**
- * Applies a plan: checks what exists, creates what is missing and corrects what differs. Removal works the same way.
+ * The step runner of `npm run cloud` and `npm run image`. It checks what exists, creates what is missing and corrects what differs.
+ * Removal works the same way.
  *
  * - Every resource is looked up before it is created or removed, so an interrupted run can simply be repeated.
  * - An existing resource that differs is corrected if that is safe. Otherwise the run stops and reports the difference.
@@ -23,24 +24,18 @@ export type Finding =
   | { readonly kind: 'absent' }
   | { readonly kind: 'differs'; readonly differences: readonly Difference[] };
 
-function failed(title: string, line: string, { stdout, stderr }: Outcome, next: string): Stop {
+/** `line` is the command that failed. */
+function failed({ title, next }: Step, line: string, { code, stdout, stderr }: Outcome): Stop {
   const said = `${stderr}\n${stdout}`.trim();
-  const advice = adviceFor(said);
-  return new Stop(
-    [
-      `failed: ${title}`,
-      '',
-      `  ${line}`,
-      '',
-      indented(said || '(no output)'),
-      '',
-      ...(advice ? [advice] : []),
-      next,
-    ].join('\n'),
-  );
+  const advice = next ?? `${adviceFor(said) ?? ''}\n${again}`.trim();
+  return new Stop([`failed: ${title}`, `  ${line}`, indented(said || `(exit code ${code})`), advice].join('\n\n'));
 }
 const indented = (text: string): string => text.replace(/^/gm, '  ');
 const again = 'Then run the same command again: existing resources are kept.';
+
+const noSecrets = (): never => {
+  throw new Error('this plan must not ask for a secret');
+};
 
 export class Runner {
   readonly #world: World;
@@ -48,12 +43,13 @@ export class Runner {
   /** Caches the results of one round of lookups, because several steps run the same query. */
   #asked = new Map<string, Promise<Outcome>>();
 
-  constructor(world: World, secrets: Secrets) {
+  constructor(world: World, secrets: Secrets = noSecrets) {
     this.#world = world;
     this.#secrets = secrets;
   }
 
   async #look(step: Step): Promise<Finding> {
+    if (step.look === undefined) return { kind: 'absent' };
     const line = shellLine(step.look);
     let asked = this.#asked.get(line);
     if (asked === undefined) {
@@ -64,7 +60,7 @@ export class Runner {
     if (outcome.code !== 0) {
       // A disabled API has no resources. Once enabled it needs a few minutes, for which #run retries.
       if (isMissing(outcome.stderr) || isDisabled(outcome.stderr)) return { kind: 'absent' };
-      throw failed(`to check ${step.title}`, line, outcome, again);
+      throw failed(step.next ? step : { ...step, title: `to check ${step.title}` }, line, outcome);
     }
     const found = jsonOf(outcome.stdout);
     if (step.look.isThere?.(found) === false) return { kind: 'absent' };
@@ -85,17 +81,51 @@ export class Runner {
     return found;
   }
 
-  async #run(title: string, command: Command, isFine: (stderr: string) => boolean): Promise<void> {
-    const { argv, stdin, retryOn } = command;
-    const input = stdin && ('text' in stdin ? stdin.text : await this.#secrets(stdin.secret));
+  /** Returns the command's output. `isFine` recognizes errors that count as success. */
+  async #run(step: Step, command: Command, isFine?: (stderr: string) => boolean): Promise<string> {
+    const input = await this.#inputOf(step, command);
     for (let attempt = 0; ; attempt++) {
-      const outcome = await this.#world.run(argv, input);
-      if (outcome.code === 0 || isFine(outcome.stderr)) return;
-      const passes = retryOn?.test(outcome.stderr) || isDisabled(outcome.stderr);
-      if (!passes || attempt >= retriesMax) throw failed(title, shellLine(command), outcome, again);
-      if (attempt === 0) this.#world.say(`  …        ${title}: not ready yet, retrying for a few minutes`);
+      const outcome = await this.#world.run(command.argv, input, command);
+      if (outcome.code === 0 || isFine?.(outcome.stderr)) return outcome.stdout;
+      const passes = command.retryOn?.test(outcome.stderr) || isDisabled(outcome.stderr);
+      if (!passes || attempt >= retriesMax) throw failed(step, shellLine(command), outcome);
+      if (attempt === 0) this.#world.say(`  …        ${step.title}: not ready yet, retrying for a few minutes`);
       await this.#world.sleep(retryMs);
     }
+  }
+
+  async #inputOf(step: Step, command: Command): Promise<string | undefined> {
+    const { stdin, from } = command;
+    if (from === undefined) return stdin && ('text' in stdin ? stdin.text : this.#secrets(stdin.secret));
+    const outcome = await this.#world.run(from);
+    // Its output may be a secret, so the error leaves it out.
+    if (outcome.code !== 0) throw failed(step, shellLine(command), { ...outcome, stdout: '' });
+    return outcome.stdout;
+  }
+
+  /** Returns the last command's output. "Already exists" counts as success only for a resource, which has a lookup. */
+  async #create(step: Step): Promise<string> {
+    let stdout = '';
+    for (const command of step.make) stdout = await this.#run(step, command, step.look && isThereAlready);
+    return stdout;
+  }
+
+  #timeSince(begun: number): string {
+    return `${((this.#world.now() - begun) / 1000).toFixed(1)} s`;
+  }
+
+  /** Runs the steps in order, and returns the last output. Unlike `make`, it looks a step up only when its turn has come. */
+  async perform(steps: readonly Step[]): Promise<string> {
+    const { say, now } = this.#world;
+    let stdout = '';
+    for (const step of steps) {
+      const begun = now();
+      say(`${step.title} …`);
+      const exists = (await this.#look(step)).kind !== 'absent';
+      if (!exists) stdout = await this.#create(step);
+      say(`  ${exists ? 'already exists' : 'done'}  ${this.#timeSince(begun)}`);
+    }
+    return stdout;
   }
 
   /** Creates and corrects resources. Returns notes on what the user still has to do. */
@@ -112,9 +142,9 @@ export class Runner {
         continue;
       }
       if (finding.kind === 'differs') await this.#correct(step, finding.differences, notes);
-      else for (const command of step.make) await this.#run(step.title, command, isThereAlready);
+      else await this.#create(step);
       const verb = finding.kind === 'differs' ? 'changed' : 'made';
-      say(`  ${verb.padEnd(9)}${step.title}  ${((now() - begun) / 1000).toFixed(1)} s`);
+      say(`  ${verb.padEnd(9)}${step.title}  ${this.#timeSince(begun)}`);
     }
     return [...notes];
   }
@@ -129,7 +159,7 @@ export class Runner {
       if (note) notes.add(note);
       for (const fix of fixesOf(difference)) fixes.set(shellLine(fix), fix);
     }
-    for (const fix of fixes.values()) await this.#run(step.title, fix, () => false);
+    for (const fix of fixes.values()) await this.#run(step, fix);
   }
 
   /** Removes resources in the given order, and skips those that do not exist. */
@@ -141,9 +171,9 @@ export class Runner {
     for (const step of steps) {
       if (found.get(step)?.kind === 'absent') continue;
       const begun = now();
-      for (const command of step.remove ?? []) await this.#run(step.title, command, isMissing);
+      for (const command of step.remove ?? []) await this.#run(step, command, isMissing);
       count++;
-      say(`  removed  ${step.title}  ${((now() - begun) / 1000).toFixed(1)} s`);
+      say(`  removed  ${step.title}  ${this.#timeSince(begun)}`);
     }
     return count;
   }

@@ -1,6 +1,6 @@
 /**
- * A step of the plan: one cloud resource, the query that finds it, and the commands that create, correct and remove it. This file
- * has only data and pure functions, and run.ts executes the steps.
+ * A step of a plan. Most steps describe one cloud resource: the query that finds it, and the commands that create, correct and
+ * remove it. This file has only data and pure functions, and run.ts executes the steps.
  *
  * A secret never appears in a command line or a file. It is passed on the command's stdin.
  */
@@ -12,6 +12,11 @@ export type Stdin = { readonly text: string } | { readonly secret: 'cluster' | '
 export interface Command {
   readonly argv: readonly string[];
   readonly stdin?: Stdin;
+  /** A command whose output is piped into this one, instead of `stdin`. */
+  readonly from?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** Streams the command's output to stderr. By default, output is shown only if the command fails. */
+  readonly streams?: boolean;
   /** Matches transient errors, after which the command is retried for a few minutes. */
   readonly retryOn?: RegExp;
 }
@@ -37,8 +42,11 @@ export interface Look {
 
 export interface Step {
   readonly title: string;
-  readonly look: Look;
+  /** A step without a lookup always runs. */
+  readonly look?: Look;
   readonly make: readonly Command[];
+  /** What the user should do if the step fails. By default, the advice is derived from gcloud's output. */
+  readonly next?: string;
   /** Absent if removing another step's resource also removes this one. `goesWith` names that step. */
   readonly remove?: readonly Command[];
   readonly goesWith?: string;
@@ -93,8 +101,12 @@ export function quoted(word: string): string {
   return `${flag}'${value.replaceAll("'", "'\\''")}'`;
 }
 
-export function shellLine({ argv, stdin }: Command): string {
-  const line = argv.map(quoted).join(' ');
+/** The command as it would be typed in a shell. */
+export function lineOf({ argv, stdin, from, env = {} }: Command, quote: (word: string) => string): string {
+  const variables = Object.entries(env).map(([name, value]) => `${name}=${quote(value)}`);
+  const line = [...variables, ...argv.map(quote)].join(' ');
+  if (from !== undefined) return `${from.map(quote).join(' ')} | ${line}`;
   if (stdin === undefined) return line;
-  return `${'text' in stdin ? `printf %s ${quoted(stdin.text)}` : stdin.shown} | ${line}`;
+  return `${'text' in stdin ? `printf %s ${quote(stdin.text)}` : stdin.shown} | ${line}`;
 }
+export const shellLine = (command: Command): string => lineOf(command, quoted);

@@ -1,4 +1,5 @@
 /** The ports that the cloud commands use (other programs, the terminal, files and time), and their real implementations. */
+import type { StdioOptions } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
@@ -6,6 +7,7 @@ import { Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { $ } from 'zx';
 import { textIn } from '../node/textFile.ts';
+import type { Command } from './step.ts';
 
 /** Relative to the compiled file in dist/scripts/cloud. */
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -18,7 +20,7 @@ export interface Outcome {
 
 export interface World {
   /** Runs a program to completion and never rejects. A missing program gives exit code 127. */
-  run(argv: readonly string[], stdin?: string): Promise<Outcome>;
+  run(argv: readonly string[], stdin?: string, options?: Pick<Command, 'env' | 'streams'>): Promise<Outcome>;
   /** Like `run`, but attached to the user's terminal. */
   attach(argv: readonly string[]): Promise<number>;
   /** Like `run`, but shows the program's progress (stderr) to the user and captures only stdout. */
@@ -36,8 +38,11 @@ export interface World {
 
 /** If zx cannot even start a program, the reason is in `stderr`. */
 export const realWorld: World = {
-  run: async (argv, stdin) => {
-    const shell = $({ cwd: root, nothrow: true, quiet: true, input: stdin ?? '' });
+  run: async (argv, input = '', { env, streams } = {}) => {
+    // A streaming program gets our stderr itself, so that it can tell whether that is a terminal.
+    const output = streams ? 2 : 'pipe';
+    const stdio: StdioOptions = [input ? 'pipe' : 'ignore', output, output];
+    const shell = $({ cwd: root, nothrow: true, quiet: true, env: { ...process.env, ...env }, input, stdio });
     const { exitCode, stdout, stderr } = await shell`${[...argv]}`;
     return { code: exitCode ?? 1, stdout, stderr };
   },

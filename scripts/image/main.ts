@@ -5,15 +5,12 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { optionsOrExit } from '../arguments.ts';
+import { Stop } from '../cloud/world.ts';
 import { isMain } from '../main.ts';
 import { type Engine, engines, help, type ImageOptions, optionsOf } from './options.ts';
 import { buildSteps, type Facts, localName, pushedName, pushSteps, toolsOf } from './plan.ts';
-import { pathOf, runSteps, script, ToolFault } from './step.ts';
-
-/** The directory of the Containerfile, relative to the compiled script in dist/scripts/image/. */
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+import { pathOf, runSteps, script } from './step.ts';
 
 const install = {
   engine:
@@ -24,8 +21,8 @@ const install = {
 /** The requested engine, or else the first one installed. For a dry run, a requested engine need not be installed. */
 function engineOf({ engine, dryRun }: ImageOptions): Engine {
   const found = engine === null ? engines.find((name) => pathOf(name) !== undefined) : engine;
-  if (found === undefined) throw new ToolFault(install.engine);
-  if (!dryRun && pathOf(found) === undefined) throw new ToolFault(`${found} is not installed, or not on the PATH`);
+  if (found === undefined) throw new Stop(install.engine);
+  if (!dryRun && pathOf(found) === undefined) throw new Stop(`${found} is not installed, or not on the PATH`);
   return found;
 }
 
@@ -45,19 +42,16 @@ function factsOf(options: ImageOptions): Facts {
 /** Checks up front for anything that would make the run fail later. */
 function checkTools(options: ImageOptions): void {
   if (options.dryRun) return;
-  if (toolsOf(options).some((tool) => pathOf(tool) === undefined)) throw new ToolFault(install.gcloud);
+  if (toolsOf(options).some((tool) => pathOf(tool) === undefined)) throw new Stop(install.gcloud);
   if (options.npmrc !== null) {
     try {
       accessSync(options.npmrc);
     } catch (error) {
-      throw new ToolFault(`--npmrc: ${error instanceof Error ? error.message : error}`);
+      throw new Stop(`--npmrc: ${error instanceof Error ? error.message : error}`);
     }
   }
 }
 
-const say = (text: string): void => {
-  process.stderr.write(text);
-};
 const answer = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
@@ -65,12 +59,12 @@ const answer = (line: string): void => {
 /** Runs the plan, and resolves with the line to print. */
 async function perform(options: ImageOptions, facts: Facts): Promise<string> {
   if (options.command === 'build') {
-    const bytes = Number(await runSteps(buildSteps(options, facts), root, say));
+    const bytes = Number(await runSteps(buildSteps(options, facts)));
     return `${localName}:${options.tag} is built, ${(bytes / 1e6).toFixed(0)} MB`;
   }
   const registry = options.registry ?? '';
-  const pushed = pushedName(registry, await runSteps(pushSteps(registry, options.tag, facts), root, say));
-  if (pushed === undefined) throw new ToolFault(`the image was pushed, but ${facts.engine} did not report its digest`);
+  const pushed = pushedName(registry, await runSteps(pushSteps(registry, options.tag, facts)));
+  if (pushed === undefined) throw new Stop(`the image was pushed, but ${facts.engine} did not report its digest`);
   return pushed;
 }
 
@@ -87,8 +81,8 @@ async function main(): Promise<number> {
     } else answer(await perform(options, facts));
     return 0;
   } catch (error) {
-    if (!(error instanceof ToolFault)) throw error;
-    say(`${error.message}\n`);
+    if (!(error instanceof Stop)) throw error;
+    process.stderr.write(`${error.message}\n`);
     return 1;
   }
 }

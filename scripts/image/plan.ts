@@ -7,8 +7,9 @@
  * - The user's own logins are not touched. The token is passed on stdin and stored in a temporary directory that is then removed.
  * - Deployments refer to an image by digest, so a push ends by printing it.
  */
+import type { Command, Step } from '../cloud/step.ts';
 import type { Engine, ImageOptions } from './options.ts';
-import { type Command, type Step, scratch } from './step.ts';
+import { scratch } from './step.ts';
 
 export const localName = 'distributed-log';
 
@@ -20,11 +21,10 @@ export interface Facts {
 }
 
 type Parts = Pick<ImageOptions, 'base' | 'platform' | 'tag' | 'npmrc'>;
-const only = (command: Command): readonly Command[] => [command];
 
 const engineStep = (engine: Engine): Step => ({
   title: `checking ${engine}`,
-  commands: only({ argv: [engine, 'version'] }),
+  make: [{ argv: [engine, 'version'] }],
   next: `Is its engine running (${engine === 'podman' ? 'podman machine start' : 'start Docker'})? Or choose the other: --engine podman|docker`,
 });
 
@@ -45,18 +45,18 @@ export function buildSteps({ base, platform, tag, npmrc }: Parts, { engine }: Fa
     ],
     // The legacy builder does not support secrets.
     ...(engine === 'docker' && { env: { DOCKER_BUILDKIT: '1' } }),
-    shown: true,
+    streams: true,
   };
   return [
     engineStep(engine),
     {
       title: `building ${name}`,
-      commands: only(build),
+      make: [build],
       next: 'Check that the image and npm registries are reachable; --base and --npmrc select others. Then run it again: finished layers are kept',
     },
     {
       title: 'measuring its size',
-      commands: only({ argv: [engine, 'image', 'inspect', '--format={{.Size}}', name] }),
+      make: [{ argv: [engine, 'image', 'inspect', '--format={{.Size}}', name] }],
       next: 'Run it again',
     },
   ];
@@ -88,11 +88,8 @@ function repositoryStep({ project, repository, location }: GoogleRepository): St
   });
   return {
     title: `looking for the repository ${repository} in ${project}`,
-    unless: {
-      command: artifacts('describe', repository, ...of, '--format=value(name)'),
-      missing: /NOT_FOUND|SERVICE_DISABLED|has not been used in project/,
-    },
-    commands: [
+    look: artifacts('describe', repository, ...of, '--format=value(name)'),
+    make: [
       { argv: ['gcloud', 'services', 'enable', 'artifactregistry.googleapis.com', `--project=${project}`, '--quiet'] },
       artifacts('create', repository, '--repository-format=docker', ...of),
     ],
@@ -136,36 +133,38 @@ export function pushSteps(registry: string, tag: string, facts: Facts): readonly
     engineStep(engine),
     {
       title: `looking for ${local}`,
-      commands: only({ argv: [engine, 'image', 'inspect', '--format={{.Id}}', local] }),
+      make: [{ argv: [engine, 'image', 'inspect', '--format={{.Id}}', local] }],
       next: `Build it first: npm run image -- build${tag === 'latest' ? '' : ` --tag ${tag}`}`,
     },
-    ...(google === undefined ? [] : [repositoryStep(google)]),
     ...(google === undefined
       ? []
       : [
+          repositoryStep(google),
           {
             title: `logging in to ${google.host}`,
-            commands: engine === 'docker' ? [seed, login] : only(login),
+            make: engine === 'docker' ? [seed, login] : [login],
             next: 'Log in first: gcloud auth login',
           },
         ]),
     {
       title: `pushing ${remote}`,
-      commands: [
+      make: [
         { argv: [engine, 'tag', local, remote] },
-        { ...own('push', ...(engine === 'podman' ? [`--digestfile=${digestFile}`] : []), remote), shown: true },
+        { ...own('push', ...(engine === 'podman' ? [`--digestfile=${digestFile}`] : []), remote), streams: true },
       ],
       next: 'Check your write access and network connection, then run it again: uploaded layers are kept',
     },
     {
       title: 'reading its digest',
       // docker lists one digest for each registry that the image was pushed to.
-      commands: only({
-        argv:
-          engine === 'podman'
-            ? ['cat', digestFile]
-            : ['docker', 'image', 'inspect', '--format={{join .RepoDigests "\\n"}}', remote],
-      }),
+      make: [
+        {
+          argv:
+            engine === 'podman'
+              ? ['cat', digestFile]
+              : ['docker', 'image', 'inspect', '--format={{join .RepoDigests "\\n"}}', remote],
+        },
+      ],
       next: 'The image was pushed; run it again to see its digest',
     },
   ];

@@ -34,10 +34,10 @@ const ruleFor = (priority: number, range: string) => ({
 const found = [{}, { rules: [ruleFor(1000, '192.0.2.1/32'), ruleFor(1001, '192.0.2.2/32')] }];
 /** Every command that a step may run. */
 export const commandsOf = ({ look, make, remove = [] }: Step): readonly Command[] => [
-  { argv: look.argv },
+  ...(look ? [{ argv: look.argv }] : []),
   ...make,
   ...remove,
-  ...(look.expects ?? []).flatMap((expectation) =>
+  ...(look?.expects ?? []).flatMap((expectation) =>
     found.flatMap((one) => fixesOf({ expectation, found: expectation.of(one) })),
   ),
 ];

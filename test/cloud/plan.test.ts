@@ -97,8 +97,8 @@ Plan('allows ten addresses per rule and denies the rest', () => {
 });
 Plan('detaches the policy when all addresses are allowed again', () => {
   const step = stepsOf('--open').find(({ title }) => title === 'allow any address');
-  assert.is(step?.look.isThere?.({ securityPolicy: 'https://x/securityPolicies/p' }), false);
-  assert.is(step?.look.isThere?.({}), true);
+  assert.is(step?.look?.isThere?.({ securityPolicy: 'https://x/securityPolicies/p' }), false);
+  assert.is(step?.look?.isThere?.({}), true);
   assert.match(shellLine(step!.make[0]!), / --security-policy= /);
 });
 Plan('makes the first node the leader, unless another is chosen', () => {
@@ -195,7 +195,7 @@ Destroy.run();
 const Differences = suite('comparing with existing resources');
 
 Differences('covers only the fields that the plan specifies', () => {
-  const look = stepsOf('--open').find(({ title }) => title === 'health check distributed-log-live')!.look;
+  const look = stepsOf('--open').find(({ title }) => title === 'health check distributed-log-live')!.look!;
   const found = {
     checkIntervalSec: 10,
     timeoutSec: 5,
@@ -213,7 +213,7 @@ Differences('covers only the fields that the plan specifies', () => {
   assert.match(shellLine(fixesOf(other[0]!)[0]!), 'health-checks update http');
 });
 Differences('restores traffic to a node that an update left drained', () => {
-  const { look } = stepsOf('--open').find(({ title }) => title === 'log-group-1 behind the load balancer')!;
+  const look = stepsOf('--open').find(({ title }) => title === 'log-group-1 behind the load balancer')!.look!;
   const found = (capacityScaler: number) => ({ backends: [{ group: 'https://x/log-group-1', capacityScaler }] });
   assert.equal(differencesOf(found(1), look), []);
   const [drained] = differencesOf(found(0), look);
@@ -223,7 +223,7 @@ Differences('restores traffic to a node that an update left drained', () => {
   );
 });
 Differences('says what a larger disk still needs', () => {
-  const { look } = stepsOf('--open', '--disk-gb', '50').find(({ title }) => title.startsWith('data disk'))!;
+  const look = stepsOf('--open', '--disk-gb', '50').find(({ title }) => title.startsWith('data disk'))!.look!;
   const [smaller] = differencesOf({ sizeGb: '20' }, look);
   assert.match(smaller?.expectation.note ?? '', 'npm run cloud -- update');
   assert.equal(differencesOf({ sizeGb: '60' }, look), []);

@@ -91,6 +91,25 @@ Run('does not mistake a denied lookup for a missing resource', async () => {
   assert.match(await stopOf(runner(world).make([step('a')])), /failed: to check a[\s\S]*lacks a permission/);
   assert.equal(world.changes, []);
 });
+Run('accepts "already exists" only from a step that has a lookup', async () => {
+  const world = held(new Set(), ([, verb]) => (verb === 'create' ? failure('it already exists') : undefined));
+  assert.is(await stopOf(runner(world).perform([step('a')])), '');
+  const { look: _, ...always } = step('a');
+  assert.match(await stopOf(runner(world).perform([always])), 'failed: a');
+});
+Run("gives a step's own hint instead of advice about Google", async () => {
+  const world = new FakeCloudWorld(() => failure('Connection refused'));
+  const steps = [{ title: 'checking podman', make: [{ argv: ['podman', 'version'] }], next: 'Start it.' }];
+  const said = await stopOf(runner(world).perform(steps));
+  assert.is(said, 'failed: checking podman\n\n  podman version\n\n  Connection refused\n\nStart it.');
+});
+Run('does not show the output of a failed command that feeds a pipe', async () => {
+  const world = new FakeCloudWorld(() => ({ code: 1, stdout: 's3cret', stderr: 'boom' }));
+  const said = await stopOf(runner(world).perform([{ title: 'a', make: [{ argv: ['login'], from: ['token'] }] }]));
+  assert.match(said, 'token | login\n\n  boom');
+  assert.not.match(said, 's3cret');
+  assert.equal(world.ran, ['token']);
+});
 Run('retries transient errors, but not forever', async () => {
   let tries = 0;
   const make = [{ argv: ['gcloud', 'create', 'a'], retryOn: /does not exist/ }];

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Command } from '../../../scripts/cloud/step.ts';
 import { type ImageOptions, optionsOf } from '../../../scripts/image/options.ts';
 import { buildSteps, googleRepository, pushedName, pushSteps } from '../../../scripts/image/plan.ts';
 import { pathOf, script, shellText } from '../../../scripts/image/step.ts';
@@ -237,7 +238,7 @@ Running('builds, shows its progress on stderr, and says what it built', () => {
   const { status, stdout, stderr, verbs } = runImage(['build'], ['podman']);
   assert.is(status, 0, stderr);
   assert.is(stdout, 'distributed-log:latest is built, 127 MB\n');
-  assert.match(stderr, /checking podman … \d+\.\d s\nbuilding distributed-log:latest …/);
+  assert.match(stderr, /checking podman …\n {2}done {2}\d+\.\d s\nbuilding distributed-log:latest …/);
   assert.equal(verbs, ['podman version', 'podman build', 'podman image']);
 });
 
@@ -279,7 +280,7 @@ Running('creates the repository only if it is missing, and stops on any other er
   const denied = runImage(['push'], ['podman', 'gcloud'], { ...project, DESCRIBE: 'PERMISSION_DENIED: no.' });
   assert.is(denied.status, 1);
   assert.match(denied.stderr, /PERMISSION_DENIED: no\./);
-  assert.match(denied.stderr, /The command was: gcloud artifacts repositories describe gcr\.io .*\nAre you logged in/);
+  assert.match(denied.stderr, /\n {2}gcloud artifacts repositories describe gcr\.io .*\n\n.*\n\nAre you logged in/);
   assert.is(denied.verbs.at(-1), 'gcloud artifacts');
 });
 
@@ -289,10 +290,10 @@ Running('names the command that failed, what it said, and what to do', () => {
   assert.is(push.stdout, '');
   assert.match(
     push.stderr,
-    /it broke here\n.*failed \(exit code 3\)\nThe command was: podman push .*\nCheck your write access/s,
+    /it broke here\nfailed: pushing .*\n {2}podman push .*\n {2}\(exit code 3\)\n\nCheck your write access/s,
   );
   const token = runImage(['push'], ['podman', 'gcloud'], { ...project, FAILS: 'gcloud auth' });
-  assert.match(token.stderr, /it broke here\n\nThe command was: gcloud auth print-access-token \| podman login/);
+  assert.match(token.stderr, /\n {2}gcloud auth print-access-token \| podman login .*\n\n {2}it broke here\n/);
   assert.not(token.verbs.includes('podman login'));
   const absent = runImage(['push', '--tag', 'v9'], ['podman', 'gcloud'], { ...project, FAILS: 'podman image' });
   assert.match(absent.stderr, /\nBuild it first: npm run image -- build --tag v9\n$/);
@@ -346,7 +347,7 @@ judged('are valid', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-gcloud-'));
   const steps = pushSteps(registry, 'latest', { engine: 'podman' });
   const commands = steps
-    .flatMap(({ commands, unless }) => [...(unless ? [unless.command] : []), ...commands])
+    .flatMap(({ make, look }): Command[] => [...(look ? [look] : []), ...make])
     .flatMap(({ argv, from }) => [argv, from ?? []])
     .filter(([program]) => program === 'gcloud')
     .map((argv) => ({ command_string: argv.join(' ') }));
