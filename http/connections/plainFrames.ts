@@ -6,10 +6,10 @@
  *   message. Everything else goes to ws in order; nothing is refused here. If such a frame spans several chunks, we only unmask
  *   it, because ws does that byte by byte.
  * - The consumer gets the same messages on either path. The WebSocket emits 'message' only for those that ws has parsed.
+ * - This reads private fields of ws, so package.json pins its version. If they are missing, ws parses everything.
  */
 import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
-import { ownCopyOf } from './quickReads.ts';
 
 /** The private state of ws about a partly received message. */
 interface Receiver extends Writable {
@@ -22,9 +22,16 @@ interface Receiver extends Writable {
 const receiverOf = (webSocket: WebSocket): Receiver =>
   (webSocket as unknown as { readonly _receiver: Receiver })._receiver;
 
+const privateFields = ['_state', '_fragmented', '_bufferedBytes', '_messageLength', '_maxPayload'] as const;
+const hasKnownReceiver = (webSocket: WebSocket): boolean =>
+  privateFields.every((field) => typeof receiverOf(webSocket)?.[field] === 'number');
+
 /** The bytes received of the current message, or undefined between messages. */
 export function bytesUnderWay(webSocket: WebSocket): number | undefined {
-  const { _state, _fragmented, _bufferedBytes, _messageLength } = receiverOf(webSocket);
+  return hasKnownReceiver(webSocket) ? partialBytes(receiverOf(webSocket)) : undefined;
+}
+function partialBytes(receiver: Receiver): number | undefined {
+  const { _state, _fragmented, _bufferedBytes, _messageLength } = receiver;
   const isBetween = _state === 0 && _fragmented === 0 && _bufferedBytes === 0;
   return isBetween ? undefined : _messageLength + _bufferedBytes;
 }
@@ -43,9 +50,9 @@ export type TakeMessage = (message: Buffer, isLast: boolean) => void;
 /** Installs the fast path on a server's WebSocket. `take` must validate UTF-8 itself. */
 export function takePlainFrames(webSocket: WebSocket, take: TakeMessage): void {
   webSocket.on('message', (message) => take(message as Buffer, false));
+  if (!hasKnownReceiver(webSocket)) return;
   const receiver = receiverOf(webSocket);
   const write = receiver.write.bind(receiver);
-  const toLibrary = (part: Buffer): boolean => write(ownCopyOf(part));
   /** For a frame that began in an earlier chunk: how many bytes are still to come, and their mask. */
   let owed = 0;
   let mask = 0;
@@ -72,9 +79,9 @@ export function takePlainFrames(webSocket: WebSocket, take: TakeMessage): void {
     let at = Math.min(owed, piece.length);
     owed -= at;
     mask = unmask(piece, 0, at, mask);
-    const hasRoom = at === 0 || toLibrary(piece.subarray(0, at));
-    if (receiver.writable && bytesUnderWay(webSocket) === undefined) at = takeFrom(piece, at);
-    return at === piece.length ? hasRoom : toLibrary(piece.subarray(at));
+    const hasRoom = at === 0 || write(piece.subarray(0, at));
+    if (receiver.writable && partialBytes(receiver) === undefined) at = takeFrom(piece, at);
+    return at === piece.length ? hasRoom : write(piece.subarray(at));
   };
 }
 

@@ -13,7 +13,6 @@ import { IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Answer } from '../answer/exchange.ts';
 import type { ConnectionActivity } from './connections.ts';
-import { readQuickly } from './quickReads.ts';
 
 const begin = Buffer.from('POST / HTTP/1.1\r\n');
 const headEnd = Buffer.from('\r\n\r\n');
@@ -122,7 +121,6 @@ class PlainConnection {
     }
     const head = this.#socket.writableLength <= maxUnread ? this.#headOf(chunk) : undefined;
     if (!head || !this.#options.take()) return this.#handOver([chunk]);
-    if (!this.#head) readQuickly(this.#socket);
     this.#head = head;
     this.#heard.isAnswering = true;
     this.#heard.heardAt = performance.now();

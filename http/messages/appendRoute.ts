@@ -5,7 +5,6 @@ import type { NodeFacade } from '../../actors/facade.ts';
 import { refuse } from '../answer/answer.ts';
 import { Refusal, refusalOf } from '../answer/errors.ts';
 import { watch } from '../connections/liveness.ts';
-import { readQuickly } from '../connections/quickReads.ts';
 import { acceptWebSocket, opensWrites } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
 import { integerOf, parametersOf, type Query, timeoutOf } from '../request/query.ts';
@@ -73,7 +72,6 @@ export async function openAppend(edge: Needs, ctx: Context): Promise<void> {
   if (settings instanceof Refusal) return refuse(ctx, settings);
   const webSocket = acceptWebSocket(edge.webSockets, ctx);
   if (!webSocket) return;
-  readQuickly(ctx.req.socket);
   const stream = new AppendStream(edge, webSocket, settings);
   let goneFor: Refusal | undefined;
   const unwatch = watch(webSocket, ctx.req.socket, edge.limits, {

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { WebSocketServer } from 'ws';
 import { takePlainFrames } from '../../http/connections/plainFrames.ts';
-import { readQuickly } from '../../http/connections/quickReads.ts';
 import { ServerSocket } from '../../http/connections/upgrades.ts';
 import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
 
@@ -70,8 +69,7 @@ function linksOf(self: number, port: number): WebSocketLinks {
 const webSockets: BareWay = {
   serveClients: async (take) => {
     const server = new WebSocketServer({ host, port: 0, skipUTF8Validation: true, WebSocket: ServerSocket });
-    server.on('connection', (client, { socket }) => {
-      readQuickly(socket);
+    server.on('connection', (client) => {
       let n = 0;
       const answer: Send = () => client.say(`{"n":${++n}}\n`, ignore);
       client.on('error', ignore);
