@@ -8,8 +8,7 @@
  *
  * - Each request is settled exactly once, no later than its deadline.
  * - Writes in one lane keep their order (ingress/lane.ts): a write that must be resent goes ahead of later ones.
- * - While a few small writes are in flight to a nearby leader, the next ones wait for them and are then sent together. Writes
- *   also linger briefly for clients that have just been answered (ingress/linger.ts).
+ * - Writes linger briefly for clients that have just been answered, and are then sent together (ingress/linger.ts).
  * - A run is split into single writes if the log format does not support runs, or if the leader has split it (R10e).
  */
 
@@ -54,8 +53,6 @@ export interface IngressInput {
 /** A FORWARD frame is sent as soon as its writes reach this size. */
 const forwardBytes = 256 * 1024;
 const retryMs = 15;
-/** The longest that new writes wait for earlier ones to return from a nearby leader. */
-const gatherMs = 3;
 
 export class Ingress {
   readonly #input: IngressInput;
@@ -66,7 +63,6 @@ export class Ingress {
   /** Writes that are waiting to be sent, in order of arrival. */
   readonly #held = new SortedNumberMap<Pending>();
   #arrivals = 0;
-  #sentAt = 0;
   readonly #linger = new Linger();
   readonly #lanes = new WeakMap<object, Lane>();
   /** Writes that have been sent and whose outcome is still open. */
@@ -194,6 +190,7 @@ export class Ingress {
     this.#held.set(pending.arrival, pending);
     this.#admission.came(bytes);
     if (run && this.#format < formatOfRuns) this.#splitRun(pending, run);
+    if (waitsFor > this.#commitLamport) tell(this.#scope, 'pipeline', { type: 'commit.awaited' });
     this.#deadlines.by(pending.deadlineAt);
     this.#sendSoon();
   }
@@ -228,8 +225,7 @@ export class Ingress {
   /** Sends on a timer, so that requests that arrived together are all queued first and go out in one frame. */
   #sendSoon(): void {
     if (this.#held.size === 0) return;
-    const calledAt = this.#linger.sendAt(this.#held.size, this.#input.clock.now());
-    this.#wake.by(this.#sends.areSoonBack ? Math.max(calledAt, this.#sentAt + gatherMs) : calledAt);
+    this.#wake.by(this.#linger.sendAt(this.#held.size, this.#input.clock.now()));
   }
 
   #sendHeld(): void {
@@ -241,8 +237,8 @@ export class Ingress {
     const way: Route = { epoch: this.#epoch, to: leader, connection };
     const now = clock.now();
     // A linger may have started since the timer was set.
-    const calledAt = this.#linger.sendAt(this.#held.size, now);
-    if (calledAt > now) return this.#wake.by(calledAt);
+    const sendAt = this.#linger.sendAt(this.#held.size, now);
+    if (sendAt > now) return this.#wake.by(sendAt);
     this.#linger.sent(this.#held.size, now);
     const late = new Set<Lane>();
     let writes: ForwardedWrite[] = [];
@@ -286,7 +282,6 @@ export class Ingress {
 
   #submit(leader: NodeId, writes: readonly ForwardedWrite[]): void {
     const epoch = this.#epoch;
-    this.#sentAt = this.#input.clock.now();
     if (leader === this.#input.self) tell(this.#scope, 'pipeline', { type: 'write.submitted', epoch, writes });
     else send(this.#scope, leader, { kind: 'forward', epoch, writes });
   }

@@ -13,7 +13,6 @@
  * - With very many clients we wait for only some, so that the node can read the other requests while that batch is in flight.
  * - Lingering changes when writes are sent, never which writes are sent.
  */
-import { gatheredBytes } from '../protocol/window.ts';
 
 /** Writes that were answered together. */
 export interface Answered {
@@ -35,76 +34,78 @@ interface LingerRound {
 }
 
 /** If a commit takes longer than this, we do not linger: several batches are in flight at once and none waits for another. */
-const farMs = 10;
+const maxCommitMs = 10;
 /** The lowest rate at which we expect clients to write again, in writes per millisecond. */
 const minWritesPerMs = 16;
 /** With more clients than this, waiting for all of them leaves the node idle. */
 const maxAwaitedClients = 128;
 const awaitedShare = 2 / 3;
+/** A batch of this size is already efficient, so we do not wait for more. */
+const maxAwaitedBytes = 16 * 1024;
 /** A wasted linger costs this much credit, and one that pays off earns 1. */
 const wastedLingerCost = 4;
-const creditAtFirst = 2 * wastedLingerCost;
-const creditMost = 8 * wastedLingerCost;
+const initialCredit = 2 * wastedLingerCost;
+const maxCredit = 8 * wastedLingerCost;
 /** The shortest and longest suspension, counted in answers. */
 const minSuspension = 16;
 const maxSuspension = 1024;
 
 export class Linger {
-  #call: LingerRound | null = null;
+  #round: LingerRound | null = null;
   /** How many writes we sent in the belief that they were all the clients. The next answer shows whether that was right. */
   #sentAsAll: number | null = null;
-  #credit = creditAtFirst;
-  #rest = minSuspension;
-  #nextRest = minSuspension;
+  #credit = initialCredit;
+  #suspendedFor = minSuspension;
+  #nextSuspension = minSuspension;
 
-  /** Starts a linger if one is likely to pay off. `underWay` and `held` count the other writes, in flight and unsent. */
-  answered({ count, bytes, tookMs }: Answered, underWay: number, held: number, now: number): void {
-    if (this.#callAt(now)) return;
-    const present = count + underWay + held;
+  /** Starts a linger if one is likely to pay off. `inFlight` and `held` count the other writes, in flight and unsent. */
+  answered({ count, bytes, tookMs }: Answered, inFlight: number, held: number, now: number): void {
+    if (this.#roundAt(now)) return;
+    const present = count + inFlight + held;
     if (this.#sentAsAll !== null) this.#judge(present <= this.#sentAsAll);
     this.#sentAsAll = null;
-    if (this.#rest > 0) {
-      this.#rest--;
+    if (this.#suspendedFor > 0) {
+      this.#suspendedFor--;
       return;
     }
-    const most = Math.min(maxAwaitedClients, (gatheredBytes * count) / bytes);
+    const most = Math.min(maxAwaitedClients, (maxAwaitedBytes * count) / bytes);
     const isForAll = present <= most;
     const expected = isForAll ? present : Math.min(most, present * awaitedShare);
-    if (expected < 2 || tookMs > farMs) return;
+    if (expected < 2 || tookMs > maxCommitMs) return;
     const waitMs = 1 + expected / minWritesPerMs + (count + held < expected ? tookMs : 0);
-    this.#call = { expected, isForAll, openUntil: now + 2 * waitMs, firstAt: null, waitMs, paysMs: 2 * tookMs };
+    this.#round = { expected, isForAll, openUntil: now + 2 * waitMs, firstAt: null, waitMs, paysMs: 2 * tookMs };
   }
 
   /** Returns the time at which to send, given the number of writes that are being held. */
   sendAt(held: number, now: number): number {
-    const call = this.#callAt(now);
-    if (!call) return now;
-    call.firstAt ??= now;
-    return held < call.expected ? call.firstAt + call.waitMs : now;
+    const round = this.#roundAt(now);
+    if (!round) return now;
+    round.firstAt ??= now;
+    return held < round.expected ? round.firstAt + round.waitMs : now;
   }
 
   sent(count: number, now: number): void {
-    const call = this.#call;
-    this.#call = null;
-    if (!call) return;
-    const haveCome = count >= call.expected;
-    if (!call.isForAll) this.#judge(haveCome);
-    else if (haveCome && now - (call.firstAt ?? now) <= call.paysMs) this.#sentAsAll = call.expected;
+    const round = this.#round;
+    this.#round = null;
+    if (!round) return;
+    const haveReturned = count >= round.expected;
+    if (!round.isForAll) this.#judge(haveReturned);
+    else if (haveReturned && now - (round.firstAt ?? now) <= round.paysMs) this.#sentAsAll = round.expected;
     else this.#judge(false);
   }
 
-  #callAt(now: number): LingerRound | null {
-    if (this.#call?.firstAt === null && now > this.#call.openUntil) this.#call = null;
-    return this.#call;
+  #roundAt(now: number): LingerRound | null {
+    if (this.#round?.firstAt === null && now > this.#round.openUntil) this.#round = null;
+    return this.#round;
   }
 
   /** Updates the credit, and suspends lingering when it runs out. */
   #judge(hasPaid: boolean): void {
-    this.#credit = Math.min(creditMost, this.#credit + (hasPaid ? 1 : -wastedLingerCost));
-    if (this.#credit === creditMost) this.#nextRest = minSuspension;
+    this.#credit = Math.min(maxCredit, this.#credit + (hasPaid ? 1 : -wastedLingerCost));
+    if (this.#credit === maxCredit) this.#nextSuspension = minSuspension;
     if (this.#credit >= 0) return;
-    this.#credit = creditAtFirst;
-    this.#rest = this.#nextRest;
-    this.#nextRest = Math.min(maxSuspension, 2 * this.#nextRest);
+    this.#credit = initialCredit;
+    this.#suspendedFor = this.#nextSuspension;
+    this.#nextSuspension = Math.min(maxSuspension, 2 * this.#nextSuspension);
   }
 }

@@ -8,7 +8,7 @@
 
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
 import type { Greeted } from '../protocol/formats/frames.ts';
-import { gatheredBytes, Window } from '../protocol/window.ts';
+import { Window } from '../protocol/window.ts';
 import type { ConnectionKey } from '../runtime/events.ts';
 import type { Route } from './lane.ts';
 import { SortedNumberMap } from './numbered.ts';
@@ -81,10 +81,6 @@ export class Sends {
   }
   noteRoundTrip(rttMs: number): void {
     this.#window.noteRoundTrip(rttMs);
-  }
-  /** Whether only a few bytes are in flight to a nearby leader, so that their replies will arrive almost immediately. */
-  get areSoonBack(): boolean {
-    return this.#forwardedBytes > 0 && this.#forwardedBytes < gatheredBytes && this.#window.isNear;
   }
   hasRoomFor(bytes: number): boolean {
     const isFull = this.#forwardedBytes > 0 && this.#forwardedBytes + bytes > this.#window.bytes;

@@ -190,6 +190,7 @@ export class Observer {
     tell(this.#scope, 'sessions', {
       type: sessions ? 'commit.watched' : 'commit.unwatched',
       listener: this.#committed,
+      isObserver: true,
     });
   }
 

@@ -37,6 +37,8 @@ export class Progress {
   /** Whether the follower's log is damaged. It receives entries, but does not count toward commits (R-D3). */
   learner = false;
   movedAt: number;
+  /** When the follower last showed that it has readers. */
+  readAt = Number.NEGATIVE_INFINITY;
   #probedAt: Index;
   readonly #inFlight: InFlight[] = [];
   #bytes = 0;
@@ -88,9 +90,6 @@ export class Progress {
 
   get quickestMs(): number {
     return this.#window.quickestMs;
-  }
-  get isNear(): boolean {
-    return this.#window.isNear;
   }
   /** Adapts the window to a ping's round trip. */
   noteRoundTrip(rttMs: number): void {

@@ -11,10 +11,6 @@ export const windowBytesMax = 4 * 1024 * 1024;
 /** A round trip above 2 * fastest + `queuedMs` indicates a queue. One below 1.5 * fastest + `promptMs` indicates none. */
 const queuedMs = 60;
 const promptMs = 25;
-/** A round trip within one rack or machine. */
-const nearMs = 0.5;
-/** A batch costs as much as about twenty small writes. On short links, a smaller batch than this waits for the previous one. */
-export const gatheredBytes = 16 * 1024;
 
 export class Window {
   bytes: number;
@@ -29,10 +25,6 @@ export class Window {
   /** The round-trip time without queueing, or 0 before the first sample. */
   get quickestMs(): number {
     return Number.isFinite(this.#quickestMs) ? this.#quickestMs : 0;
-  }
-
-  get isNear(): boolean {
-    return this.#quickestMs < nearMs;
   }
 
   /** Records that the window limited sending. */

@@ -61,6 +61,8 @@ export class Sessions {
   /** The waiting reads, by nonce. */
   readonly #waiting = new Map<number, Waiting>();
   readonly #listeners = new Set<BatchesListener>();
+  /** The listeners that serve clients. */
+  readonly #tails = new Set<BatchesListener>();
   #leader: NodeId | null = null;
   #nonce: number;
   #commit: Index;
@@ -105,6 +107,7 @@ export class Sessions {
           }
         for (const waiting of this.#waiting.values()) this.#serveIfReady(waiting);
         for (const listener of this.#listeners) listener(this.#point, event.batches);
+        if (this.#tails.size > 0) tell(this.#scope, 'pipeline', { type: 'commit.awaited' });
         return;
       case 'leader.changed':
         this.#leader = event.leader;
@@ -121,9 +124,11 @@ export class Sessions {
         return this.#notConfirmed(event.nonce);
       case 'commit.watched':
         this.#listeners.add(event.listener);
+        if (!event.isObserver) this.#tails.add(event.listener);
         return;
       case 'commit.unwatched':
         this.#listeners.delete(event.listener);
+        this.#tails.delete(event.listener);
         return;
       case 'deadline.due':
         return this.#retryOrExpire();
@@ -166,6 +171,7 @@ export class Sessions {
     };
     this.#waiting.set(waiting.nonce, waiting);
     if (request.linearizable) this.#ask(waiting);
+    else if (token > this.#commitLamport) tell(this.#scope, 'pipeline', { type: 'commit.awaited' });
     this.#serveIfReady(waiting);
     if (this.#waiting.has(waiting.nonce)) this.#wake.by(waiting.deadlineAt);
   }

@@ -7,7 +7,7 @@
  */
 
 import type { Epoch, Index, NodeId } from '../protocol/epoch.ts';
-import type { Append, Ping } from '../protocol/formats/frames.ts';
+import { type Append, type Ping, readersNonce } from '../protocol/formats/frames.ts';
 import type { Incarnation } from '../protocol/membership/configuration.ts';
 import type { FrameReceived, PipelineEvent } from '../runtime/events.ts';
 import { tell, tellLink } from '../runtime/system.ts';
@@ -19,6 +19,9 @@ interface WaitingAck {
   readonly match: Index;
   readonly readRound: number;
 }
+
+/** How often a follower reminds the leader that it has readers, which exempts it from pacing (leader/pacing.ts). */
+const remindMs = 250;
 
 export class Follower extends Role {
   override readonly kind = 'following';
@@ -36,6 +39,7 @@ export class Follower extends Role {
   #healsAt: Index | null = null;
   #healing = false;
   #behind = false;
+  #remindedAt = Number.NEGATIVE_INFINITY;
   /** An APPEND that replaces the whole log, and is waiting for the writer to become idle (R34). */
   #beginning: FrameReceived<'append'> | null = null;
 
@@ -57,6 +61,8 @@ export class Follower extends Role {
       case 'office.following':
         for (const received of event.appends) this.append(received);
         return;
+      case 'commit.awaited':
+        return this.#remindOfReaders();
       case 'damage.cleared':
         return this.#healed();
       case 'ping.noted':
@@ -73,6 +79,13 @@ export class Follower extends Role {
         return core.send(leader, { kind: 'readIndex', nonce: event.nonce, epoch });
     }
     super.receive(event);
+  }
+
+  #remindOfReaders(): void {
+    const now = this.core.clock.now();
+    if (now - this.#remindedAt < remindMs) return;
+    this.#remindedAt = now;
+    this.core.send(this.leader, { kind: 'readIndex', nonce: readersNonce, epoch: null });
   }
 
   #isLedBy(peer: NodeId): boolean {

@@ -245,6 +245,8 @@ export type PipelineEvent =
   /** The leader's own timer: followers must now be sent the commit index, unless a batch has already carried it. */
   | { readonly type: 'commit.untold' }
   | { readonly type: 'writes.due' }
+  /** A client at this node is waiting for the next commit, so pacing would delay it. */
+  | { readonly type: 'commit.awaited' }
   | LogReadBack
   | { readonly type: 'write.submitted'; readonly epoch: Epoch; readonly writes: readonly ForwardedWrite[] }
   /** The election's part of a ping. The pipeline adds its own fields and sends it. */
@@ -387,7 +389,8 @@ export type SessionsEvent =
       readonly request: ReadRequest;
       readonly settle: (outcome: ReadPoint | RequestError) => void;
     }
-  | { readonly type: 'commit.watched'; readonly listener: BatchesListener }
+  /** The observer is not in a hurry, so it does not count as a reader. */
+  | { readonly type: 'commit.watched'; readonly listener: BatchesListener; readonly isObserver?: true }
   | { readonly type: 'commit.unwatched'; readonly listener: BatchesListener }
   | LeaderChanged
   | PeerDisconnected

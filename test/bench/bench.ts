@@ -25,6 +25,7 @@ import { machineOf } from './machine.ts';
 import { page } from './page.ts';
 import { pictureOf } from './picture.ts';
 import { profile } from './profile.ts';
+import { readers } from './readers.ts';
 import { inRegions } from './regions.ts';
 import { comparedSystems, systemOf } from './registry.ts';
 import type { BenchResult } from './result.ts';
@@ -40,7 +41,7 @@ import { wan } from './wan.ts';
 import { way } from './way.ts';
 
 /** Scenarios that choose their own systems. */
-const ownScenarios = [aims, wan, inRegions, profile, way, viewers, page, follower, tls, strangers, changeover];
+const ownScenarios = [aims, wan, inRegions, profile, way, viewers, page, follower, readers, tls, strangers, changeover];
 
 const say = (line: string): void => {
   process.stdout.write(`${line}\n`);

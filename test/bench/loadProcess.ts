@@ -38,6 +38,8 @@ export interface DeliveryJob {
   readonly ms: number;
   /** The pause between one message's arrival and sending the next. */
   readonly pauseMs: number;
+  /** If set, messages are sent at this rate per second, without waiting for their arrival. */
+  readonly rate?: number;
 }
 
 /** The first `warm` messages warm up the connections and the JIT compiler. A meaningful result needs `least` more. */
@@ -53,7 +55,7 @@ const wayOf = (system: string, name: string) => {
 };
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Sends messages one at a time, and measures the time from sending each at one node to its arrival at a reader on another. */
+/** Measures the time from sending each message at one node to its arrival at a reader on another. */
 async function deliver(system: string, way: string, job: DeliveryJob): Promise<Delivered> {
   const latency = new Histogram();
   let messages: Passage[] = [];
@@ -83,8 +85,10 @@ async function deliver(system: string, way: string, job: DeliveryJob): Promise<D
       },
     });
   });
-  const until = performance.now() + job.ms;
-  for (let n = 0; performance.now() < until || n < warm + least; n++) {
+  const beganAt = performance.now();
+  const until = beganAt + job.ms;
+  const isLast = (n: number): boolean => performance.now() >= until && n >= warm + least;
+  for (let n = 0; !isLast(n); n++) {
     if (n === warm) {
       latency.clear();
       messages = [];
@@ -94,11 +98,16 @@ async function deliver(system: string, way: string, job: DeliveryJob): Promise<D
     });
     sentAt.set(n, performance.now());
     client.send(n);
-    await Promise.race([here, pause(5_000)]);
+    if (job.rate) {
+      const earlyMs = beganAt + ((n + 1) * 1000) / job.rate - performance.now();
+      if (earlyMs > 0) await pause(earlyMs);
+    } else await Promise.race([here, pause(5_000)]);
     if (broken !== undefined) throw new Error(`the write failed: ${broken}`);
-    if (sentAt.size > 0) throw new Error('a message did not arrive within 5 s');
+    if (!job.rate && sentAt.size > 0) throw new Error('a message did not arrive within 5 s');
     if (job.pauseMs > 0) await pause(job.pauseMs);
   }
+  for (let waitedMs = 0; sentAt.size > 0 && waitedMs < 5_000; waitedMs += 5) await pause(5);
+  if (sentAt.size > 0) throw new Error(`${sentAt.size} messages did not arrive within 5 s`);
   client.close();
   tail.close();
   return { latencyMs: latency.percentiles(), messages };

@@ -81,8 +81,20 @@ Streams('switches to the other follower within milliseconds when the quick one f
   scenario.cluster.network.isolate(quick);
   stream(scenario, 3, 200);
   assert.ok(scenario.longestPauseMs(since) < 7, `${scenario.longestPauseMs(since)}`);
-  // A linger that times out takes up to 3 ms here, whereas pacing would delay a frame by 5 ms.
-  assert.ok(scenario.longestPauseMs(since + 15) < 3, 'and holds back nothing for that one');
+  assert.ok(scenario.longestPauseMs(since + 15) < 2, `${scenario.longestPauseMs(since + 15)} ms`);
+});
+
+Streams('nothing is held back for a follower with a live reader', () => {
+  const { scenario, quick } = aStream(1, 3);
+  const spare = quick === 1 ? 2 : 1;
+  const lastAt = (id: NodeId): number => scenario.cluster.node(id).facade.status().lastIndex;
+  scenario.cluster.ask(spare, 'sessions', { type: 'commit.watched', listener: () => undefined });
+  stream(scenario, 3, 60);
+  for (let i = 0; i < 200; i++) {
+    const appended = lastAt(3);
+    stream(scenario, 3, 2);
+    assert.ok(lastAt(spare) >= appended);
+  }
 });
 
 Streams.run();

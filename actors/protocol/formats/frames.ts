@@ -266,6 +266,8 @@ export interface ReadIndex {
    */
   readonly epoch: Epoch | null;
 }
+/** A READ_INDEX with this nonce only says that the follower has readers. No read has it, so an older leader's reply is ignored. */
+export const readersNonce = 0;
 export interface ReadIndexOk {
   readonly kind: 'readIndexOk';
   readonly nonce: number;

@@ -4,9 +4,7 @@
  *   the log grows --feed--> APPENDs, up to each window --ACK--> match advances --REJECT--> resend from further back
  *
  * - All followers are sent the same encoded bytes from memory. Older entries are read back from the leader's disk.
- * - Under load, the commit index is piggybacked on the next batch, because a separate notice would wake every follower. After a
- *   pause it is sent immediately. If we waited and no batch came, the writer may have been waiting for that very notice, so the
- *   next few are also sent immediately, twice as many each time.
+ * - Under sustained load, batches and commit notices that nobody is waiting for are delayed a little (pacing.ts).
  * - Each follower is sent the index that will be committed once that follower has it on disk (R8a). After its own fsync it then
  *   knows of the commit before the leader does, which saves its clients a round trip.
  */
@@ -21,14 +19,8 @@ import { Wake } from '../../runtime/wake.ts';
 import type { Core } from '../core.ts';
 import { FollowerLag } from './followerLag.ts';
 import { LearnerPacing } from './learnerPacing.ts';
-import { Pacing } from './pacing.ts';
+import { maxDelayMs, Pacing } from './pacing.ts';
 import type { ReadRounds } from './readRounds.ts';
-
-/** How soon after a commit a batch must follow to count as load, and how long a commit notice waits for the next batch. */
-const noticeWaitMs = 1;
-const noticeWaitInStreamMs = 3;
-/** The most commit notices that are sent immediately after a wasted wait. */
-const atOnceMax = 64;
 
 export class Followers {
   readonly lag = new FollowerLag();
@@ -37,26 +29,20 @@ export class Followers {
   readonly #reads: ReadRounds;
   readonly #progress = new Map<NodeId, Progress>();
   readonly #learnerPacing = new LearnerPacing(windowBytes);
-  readonly pacing: Pacing;
-  /** The highest commit index that was sent to the followers. */
-  #toldCommit: Index = 0;
+  readonly #pacing: Pacing;
   /** The last index on the leader's own disk. */
   #durable: Index = 0;
   /** The highest index that any follower may have exposed as committed. A read index must cover it (R6a). */
   highestEarlyCommit: Index = 0;
-  /** Whether the last batch closely followed a commit. */
-  #isBusy = false;
-  /** The number of consecutive wasted waits, and how many commit notices are still to be sent immediately as a result. */
-  #wastedWaits = 0;
-  #atOnce = 0;
-  #committedAt = Number.NEGATIVE_INFINITY;
+  /** When the delayed commit notices are due, or null if there are none. */
+  #noticesDueAt: number | null = null;
   readonly #noticeTimer: Wake;
 
   constructor(core: Core, epoch: Epoch, reads: ReadRounds) {
     this.#core = core;
     this.#epoch = epoch;
     this.#reads = reads;
-    this.pacing = new Pacing(core, this.#progress);
+    this.#pacing = new Pacing(core, this.#progress);
     this.#noticeTimer = new Wake(core.clock, () => tell(core.scope, 'pipeline', { type: 'commit.untold' }));
   }
 
@@ -92,17 +78,15 @@ export class Followers {
 
   // -------------------------------------------------------------------------------------------------- sending
 
-  /** Sends a newly appended batch to all followers. It holds `writes` writes, which were received by the nodes in `origins`. */
-  feedAll({ bytes, baseIndex }: Batch, origins: readonly NodeId[], writes: number): void {
+  /** Sends a newly appended batch to all followers. Its writes were received by the nodes in `origins`. */
+  feedAll({ bytes }: Batch, origins: readonly NodeId[]): void {
     const { log, clock } = this.#core;
     const now = clock.now();
     this.#learnerPacing.appended(bytes.length, now);
     this.lag.appended(log.last.index, now);
-    this.#isBusy = now - this.#committedAt < noticeWaitMs + this.pacing.slackMs;
-    this.pacing.appended(now, this.#isBusy || log.commit < baseIndex - 1, writes);
-    for (const peer of this.#progress.keys()) this.feed(peer, this.pacing.holdMsFor(peer, origins));
-    if (log.commit > this.#toldCommit) this.#wastedWaits = 0;
-    this.#toldCommit = log.commit;
+    this.#pacing.appended(now);
+    this.#noticesDueAt = null; // The batch carries the commit index.
+    for (const peer of this.#progress.keys()) this.feed(peer, this.#pacing.mayDelay(peer, origins) ? maxDelayMs : 0);
   }
 
   feed(peer: NodeId, holdMs = 0): void {
@@ -188,23 +172,6 @@ export class Followers {
     const progress = this.#progress.get(peer);
     return progress !== undefined && progress.match >= index && (progress.told >= index || progress.canNotify);
   }
-  /**
-   * After the leader's fsync, sends the early commit index (R8a) to all followers, for the sake of their readers. If the next
-   * batch is about to carry it, only the followers with waiting writers get a separate notice.
-   */
-  tellDurable(writers: ReadonlySet<NodeId>): void {
-    const isSoon = this.pacing.isStreaming || (this.#isBusy && this.#atOnce === 0 && this.pacing.isNear);
-    this.tellAhead(isSoon ? writers : this.#progress.keys());
-  }
-  /** Sends the early commit index (R8a) to each of these followers that does not have it yet. */
-  tellAhead(peers: Iterable<NodeId>): void {
-    for (const peer of peers) {
-      const progress = this.#progress.get(peer);
-      if (!progress?.canNotify) continue;
-      const isNews = this.#commitFor(peer, progress) > progress.told;
-      if (isNews) this.#append(peer, progress, progress.next - 1, null, true);
-    }
-  }
 
   #sendBatches(peer: NodeId, progress: Progress, batches: readonly Batch[], holdMs = 0): void {
     for (const batch of batches) {
@@ -239,36 +206,36 @@ export class Followers {
 
   // ------------------------------------------------------------------------------------------- commit notices
 
-  noteCommit(): void {
-    this.#committedAt = this.#core.clock.now();
+  /**
+   * Sends the commit index (R8, R8a) to the followers, or leaves it to the next batch where pacing allows. `writers` are the
+   * followers whose clients are waiting for it.
+   */
+  tellCommit(writers: ReadonlySet<NodeId>): void {
+    for (const peer of this.#progress.keys()) {
+      if (writers.has(peer) || !this.#pacing.applies(peer)) this.#notify(peer);
+      else this.#noticesDueAt ??= this.#core.clock.now() + maxDelayMs;
+    }
+    if (this.#noticesDueAt !== null) this.#noticeTimer.by(this.#noticesDueAt);
   }
-  /** Sends the commit index now or, under load, gives the next batch a moment to carry it. */
-  tellCommit(): void {
-    const waits = this.pacing.isStreaming || (this.#isBusy && this.#atOnce === 0);
-    if (this.#atOnce > 0) this.#atOnce--;
-    if (waits) this.#noticeTimer.by(this.#newsDueAt);
-    else this.#tellCommit();
-  }
-  get #newsDueAt(): number {
-    return this.#committedAt + (this.pacing.isStreaming ? noticeWaitInStreamMs : noticeWaitMs) + this.pacing.slackMs;
-  }
-  /** Called by the timer. Sends the commit index unless a batch has carried it, or a newer commit has extended the wait. */
+  /** Called by the timer. Sends the delayed notices if they are due and no batch has replaced them. */
   commitUntold(): void {
-    if (this.#toldCommit >= this.#core.log.commit) return;
-    const dueAt = this.#newsDueAt;
-    if (this.#core.clock.now() < dueAt) return this.#noticeTimer.by(dueAt);
-    this.pacing.paused();
-    this.#atOnce = Math.min(atOnceMax, 2 ** ++this.#wastedWaits);
-    this.#tellCommit();
+    if (this.#noticesDueAt === null) return;
+    if (this.#core.clock.now() < this.#noticesDueAt) return this.#noticeTimer.by(this.#noticesDueAt);
+    this.#noticesDueAt = null;
+    for (const peer of this.#progress.keys()) this.#notify(peer);
   }
-  /** Sends the commit index to the followers that have been sent the whole log. They do not acknowledge it (R8). */
-  #tellCommit(): void {
-    const { last, commit } = this.#core.log;
-    if (this.#toldCommit >= commit) return;
-    this.#toldCommit = commit;
-    for (const [peer, progress] of this.#progress)
-      if (progress.told < commit && !progress.probing && progress.canNotify && progress.next > last.index)
-        this.#append(peer, progress, last.index, null, true);
+  /** Stops pacing this follower for a while. The notice also flushes the batches that are being held for it. */
+  hasReaders(peer: NodeId): void {
+    const progress = this.#progress.get(peer);
+    if (!progress) return;
+    progress.readAt = this.#core.clock.now();
+    this.#notify(peer);
+  }
+  /** Sends a commit notice, unless the follower already knows. It does not acknowledge the notice (R8). */
+  #notify(peer: NodeId): void {
+    const progress = this.#progress.get(peer);
+    if (progress?.canNotify && this.#commitFor(peer, progress) > progress.told)
+      this.#append(peer, progress, progress.next - 1, null, true);
   }
 
   // ------------------------------------------------------------------------------------------------- replies

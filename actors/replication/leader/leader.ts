@@ -15,10 +15,14 @@
 
 import type { Epoch, Index, Lamport, NodeId } from '../../protocol/epoch.ts';
 import { type Batch, encodeBatch } from '../../protocol/formats/batch.ts';
-import type { ForwardedWrite, ForwardResult, ReadIndex } from '../../protocol/formats/frames.ts';
+import {
+  type ForwardedWrite,
+  type ForwardResult,
+  type ReadIndex,
+  readersNonce,
+} from '../../protocol/formats/frames.ts';
 import { partsOfRun } from '../../protocol/formats/write.ts';
 import { Configuration } from '../../protocol/membership/configuration.ts';
-import { gatheredBytes } from '../../protocol/window.ts';
 import type { FrameReceived, LogReadBack } from '../../runtime/events.ts';
 import { tell } from '../../runtime/system.ts';
 import { Wake } from '../../runtime/wake.ts';
@@ -137,17 +141,10 @@ export class Leader {
       if (isHeld() || this.#nextTurn.isSet || this.changes.trimmer.isClosing) return;
       if (this.#hasUncommittedCheckpoint && !this.established) return;
       if (this.#barrierIndex === 0 || this.#uncommittedBytes > maxUncommittedBytes) return;
-      if (this.#uncommittedBatches.length >= maxUncommittedBatches || this.#isGathering) return;
+      if (this.#uncommittedBatches.length >= maxUncommittedBatches) return;
       const writes = this.#newOf(this.#submissions.take(batchLimits));
       if (writes.length > 0) this.#form({ writes, count: countOf(writes), entry: null });
     }
-  }
-
-  /** Whether small writes should wait for the previous batch of local writes to commit. Followers do the same in ingress.ts. */
-  get #isGathering(): boolean {
-    const { pacing } = this.followers;
-    const isBehindOwn = this.#uncommittedBatches.at(-1)?.origins.includes(this.#core.self) === true;
-    return isBehindOwn && this.#submissions.bytes < gatheredBytes && pacing.isStreaming && pacing.isNear;
   }
 
   /** Returns the writes that should be appended, stopping at the first run that must be split. */
@@ -221,7 +218,7 @@ export class Leader {
     const origins = originsOf(forming.writes);
     this.#note(batch, forming, origins);
     // Send to the followers first, because the path to their disks is longer than the path to ours.
-    this.followers.feedAll(batch, origins, forming.writes.length);
+    this.followers.feedAll(batch, origins);
     core.persist(this.epoch, previous, batch);
     core.failpoints.reach('batch.sent');
   }
@@ -296,7 +293,7 @@ export class Leader {
   /** Called when one of the leader's own timers fires. */
   woken(why: 'writes.due' | 'commit.untold'): void {
     if (why === 'writes.due') this.flush();
-    else if (!this.#forming) this.followers.commitUntold();
+    else this.followers.commitUntold();
   }
 
   /** The leader's own fsync has completed, so it now counts towards the quorum for those entries (R9). */
@@ -313,7 +310,7 @@ export class Leader {
     this.#advance();
     this.flush();
     // A batch that is about to be sent will carry the commit index anyway.
-    if (!this.#forming) this.followers.tellDurable(writers);
+    if (!this.#forming) this.followers.tellCommit(writers);
   }
 
   #advance(): void {
@@ -323,18 +320,13 @@ export class Leader {
     if (reached > log.commit && log.epochAt(reached) === this.epoch) {
       core.commitTo(reached);
       this.movedAt = core.clock.now();
-      this.followers.noteCommit();
       const writers = this.#settle(reached);
       if (!this.established && reached >= this.#barrierIndex) {
         this.established = true;
         tell(core.scope, 'replicator', { type: 'barrier.committed', epoch: this.epoch });
       }
       this.flush();
-      if (!this.#forming) {
-        // Followers with waiting writers are notified immediately.
-        this.followers.tellAhead(writers);
-        this.followers.tellCommit();
-      }
+      if (!this.#forming) this.followers.tellCommit(writers);
     }
     this.#noteDrained();
   }
@@ -375,8 +367,9 @@ export class Leader {
    * majority, no confirmation round is needed (R6a).
    */
   readIndex(peer: NodeId, { nonce, epoch }: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
+    this.followers.hasReaders(peer);
+    if (nonce === readersNonce) return;
     if (!this.established) return this.#noRead(peer, nonce);
-    if (this.followers.pacing.isStreaming) this.followers.tellAhead([peer]); // Pacing would delay the read.
     const index = Math.max(this.#core.log.commit, this.followers.highestEarlyCommit);
     if (epoch === this.epoch && this.#isMajorityWith(peer)) return this.#serve([{ peer, nonce, index }]);
     this.reads.ask(peer, nonce, index);

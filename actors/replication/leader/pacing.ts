@@ -1,34 +1,31 @@
 /**
- * Replication pacing: decides which followers must get a batch immediately. A commit needs only a majority. So under sustained
- * load, the other followers get several batches at a time (peers/outbox.ts), for one send, one wake-up and one fsync.
+ * Replication pacing: under sustained load, a frame that nobody is waiting for is delayed by up to `maxDelayMs`. A commit needs
+ * only a majority, so the other followers get several batches at a time (peers/outbox.ts), for one send, one wake-up and one
+ * fsync. Commit notices ride on the next batch.
  *
  * - For each node with writes in the batch, a majority that includes that node and the leader gets the batch immediately (R8a).
  *   The fastest followers complete the majority: those that acknowledged the most, and did so first. A follower that stalls is
  *   therefore replaced after one delay.
- * - Pacing changes when frames are sent, never which. To the protocol it looks like a slightly slower network.
- * - Many clients take longer to be answered and to write again, which must not be mistaken for a pause. So all delays grow with
- *   the number of writes per batch.
+ * - A follower with readers gets everything immediately. It shows that it has them by asking for a read index.
+ * - Pacing changes when frames are sent, never what is committed. To the protocol it looks like a slightly slower network.
  */
 import type { NodeId } from '../../protocol/epoch.ts';
 import type { Progress } from '../../protocol/progress.ts';
 import type { Core } from '../core.ts';
 
-const holdMs = 5;
-/** Delays grow by 1 ms for every `writesInMs` writes per batch, up to 10 ms. */
-const writesInMs = 8;
-const writesMost = 10 * writesInMs;
-/** Pacing starts after this many batches in close succession. A pause subtracts the same number from the streak. */
-const streakLeast = 16;
-const streakMost = 4 * streakLeast;
+export const maxDelayMs = 5;
+/** Load is sustained after this many batches in a row, each within `maxGapMs` of the previous one. */
+const minStreak = 16;
+const maxGapMs = 2 * maxDelayMs;
+/** How long a follower is assumed to have readers after it said so. It repeats that four times as often (follower.ts). */
+const readersMs = 1000;
 
-type Known = Pick<Progress, 'match' | 'movedAt' | 'learner' | 'isNear'>;
+type Known = Pick<Progress, 'match' | 'movedAt' | 'learner' | 'readAt'>;
 
 export class Pacing {
   readonly #core: Pick<Core, 'self' | 'configuration' | 'isVoter'>;
   readonly #followers: ReadonlyMap<NodeId, Known>;
   #streak = 0;
-  /** The number of writes per batch, as a moving average over about eight batches. */
-  #writes = 0;
   #appendedAt = Number.NEGATIVE_INFINITY;
 
   constructor(core: Pick<Core, 'self' | 'configuration' | 'isVoter'>, followers: ReadonlyMap<NodeId, Known>) {
@@ -36,40 +33,21 @@ export class Pacing {
     this.#followers = followers;
   }
 
-  get isStreaming(): boolean {
-    return this.#streak >= streakLeast;
-  }
-  /** The extra time that is added to each delay because batches hold many writes. */
-  get slackMs(): number {
-    return Math.floor(this.#writes / writesInMs);
-  }
-  /** Whether a majority is so close that a commit directly follows the leader's fsync. Then waiting is cheaper than a frame. */
-  get isNear(): boolean {
-    return this.#isMajority(({ isNear }) => isNear);
-  }
-
-  /** `isClose` says that the previous batch is still uncommitted or has only just been committed. */
-  appended(now: number, isClose: boolean, writes: number): void {
-    const step = isClose && now - this.#appendedAt < 2 * (holdMs + this.slackMs) ? 1 : -1;
-    this.#streak = Math.max(0, Math.min(streakMost, this.#streak + step));
+  appended(now: number): void {
+    this.#streak = now - this.#appendedAt < maxGapMs ? this.#streak + 1 : 0;
     this.#appendedAt = now;
-    this.#writes = Math.min(writesMost, this.#writes + (writes - this.#writes) / 8);
-  }
-  /** No batch followed a commit, so clients may be waiting for something that we are holding back. */
-  paused(): void {
-    this.#streak = Math.max(0, this.#streak - streakLeast);
-    this.#writes /= 2;
   }
 
-  /** How long a batch with writes from `origins` may be held before it is sent to this follower. */
-  holdMsFor(peer: NodeId, origins: readonly NodeId[]): number {
-    return this.#mayWait(peer, origins) ? holdMs + this.slackMs : 0;
+  /** Whether this follower is paced: the load is sustained, and it has no readers. */
+  applies(peer: NodeId): boolean {
+    const follower = this.#followers.get(peer);
+    return follower !== undefined && this.#streak >= minStreak && this.#appendedAt - follower.readAt > readersMs;
   }
 
-  /** Whether the writes from `origins` can be answered just as fast without this follower. */
-  #mayWait(peer: NodeId, origins: readonly NodeId[]): boolean {
+  /** Whether a batch may be delayed for this follower, because the writes from `origins` are answered just as fast without it. */
+  mayDelay(peer: NodeId, origins: readonly NodeId[]): boolean {
     const own = this.#followers.get(peer);
-    if (!own || !this.isStreaming || origins.length === 0 || origins.includes(peer)) return false;
+    if (!own || !this.applies(peer) || origins.length === 0 || origins.includes(peer)) return false;
     return origins.every((origin) => this.#isMajority((other, id) => id === origin || isQuicker(other, own)));
   }
 

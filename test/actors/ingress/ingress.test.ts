@@ -22,17 +22,12 @@ Sending('nothing is sent until the leader has completed the handshake on this co
   assert.equal(desk.sends, [1]);
 });
 
-Sending('writes to a nearby leader are batched until the previous ones are done or late', () => {
+Sending('a write that must wait for its Lamport token asks for commits without delay', () => {
   const desk = anIngressWorld();
-  const sizes = (): number[] => desk.ear.framesOf('forward', 3).map(({ writes }) => writes.length);
-  desk.receive({ type: 'leader.measured', rttMs: 0.1 });
-  for (let i = 0; i < 3; i++) desk.ask();
-  assert.equal(sizes(), [1]);
-  desk.commit(e1, [{ n: 1 }]);
   desk.ask();
-  assert.equal(sizes(), [1, 2]);
-  desk.advance(3);
-  assert.equal(sizes(), [1, 2, 1]);
+  assert.is(desk.ear.named('pipeline', 'commit.awaited').length, 0);
+  desk.ask({ lamportTime: 1000 });
+  assert.is(desk.ear.named('pipeline', 'commit.awaited').length, 1);
 });
 
 Sending('a write carries the epoch of the leader and its own tag', () => {

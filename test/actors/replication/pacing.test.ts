@@ -1,8 +1,8 @@
-/** Replication pacing: which followers get a batch immediately, and when a leader lets the next batch fill up. */
+/** Replication pacing: which followers get batches and commit notices immediately. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
-import { aWrite } from '../../support/actorWorld.ts';
+import { readersNonce } from '../../../actors/protocol/formats/frames.ts';
 import { aLeader, done, e1, forward, type PipelineWorld, submit } from '../../support/pipelineWorld.ts';
 
 const Pacing = suite('pacing a stream of writes');
@@ -12,9 +12,8 @@ function commit(world: PipelineWorld, by: readonly NodeId[]): void {
   for (const peer of by) world.ack(peer, e1, world.log.last.index);
 }
 /** Twenty writes at the leader, each acknowledged by the `quick` ones. */
-function aStream({ voters = [1, 2, 3], quick = [2], rttMs = 0.1, pauseMs = 0.5 } = {}): PipelineWorld {
+function aStream({ voters = [1, 2, 3], quick = [2], pauseMs = 0.5 } = {}): PipelineWorld {
   const world = aLeader({ voters });
-  world.measure(rttMs);
   for (let n = 1; n <= 20; n++) {
     submit(world, { n });
     commit(world, quick);
@@ -38,21 +37,24 @@ Pacing('only the fastest majority gets a batch immediately', () => {
 });
 
 Pacing('nothing is delayed when there are pauses between the writes', () => {
-  assert.equal(sparedNext(aStream({ pauseMs: 2 })), []);
+  assert.equal(sparedNext(aStream({ pauseMs: 10 })), []);
 });
 
-Pacing('with many clients, the gaps may be longer and frames are delayed for longer', () => {
-  const world = aLeader();
-  for (let batch = 0; batch < 40; batch++) {
-    const writes = Array.from({ length: 100 }, (_, i) => ({ write: aWrite({ n: 100 * batch + i + 1 }), firstTry: 0 }));
-    world.receive({ type: 'write.submitted', epoch: e1, writes });
-    commit(world, [2]);
-    if (batch % 4 === 0) world.ack(3, e1, world.log.last.index - 100);
-    world.turn(4);
-  }
-  assert.is(world.ear.framesOf('append', 3).at(-1)?.holdMs, 15);
-  world.turn(9);
+Pacing('a follower with readers gets batches and commit notices immediately, until its readers are gone', () => {
+  const world = aStream();
+  const frame = { kind: 'readIndex', nonce: readersNonce, epoch: null } as const;
+  world.receive({ type: 'readIndex.received', peer: 3, connection: 1, frame });
+  assert.equal(world.ear.framesOf('readIndexOk', 3), []);
+  assert.equal(sparedNext(world), []);
+  world.persist();
   assert.is(world.ear.framesOf('append', 3).at(-1)?.commit, world.log.last.index);
+  for (let n = 101; n <= 302; n++) {
+    commit(world, [2]);
+    world.ack(3, e1, world.log.last.index - 1);
+    world.turn(5);
+    submit(world, { n });
+  }
+  assert.equal(spared(world), [3]);
 });
 
 Pacing('a follower that forwarded a write gets the batch immediately, however slow it is', () => {
@@ -73,9 +75,10 @@ Pacing('the other follower takes over when the fast one stalls or disconnects', 
 
 Pacing('when the stream ends, all followers get the commit index, which flushes the delayed frames', () => {
   const world = aStream();
-  world.turn(3);
+  world.turn(5);
   const news = world.ear.framesOf('append', 3).map(({ commit, holdMs }) => [commit, holdMs]);
   assert.equal(news, [[world.log.last.index, 0]]);
+  world.turn(5);
   assert.equal(sparedNext(world), []);
 });
 
@@ -87,56 +90,31 @@ Pacing('nothing that a linearizable read needs is delayed', () => {
   assert.is(world.ear.framesOf('readIndexOk', 3)[0]?.index, world.log.commit);
 });
 
-Pacing('writes wait for the previous commit only if the round trip is short', () => {
-  const sizes = (rttMs: number): number[] => {
-    const world = aStream({ rttMs });
-    for (const n of [21, 22, 23]) {
-      submit(world, { n });
-      world.persist();
-    }
-    commit(world, [2]);
-    return world.written.map(({ batch }) => batch.count);
-  };
-  assert.equal(sizes(0.1), [1, 2]);
-  assert.equal(sizes(2), [1, 1, 1]);
-});
+Pacing('the commit index is sent immediately after a pause, and rides on the next batch under load (R8)', () => {
+  const noticesIn = (world: PipelineWorld) =>
+    world.ear.framesOf('append', 2).map(({ commit, batch }) => [commit, batch?.endIndex ?? null]);
+  const idle = aLeader();
+  submit(idle, { n: 1 });
+  idle.forget();
+  commit(idle, [2]);
+  assert.equal(noticesIn(idle), [[2, null]]);
 
-Pacing('the commit index is piggybacked on the next batch, or sent immediately after a pause (R8)', () => {
-  const world = aLeader();
-  const told = () => world.ear.framesOf('append', 2).map(({ commit, batch }) => [commit, batch?.endIndex ?? null]);
-  const write = (n: number) => {
-    submit(world, { n });
-    world.persist();
-  };
-  world.measure(0.1);
-  world.turn(10);
-  submit(world, { n: 1 });
+  const world = aStream();
+  submit(world, { n: 21 });
   world.forget();
-  world.persist();
-  world.ack(2, e1, 2);
-  assert.equal(told(), [[2, null]], 'nothing else was to come soon');
-
-  write(2);
-  world.forget();
-  world.ack(2, e1, 3);
+  commit(world, [2]);
   assert.is(done(world).length, 1);
-  assert.equal(told(), []);
-  write(3);
-  assert.equal(told(), [[3, 4]], 'one frame for both');
+  assert.equal(noticesIn(world), []);
+  submit(world, { n: 22 });
+  assert.equal(noticesIn(world), [[22, 23]], 'one frame for both');
 
   world.forget();
-  world.turn(0.5);
-  world.ack(2, e1, 4);
-  world.turn(0.75);
-  assert.equal(told(), [], 'a timer set for an earlier commit is too early for this one');
+  world.turn(2);
+  commit(world, [2]);
+  world.turn(4.75);
+  assert.equal(noticesIn(world), [], 'a timer set for an earlier commit is too early for this one');
   world.turn(0.25);
-  assert.equal(told(), [[4, null]], 'no batch came');
-
-  submit(world, { n: 4 });
-  world.forget();
-  world.persist();
-  world.ack(2, e1, 5);
-  assert.equal(told(), [[5, null]], 'its writer may have waited for the last news');
+  assert.equal(noticesIn(world), [[23, null]], 'no batch came');
 });
 
 Pacing.run();

@@ -19,8 +19,8 @@ export class Followers extends real.Followers {
     this.#ours = core;
   }
 
-  override feedAll(batch: Batch, origins: readonly number[], writes: number): void {
+  override feedAll(batch: Batch, origins: readonly number[]): void {
     this.durable(this.#ours.log.last.index);
-    super.feedAll(batch, origins, writes);
+    super.feedAll(batch, origins);
   }
 }
