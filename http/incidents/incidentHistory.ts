@@ -12,7 +12,7 @@ import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { pauseMs } from '../metrics/eventLoop.ts';
 import { ClientWaits } from './clientWaits.ts';
-import { EventHistory } from './eventHistory.ts';
+import { EventList } from './eventList.ts';
 import { type Entry, entriesIn, headerOf, lineOf } from './historyFormat.ts';
 import { eventOfLogLine, LogTap, type UntimedEvent } from './logTap.ts';
 import { aged, isQuiet, type KeptSlice, keptMs, shownOf } from './slices.ts';
@@ -51,7 +51,7 @@ export class IncidentHistory {
   readonly waits = { writes: new ClientWaits(), reads: new ClientWaits() } as const;
   readonly #options: IncidentHistoryOptions;
   readonly #now: () => number;
-  readonly #events = new EventHistory();
+  readonly #events = new EventList();
   #slices: KeptSlice[] = [];
   #absences: Absence[] = [];
   readonly #since: number;

@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLines } from '../../../actors/ports.ts';
 import { ClientWaits } from '../../../http/incidents/clientWaits.ts';
-import { maxEvents } from '../../../http/incidents/eventHistory.ts';
+import { maxEvents } from '../../../http/incidents/eventList.ts';
 import { headerOf } from '../../../http/incidents/historyFormat.ts';
 import { IncidentHistory, type KeptPast } from '../../../http/incidents/incidentHistory.ts';
 import { aged, type KeptSlice, shownOf } from '../../../http/incidents/slices.ts';

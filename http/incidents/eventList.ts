@@ -37,7 +37,7 @@ function stateEvents(events: readonly PastEvent[]): readonly PastEvent[] {
   return events.filter((event) => newest.get(stateKeyOf(event) ?? '') === event);
 }
 
-export class EventHistory {
+export class EventList {
   #events: PastEvent[] = [];
   /** The list is complete from this time on. Older events may have been dropped. */
   wholeSince = 0;
