@@ -132,7 +132,10 @@ export const nodeMachine = setup({
       const { nodeId, ports, recovered } = context;
       const known = logOf(context).configurations.newest.ids;
       const voters = known.length > 0 ? known : context.voters;
-      ports.log.write('info', 'node_started', `node ${nodeId} serves`, { voters, boot: recovered?.identity.boot ?? 0 });
+      ports.log.write('info', 'node_started', `node ${nodeId} has started`, {
+        voters,
+        boot: recovered?.identity.boot ?? 0,
+      });
     },
     listen: ({ context, self, system }) => {
       const scope = { self, system };

@@ -11,10 +11,10 @@ import { type Scope, tell } from './runtime/system.ts';
 /** Rejects a write that could not be decoded from the log again. The HTTP layer checks first, to give clients a proper error. */
 function mustBeEncodable({ contents, key }: AppendRequest): void {
   if (contents.length < 1 || contents.length > maxMessagesInWrite)
-    throw new RangeError(`a write has 1 to ${maxMessagesInWrite} messages, this one ${contents.length}`);
+    throw new RangeError(`a write must have 1 to ${maxMessagesInWrite} messages, but this one has ${contents.length}`);
   const keyBytes = key ? Buffer.byteLength(key.key) : 1;
   if (keyBytes < 1 || keyBytes > maxKeyBytes)
-    throw new RangeError(`a key has 1 to ${maxKeyBytes} bytes, this one ${keyBytes}`);
+    throw new RangeError(`a key must have 1 to ${maxKeyBytes} bytes, but this one has ${keyBytes}`);
 }
 
 export function makeFacade(scope: Scope, machine: AnyStateMachine, look: StateReader): NodeFacade {
@@ -29,7 +29,7 @@ export function makeFacade(scope: Scope, machine: AnyStateMachine, look: StateRe
     },
     appendRun: (request) => {
       const run = { session: request.session, first: request.first, count: request.contents.length };
-      if (!isRun(run)) throw new RangeError(`no log takes the run ${JSON.stringify(run)}`);
+      if (!isRun(run)) throw new RangeError(`the run ${JSON.stringify(run)} is invalid`);
       return new Promise((settle) => {
         const refusal = look.refusal;
         if (refusal) settle([refusal]);

@@ -47,7 +47,7 @@ export interface NodeContext extends Settings {
 }
 
 export function recoveredOf({ recovered }: NodeContext): Recovered {
-  if (!recovered) throw new Error('the tree was built before the log was recovered');
+  if (!recovered) throw new Error('the actor tree was built before the log was recovered');
   return recovered;
 }
 /** A temporary copy of the recovered log, used to build actor inputs. The pipeline has its own. */

@@ -183,7 +183,7 @@ export function answerChallenge(
     return refuse(`node ${challenge.listener} answers at the address of node ${listener}: check the peers' addresses`);
   }
   if (self.wantsTls && !self.channel && challenge.nonce.subarray(0, speaksTls.length).equals(speaksTls)) {
-    return refuse(`node ${listener} speaks TLS, and something on the way keeps it from this node`);
+    return refuse(`node ${listener} supports TLS, but something between the nodes is blocking it`);
   }
   const nonces = { diallerNonce: self.nonce, listenerNonce: challenge.nonce };
   const transcript = { version, dialler: self.id, listener, ...nonces, ...channelOf(self) };
@@ -223,7 +223,7 @@ function verifyDecodedAnswer(
   // Except in release 0.1.0, any node that knows the secret may join. It has to dial, because no member knows of it yet.
   if (isLegacy({ version }) && !isPeer(dialler)) return refuse(`unknown id ${dialler}: not a peer of node ${self.id}`);
   if (isLegacy({ version }) && dialler < self.id)
-    return refuse(`the higher id dials, and ${dialler} is lower than ${self.id}`);
+    return refuse(`the node with the higher id must connect, but ${dialler} is lower than ${self.id}`);
   return { ok: true, dialler, welcome: encodeWelcome({ proof: proofOf(secret, 'listener', transcript) }) };
 }
 

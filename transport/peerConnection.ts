@@ -137,7 +137,7 @@ export class PeerConnection implements Connection {
   send(frame: Buffer, isFollowed = false): void {
     if (this.#closed) return;
     if (frame.length > this.#options.maxFrameBytes) {
-      this.close(`own frame of ${frame.length} bytes is above maxFrameBytes ${this.#options.maxFrameBytes}`);
+      this.close(`an outgoing frame of ${frame.length} bytes exceeds maxFrameBytes ${this.#options.maxFrameBytes}`);
       return;
     }
     if (this.#hasSent || isFollowed) this.#cork();
@@ -155,7 +155,7 @@ export class PeerConnection implements Connection {
 
   #receive(data: RawData, isBinary: boolean): void {
     if (this.#closed) return;
-    if (!isBinary) this.close('text frame where only binary ones are allowed', closeCodes.notBinary);
+    if (!isBinary) this.close('received a text frame, but only binary frames are allowed', closeCodes.notBinary);
     else this.#handlers?.frame(data as Buffer); // binaryType is 'nodebuffer'.
   }
 

@@ -87,7 +87,7 @@ export class PeerDial {
     try {
       webSocket = new WebSocket(url, { ...options, ...(trial.isEncrypted && dialByTls(self, inTurn)) });
     } catch (error) {
-      process.nextTick(() => this.#giveUp(`${url} is no address: ${describeError(error as Error)}`));
+      process.nextTick(() => this.#giveUp(`${url} is not a valid address: ${describeError(error as Error)}`));
       return;
     }
     this.#webSocket = webSocket;
@@ -139,11 +139,11 @@ export class PeerDial {
       if (failure === 'no TLS' && tls === 'preferred') return this.#try({ isEncrypted: false, n: 0 });
     }
     this.#end();
-    if (this.#isStopped) this.#handlers.closed({ byThisSide: true, reason: 'the node stops' });
+    if (this.#isStopped) this.#handlers.closed({ byThisSide: true, reason: 'the node is stopping' });
     else if (failure === 'no TLS')
       this.#handlers.closed({
         byThisSide: true,
-        reason: `node ${peer} speaks no TLS, and PEER_TLS=required is set here`,
+        reason: `node ${peer} does not support TLS, but PEER_TLS=required is set here`,
       });
     else this.#handlers.closed({ byThisSide: false, reason: failure === null ? words : refused });
   }

@@ -58,7 +58,7 @@ export class PeerPort {
     this.#upgrades = new WebSocketServer({ noServer: true, clientTracking: false, ...options.webSocket });
     this.#http = createHttpServer({ keepAliveTimeout: 1, maxHeaderSize: 4_096 }, (request, response) => {
       const status = pathOf(request) === peerPath ? 426 : 404;
-      const text = status === 426 ? 'this port takes WebSockets of peers only\n' : 'not here\n';
+      const text = status === 426 ? 'this port only accepts WebSocket connections from peers\n' : 'not found\n';
       response.writeHead(status, { 'content-type': 'text/plain', connection: 'close' }).end(text);
     });
     this.#http.on('upgrade', (request, socket, head) => this.#upgrade(request, socket as Socket, head));
@@ -194,7 +194,7 @@ function explainListenError(error: NodeJS.ErrnoException, host: string, port: nu
   const what = `cannot listen for peers on ${host}:${port}`;
   switch (error.code) {
     case 'EADDRINUSE':
-      return `${what}: another process has this port; stop it, or choose another port for peers`;
+      return `${what}: another process is using this port; stop it, or choose another port for peers`;
     case 'EADDRNOTAVAIL':
       return `${what}: this machine has no such address; choose one of its own, or 0.0.0.0 for all`;
     case 'EACCES':

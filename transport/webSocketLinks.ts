@@ -98,7 +98,7 @@ export class WebSocketLinks implements Links {
     this.#options = { ...defaults, ...options };
     this.#tls = options.tls ?? defaults.tls;
     this.#secrets = secretsIn(options.secret);
-    if (this.#secrets.length === 0) throw new Error('the cluster secret is empty: set one, the same on all nodes');
+    if (this.#secrets.length === 0) throw new Error('the cluster secret is empty: set the same secret on all nodes');
     this.#refusals = new Refusals(() => performance.now(), this.#options.onRefused);
     this.#port = new PeerPort({
       host: options.host,
@@ -122,7 +122,7 @@ export class WebSocketLinks implements Links {
   /** Closes the port and all connections; takes about `closeTimeoutMs` at most. Dials do nothing afterwards. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    for (const connection of this.#connections) connection.close('the node stops');
+    for (const connection of this.#connections) connection.close('the node is stopping');
     for (const dial of this.#dials) dial.stop();
     const gone = [...this.#sockets].map((socket) => new Promise((resolve) => socket.once('close', resolve)));
     await Promise.all([this.#port.stop(), ...gone]);
@@ -153,7 +153,7 @@ export class WebSocketLinks implements Links {
     if (this.#stopped) return;
     const address = this.addressOf(peer, told);
     if (address === '') {
-      const reason = `the address of node ${peer} is not known here: another member may tell it, else add it to PEERS`;
+      const reason = `the address of node ${peer} is unknown: add it to PEERS, unless another member provides it`;
       process.nextTick(() => handlers.closed({ byThisSide: true, reason }));
       return;
     }
@@ -204,11 +204,11 @@ export class WebSocketLinks implements Links {
       }
       const { dialler: peer } = verdict;
       if (this.#tls === 'required' && !self.channel) {
-        const refusal = `node ${self.id} takes connections by TLS alone (PEER_TLS=required)`;
+        const refusal = `node ${self.id} only accepts TLS connections (PEER_TLS=required)`;
         this.#refused(socket, peer, refusal);
         return refuse(webSocket, refusal);
       }
-      if (!this.#accept || this.#stopped) return refuse(webSocket, `node ${self.id} takes no connections now`);
+      if (!this.#accept || this.#stopped) return refuse(webSocket, `node ${self.id} is not accepting connections`);
       admit();
       webSocket.send(verdict.welcome);
       const caller = callerOf(socket, verdict.process);
@@ -233,7 +233,7 @@ export class WebSocketLinks implements Links {
     const { peer } = authenticated;
     const ofPeer = [...this.#connections].filter((connection) => connection.peer === peer);
     if (ofPeer.length >= maxConnectionsPerPeer)
-      ofPeer[0]?.close(`more than ${maxConnectionsPerPeer} connections of one peer`);
+      ofPeer[0]?.close(`more than ${maxConnectionsPerPeer} connections with one peer`);
     const onClosed = (closed: PeerConnection): void => void this.#connections.delete(closed);
     const connection = new PeerConnection({ ...authenticated, webSocket, socket, maxFrameBytes, onClosed });
     this.#connections.add(connection);

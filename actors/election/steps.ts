@@ -143,7 +143,7 @@ export function campaign(args: Args, token: HandoverToken | null): void {
   halt(args, true);
   failpoints.reach('promise.written');
   tell({ self, system }, 'metrics', { type: 'election.begun' });
-  log.write('info', 'election_started', `campaigns in epoch ${epoch}`, { epoch, handover: token !== null });
+  log.write('info', 'election_started', `starting an election in epoch ${epoch}`, { epoch, handover: token !== null });
 }
 
 export function endLeadership(args: Args, why: End, reason = sayEnd[why]): void {
@@ -271,7 +271,7 @@ export function promiseToCandidate({ context, event, self, system }: Acting): vo
   loseLeader(context, handover !== null ? 'handed over' : isRenewal ? 'renewed' : 'silent');
   ballot.schedule.awaitCandidate(now({ context }), event.frame);
   promise({ context, self, system }, epoch);
-  log.write('info', 'promise_given', `promises node ${event.peer} to follow it in epoch ${epoch}`, { epoch });
+  log.write('info', 'promise_given', `promised to follow node ${event.peer} in epoch ${epoch}`, { epoch });
   announceLeader({ context, self, system });
 }
 
@@ -339,7 +339,7 @@ export function prepare({ context, event, self, system }: Acting): void {
 export function adopt({ context, self, system }: Acting): void {
   const { ballot, log } = context;
   const { id, position } = ballot.best();
-  log.write('info', 'log_adopting', `takes over the log of node ${id}, which is more complete`, {
+  log.write('info', 'log_adopting', `adopting the log of node ${id}, which is more complete`, {
     donor: id,
     index: position.index,
   });
@@ -365,7 +365,7 @@ export function drain({ context, self, system }: Acting): void {
   leadership.drainingFor = peer;
   leadership.handoverSent = false;
   if (peer === null) return;
-  log.write('info', 'handover_started', `hands the lead over to node ${peer}`, { peer, epoch: ballot.promised });
+  log.write('info', 'handover_started', `transferring leadership to node ${peer}`, { peer, epoch: ballot.promised });
   tell({ self, system }, 'replicator', { type: 'office.draining', peer });
 }
 
@@ -381,7 +381,7 @@ export function resume({ context, self, system }: Acting): void {
   const { ballot, leadership, log } = context;
   if (leadership.drainingFor !== null) {
     ballot.handover.noteFailure(leadership.drainingFor);
-    log.write('warn', 'handover_failed', `node ${leadership.drainingFor} did not take the lead in time`, {
+    log.write('warn', 'handover_failed', `node ${leadership.drainingFor} did not take over leadership in time`, {
       peer: leadership.drainingFor,
     });
   }

@@ -15,19 +15,19 @@ export interface Vacancy {
 
 export const sayLoss: Readonly<Record<Loss, (leader: NodeId) => string>> = {
   closed: (leader) => `the connection to the leader, node ${leader}, was closed`,
-  silent: (leader) => `nothing is heard of the leader, node ${leader}`,
-  'handed over': (leader) => `node ${leader} hands the lead over`,
-  'stepped down': () => 'no longer leads itself',
-  renewed: (leader) => `node ${leader} campaigns again`,
+  silent: (leader) => `the leader, node ${leader}, has stopped responding`,
+  'handed over': (leader) => `node ${leader} is transferring leadership`,
+  'stepped down': () => 'this node is no longer the leader',
+  renewed: (leader) => `node ${leader} started a new election`,
 };
 
 /** Why a leader stepped down, from its own point of view. */
 export type End = 'no majority' | 'newer leader' | 'stuck' | 'handed over';
 export const sayEnd: Readonly<Record<End, string>> = {
-  'no majority': 'no majority answers its heartbeats',
-  'newer leader': 'a newer leader is there',
-  stuck: 'nothing moves',
-  'handed over': 'handed the lead over',
+  'no majority': 'heartbeats are no longer answered by a majority',
+  'newer leader': 'there is a leader with a newer epoch',
+  stuck: 'replication is making no progress',
+  'handed over': 'transferred leadership',
 };
 
 /** The log fields with which a new leader describes its election. */

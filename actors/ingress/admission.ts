@@ -33,7 +33,10 @@ export class Admission {
   /** Returns why a write of this size is refused while `waiting` other writes are pending, or null if it is admitted. */
   refusal(bytes: number, waiting: number): RequestError | null {
     if (this.gate === 'diskFull')
-      return notDone('DISK_FULL', 'the disk of this node is full, or too many others are: /health says which');
+      return notDone(
+        'DISK_FULL',
+        'the disk of this node is full, or those of too many other nodes: /health shows which',
+      );
     // The gate can be open despite a large backlog, because the gateway forgets the flow level when the disk fills up.
     const isFull = this.gate === 'shedding' || this.#flow === 'full' || waiting >= fullWrites;
     const bulkOnly = this.gate === 'throttled' || this.#flow === 'high';

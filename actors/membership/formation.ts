@@ -104,37 +104,37 @@ export function judge(
   if (hello.version !== protocolVersion)
     return refuse(
       'version',
-      `it speaks protocol version ${hello.version}, this node ${protocolVersion}; run one release`,
+      `it speaks protocol version ${hello.version}, but this node speaks ${protocolVersion}: run the same release on all nodes`,
     );
   if (formatOf(hello) < format)
     return refuse(
       'version',
-      `this cluster has agreed on format ${format}, which its release does not know: run a newer one`,
+      `this cluster has agreed on format ${format}, which its release does not support: upgrade it`,
     );
   const isFree = clusterId === null && hello.clusterId === null;
   if ((isFree || hello.about === null) && !sameMembers(hello.membership, membership))
     return refuse(
       'mismatch',
-      `it is configured for voters ${hello.membership.join(', ')}, this node for ${membership.join(', ')}; ` +
+      `it is configured for voters ${hello.membership.join(', ')}, but this node for ${membership.join(', ')}; ` +
         'give all nodes the same PEERS',
     );
   if (clusterId === null || roster === null) return { kind: 'wait' };
   if (hello.clusterId !== null && hello.clusterId !== clusterId)
     return originalClusterId(hello.clusterId) === originalClusterId(clusterId)
       ? refuse('incarnation', rescueMessage(clusterId, hello.clusterId))
-      : refuse('mismatch', `it belongs to cluster ${hello.clusterId}, this node to ${clusterId}`);
+      : refuse('mismatch', `it belongs to cluster ${hello.clusterId}, but this node to ${clusterId}`);
   if (hello.about === null && roster.get(hello.from) !== hello.incarnation)
     return refuse(
       'incarnation',
-      'the cluster knows it with another disk: bring back its data folder; an emptied voter cannot come back as itself',
+      'the cluster knows it with another disk: restore its data folder, because a voter cannot resume with an empty one',
     );
   return { kind: hello.clusterId === null ? 'wait' : 'accept' };
 }
 /** Explains a refusal after a rescue (R42). A node that was left behind is not a configuration mismatch. */
 const rescueMessage = (ours: string, theirs: string): string =>
   ours === originalClusterId(ours)
-    ? `the cluster was rescued without this node, and is another one now (${theirs}): to join it, start in an empty folder`
-    : `the cluster was rescued without it, and is another one now (${ours}): it may join in an empty folder`;
+    ? `the cluster was rescued without this node, and has a new id (${theirs}): to join it, start in an empty folder`
+    : `the cluster was rescued without it, and has a new id (${ours}): it can join in an empty folder`;
 const refuse = (because: Because, reason: string): Judgement => ({
   kind: 'refuse',
   because,
@@ -178,14 +178,14 @@ const isLostEverywhere = ({
     return id === nodeId || (hello?.memoryLost === true && hello.incarnation === disk);
   });
 
-const secondReason = 'this process is the second one that runs as this node';
+const secondReason = 'another process was already running as this node';
 const problemMessages: Readonly<Record<IdentityProblem, string>> = {
   TWO_PROCESSES: secondReason,
   IDENTITY_LOST:
-    'the cluster knows this node with another disk: it copies the log and does not vote. If that disk is there, start it with its data folder; else let it vote on this one',
+    'the cluster knows this node with another disk, so it copies the log and does not vote. If that disk still exists, start the node with its old data folder. Otherwise make it a voter with the new disk',
   NOT_A_VOTER: 'this node copies the log and does not vote',
   CONFIG_MISMATCH:
-    'another node has other voters or belongs to another cluster. Give all nodes the same PEERS, and each its own data folder',
+    'another node has other voters or belongs to another cluster. Give all nodes the same PEERS, and give each its own data folder',
 };
 
 export const formation = setup({
@@ -323,7 +323,7 @@ export const formation = setup({
       context.log.write(
         'warn',
         'memory_lost_everywhere',
-        'all voters kept their log in memory and restarted: it begins anew',
+        'all voters kept their log in memory and restarted, so the log starts empty',
       );
       tell({ self, system }, 'writer', { type: 'damage.clear' });
     },

@@ -18,11 +18,11 @@ export class ChangeLines {
     this.#known = configuration;
     const { ids, format, start } = configuration;
     if (`${ids}` !== `${before.ids}`)
-      this.#log.write('info', 'voters_changed', `nodes ${ids.join(', ')} vote now`, { voters: ids });
+      this.#log.write('info', 'voters_changed', `the voters are now ${ids.join(', ')}`, { voters: ids });
     if (format !== before.format)
-      this.#log.write('info', 'format_agreed', `log format ${format} is agreed on`, { format });
+      this.#log.write('info', 'format_agreed', `the cluster agreed on log format ${format}`, { format });
     if (start.firstId > before.start.firstId)
-      this.#log.write('info', 'log_trimmed', `messages before ${start.firstId} are removed`, {
+      this.#log.write('info', 'log_trimmed', `messages before ${start.firstId} were removed`, {
         first_id: start.firstId,
       });
   }

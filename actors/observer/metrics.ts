@@ -175,7 +175,7 @@ export class Metrics {
     this.#input.log.write(
       'error',
       'causality_violation',
-      'a batch has a lower Lamport time than what was stored before it',
+      'a batch has a lower Lamport time than the batch stored before it',
       {
         first_id: batch.firstId,
         lamport_timestamp: batch.baseLamport,

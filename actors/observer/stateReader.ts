@@ -70,7 +70,7 @@ const starting: RequestError = {
   retryAfterMs: 500,
 };
 /** A lagging voter serves what it has, but a learner that is still catching up would show a misleadingly empty log. */
-const copying: RequestError = { ...starting, detail: 'this node does not vote, and copies the log' };
+const copying: RequestError = { ...starting, detail: 'this node is a learner: it copies the log and does not vote' };
 const leftBehind: RequestError = { ...starting, detail: 'the cluster was rescued without this node: see /health' };
 const stopped: RequestError = {
   kind: 'trouble',

@@ -65,8 +65,8 @@ export class DuplicateNodes {
     this.#known.set(node, { duplicate, until: Math.max(until, this.#known.get(node)?.until ?? 0) });
     if (!isNews) return;
     const words =
-      `two processes run as node ${node}: the first at ${first}, the second at ${second}. The second takes no part. ` +
-      'Stop one of them; if that is the first, start the other again';
+      `two processes run as node ${node}: the first at ${first}, the second at ${second}. The second is ignored. ` +
+      'Stop one of them. If you stop the first, restart the second';
     this.#input.log.write('error', 'two_processes', words, { node, first, second });
   }
 }

@@ -117,7 +117,7 @@ export const link = base.createMachine({
           ],
         },
         'peer.misbehaved': { target: 'waiting', actions: giveUp(({ event }) => event.reason) },
-        'peer.fell-silent': { target: 'waiting', actions: giveUp(() => 'nothing came for too long') },
+        'peer.fell-silent': { target: 'waiting', actions: giveUp(() => 'nothing was received for too long') },
         'link.renew': {
           target: 'waiting',
           actions: [
@@ -132,7 +132,7 @@ export const link = base.createMachine({
         greeting: {
           entry: 'attachWire',
           after: {
-            greeting: { target: '#link.waiting', actions: giveUp(() => 'the greeting took too long') },
+            greeting: { target: '#link.waiting', actions: giveUp(() => 'the handshake timed out') },
           },
           on: {
             'hello.accepted': {

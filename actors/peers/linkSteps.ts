@@ -62,7 +62,8 @@ export function handlersFor(scope: Scope, peer: NodeId, key: ConnectionKey): Con
 }
 
 const maxCopies = 8;
-const placeOf = (connection: Connection | undefined | null): string => connection?.caller?.place ?? 'an unknown place';
+const placeOf = (connection: Connection | undefined | null): string =>
+  connection?.caller?.place ?? 'an unknown address';
 const duplicateOf = ({ peer, connection, rival }: LinkContext): DuplicateNode => ({
   node: peer,
   first: placeOf(connection),
@@ -106,7 +107,8 @@ export const base = setup({
       const opened = (connection: Connection): void => self.send({ type: 'dial.opened', key, connection });
       links.dial(peer, { ...handlersFor({ self, system }, peer, key), opened }, addressOf(peer, failures));
     },
-    declineCall: (_, connection: Connection | undefined) => connection?.close('the higher id dials'),
+    declineCall: (_, connection: Connection | undefined) =>
+      connection?.close('the node with the higher id opens the connection'),
     /** The side that had to dial this time also dials next time. */
     takeConnection: assign((_, { key, connection }: Call) => ({
       key,
@@ -168,7 +170,7 @@ export const base = setup({
     resetFailures: assign({ failures: 0 }),
     logUp: ({ context: { peer, connection, log } }) => {
       const { encrypted } = connection ?? {};
-      const how = encrypted === undefined ? '' : encrypted ? ' by TLS' : ' without TLS';
+      const how = encrypted === undefined ? '' : encrypted ? ' with TLS' : ' without TLS';
       log.write('info', 'peer_connected', `peer ${peer} is connected${how}`, {
         peer,
         ...(encrypted !== undefined && { encrypted }),
@@ -195,7 +197,7 @@ export const base = setup({
   },
 });
 
-export const replaced = 'a newer connection took its place';
+export const replaced = 'a newer connection replaced it';
 
 export const refusingCopy = {
   guard: 'isOfCopy',

@@ -48,7 +48,7 @@ export class PeerHealthLog {
 
   answered(rttMs: number): void {
     const now = this.#clock.now();
-    if (this.#isSilent) this.#tell('peer_heard', 'answers again, after', now - this.#answeredAt);
+    if (this.#isSilent) this.#tell('peer_heard', 'is answering again after', now - this.#answeredAt);
     this.#isSilent = false;
     this.#answeredAt = now;
     this.#slowInRow = this.#slowness.isSlow(rttMs) ? this.#slowInRow + 1 : 0;

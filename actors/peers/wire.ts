@@ -158,7 +158,10 @@ export class Wire {
       return;
     }
     if (connection.bufferedBytes > maxBufferedBytes) {
-      tellLink(this.#scope, this.#input.peer, { type: 'peer.misbehaved', reason: 'it does not read what it is sent' });
+      tellLink(this.#scope, this.#input.peer, {
+        type: 'peer.misbehaved',
+        reason: 'it is not reading the data sent to it',
+      });
       return;
     }
     const bytes = encodeFrame(this.#completed(frame, connection, isReceiving), lamport);

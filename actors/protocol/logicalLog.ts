@@ -107,7 +107,7 @@ export class LogicalLog {
     invariant(
       this.#commit.position.index === recovered.commit,
       'log tail',
-      'the recovered tail does not reach the commit',
+      'the recovered tail does not reach the commit index',
     );
   }
 
@@ -204,7 +204,7 @@ export class LogicalLog {
     );
     const firstId = expectedFirstId(this.nextId, batch);
     invariant(batch.firstId === firstId, 'log continuity', `first id ${batch.firstId}, expected ${firstId}`);
-    invariant(batch.epoch >= this.last.epoch, 'L2', `epoch ${batch.epoch} behind ${this.last.epoch}`);
+    invariant(batch.epoch >= this.last.epoch, 'L2', `epoch ${batch.epoch} cannot follow epoch ${this.last.epoch}`);
     if (batch.epoch !== this.last.epoch) this.#runs.push({ epoch: batch.epoch, firstIndex: batch.baseIndex });
     this.#tail.push(batch);
     this.#tailBytes += batch.bytes.length;
@@ -217,7 +217,7 @@ export class LogicalLog {
     invariant(
       this.commit < previous.index,
       'R7',
-      `a beginning behind ${previous.index}, committed up to ${this.commit}`,
+      `cannot start the log after ${previous.index}: committed up to ${this.commit}`,
     );
     this.#beginning = previous;
     this.#lowestId = batch.firstId;
@@ -241,7 +241,7 @@ export class LogicalLog {
     invariant(
       beginning.index <= this.commit,
       'R35',
-      `a beginning at ${beginning.index}, committed up to ${this.commit}`,
+      `cannot start the log at ${beginning.index}: committed up to ${this.commit}`,
     );
     this.#runs = [...runsFrom(beginning), ...this.#runs.filter(({ firstIndex }) => firstIndex > beginning.index)];
     this.#beginning = beginning;
@@ -251,21 +251,21 @@ export class LogicalLog {
 
   /** Truncates the log after `index`, which must be the end of a batch in the tail. */
   cutAfter(index: Index): void {
-    invariant(
-      index >= this.commit,
-      'R7',
-      `an order to replace entries behind ${index}, committed up to ${this.commit}`,
-    );
+    invariant(index >= this.commit, 'R7', `cannot replace entries after ${index}: committed up to ${this.commit}`);
     while (this.#tail.length > this.#tailFrom) {
       const batch = this.#tail[this.#tail.length - 1] as Batch;
       if (batch.endIndex <= index) break;
-      invariant(batch.baseIndex > index, 'batch boundary', `a cut at ${index} would split a batch`);
+      invariant(batch.baseIndex > index, 'batch boundary', `truncating at ${index} would split a batch`);
       this.#tail.pop();
       this.#tailBytes -= batch.bytes.length;
     }
     const newest = this.#tail[this.#tail.length - 1];
     this.#end = newest && this.#tail.length > this.#tailFrom ? markAfter(newest) : this.#floor;
-    invariant(this.last.index === index, 'log tail', `a cut at ${index}, the tail begins at ${this.last.index}`);
+    invariant(
+      this.last.index === index,
+      'log tail',
+      `cannot truncate at ${index}: the tail begins at ${this.last.index}`,
+    );
     while (this.#runs.length > 0 && (this.#runs[this.#runs.length - 1] as EpochRun).firstIndex > index)
       this.#runs.pop();
     this.configurations.cutAfter(index);
@@ -281,7 +281,7 @@ export class LogicalLog {
       committed.push(batch);
     }
     const newest = committed[committed.length - 1];
-    invariant(newest?.endIndex === index, 'R8', `commit ${index} is not the end of a batch behind ${this.commit}`);
+    invariant(newest?.endIndex === index, 'R8', `commit ${index} is not the end of a batch after ${this.commit}`);
     this.#commit = markAfter(newest);
     this.#shrink();
     return committed;

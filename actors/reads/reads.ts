@@ -233,7 +233,7 @@ export class Sessions {
   #tooLate({ index, request }: Waiting): RequestError {
     const failure = { kind: 'trouble', outcome: 'not_done', retryAfterMs: 200 } as const;
     if (index === null && this.#leader === null)
-      return { ...failure, code: 'NO_LEADER', detail: 'no majority has a leader' };
+      return { ...failure, code: 'NO_LEADER', detail: 'no leader has been elected by a majority' };
     if (index === null)
       return {
         ...failure,

@@ -265,7 +265,11 @@ export class Core {
   }
 
   commitTo(index: Index): void {
-    invariant(index > this.log.commit && index <= this.log.last.index, 'R8', `commit ${this.log.commit} to ${index}`);
+    invariant(
+      index > this.log.commit && index <= this.log.last.index,
+      'R8',
+      `cannot advance the commit index from ${this.log.commit} to ${index}`,
+    );
     const batches = this.log.commitTo(index);
     const marks = batches.reduce((sum, batch) => sum + this.keys.commit(batch).count, 0);
     if (batches.some(({ type }) => type === 'config')) {

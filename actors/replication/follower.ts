@@ -126,7 +126,10 @@ export class Follower extends Role {
     // Log matching (L2): the same index and epoch imply the same entry and prefix. Keep it, and do not truncate what follows.
     if (log.has(batch)) return true;
     if (batch.baseIndex !== frame.previous.index + 1) {
-      tellLink(this.core.scope, peer, { type: 'peer.misbehaved', reason: 'it sent a batch that does not join' });
+      tellLink(this.core.scope, peer, {
+        type: 'peer.misbehaved',
+        reason: 'it sent a batch that does not continue the log',
+      });
       return false;
     }
     this.core.write(this.epoch, frame.previous, batch);

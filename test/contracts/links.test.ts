@@ -303,7 +303,7 @@ function contract(name: string, aWorld: () => World): void {
     const { near, here, far } = await aPair(world);
     here.send(Buffer.alloc(maxFrameBytes + 1));
     await world.until(() => near.closes.length > 0 && far.closes.length > 0, 'closed');
-    assert.match(near.closes[0]?.reason ?? '', /above maxFrameBytes/);
+    assert.match(near.closes[0]?.reason ?? '', /exceeds maxFrameBytes/);
     assert.is(near.closes[0]?.byThisSide, true);
     assert.equal(far.frames, []);
   });

@@ -71,44 +71,56 @@ const numbered = (...rows: readonly (readonly [name: string, check: Checker, say
   rows.map(([name, check, says], i) => ({ id: `H${i + 1}`, name, says, check }));
 
 export const invariants: readonly Invariant[] = numbered(
-  ['lost messages', lost, 'What was acknowledged is in the final log.'],
-  ['duplicates', duplicates, 'No text stands in the final log twice, and all tries with one key have one answer.'],
+  ['lost messages', lost, 'Every acknowledged message is in the final log.'],
+  [
+    'duplicates',
+    duplicates,
+    'No text appears twice in the final log, and all attempts with one key get the same answer.',
+  ],
   [
     'aborted reads',
     abortedReads,
-    'Nothing is shown that was refused as not done, or that the final log does not have.',
+    'No read returns a message that was refused as not done, or that is missing from the final log.',
   ],
-  ['phantoms', phantoms, 'Nothing stands in the log or is shown that nobody wrote, or before it was written.'],
-  ['inconsistent ids', inconsistencies, 'Whoever says anything of an id says the same, and a text has one id.'],
+  ['phantoms', phantoms, 'A message is in the log or in a read only after a client has written it.'],
+  ['inconsistent ids', inconsistencies, 'All responses agree on the message at each id, and each text has one id.'],
   ['differing logs', differingLogs, 'All nodes show the same log in the end.'],
   ['gaps in ids', gapsInIds, 'The ids of the final log are 1, 2, 3, …'],
-  ['torn batches', tornBatches, 'The texts of one append stand side by side and in order, or none of them is there.'],
-  ['Lamport disorder', lamportDisorder, 'Lamport times rise along the log, and along every read and tail.'],
-  ['wrong answers', wrongAnswers, 'The id, Lamport time and node that an acknowledgement names are those of the log.'],
+  ['torn batches', tornBatches, 'The messages of one append are adjacent and in order, or none of them is in the log.'],
+  ['Lamport disorder', lamportDisorder, 'Lamport times increase along the log, and along every read and tail.'],
+  ['wrong answers', wrongAnswers, 'The id, Lamport time and node in an acknowledgement match the log.'],
   [
     'real-time disorder',
     realTimeDisorder,
-    'An append stands behind all that was acknowledged or shown to anybody before it began.',
+    'An append comes after every message that was acknowledged or read before it began.',
   ],
   [
     'stale reads',
     staleReads,
-    'A linearizable read shows all that was acknowledged or shown to anybody before it began.',
+    'A linearizable read includes every message that was acknowledged or read before it began.',
   ],
-  ['non-monotonic reads', nonMonotonicReads, 'A read with a token shows what its client has been shown.'],
-  ['unread writes', unreadWrites, 'A read with a token shows what its client has written.'],
-  ['causal disorder', causalDisorder, 'A read with a token shows what others knew who told that token to its client.'],
+  [
+    'non-monotonic reads',
+    nonMonotonicReads,
+    'A read with a token includes everything that its client has already read.',
+  ],
+  ['unread writes', unreadWrites, 'A read with a token includes everything that its client has written.'],
+  [
+    'causal disorder',
+    causalDisorder,
+    'A read with a token includes everything known to the clients that passed the token on.',
+  ],
   [
     'writes before reads',
     writesBeforeReads,
-    'An append with a token stands behind all that its client knew; its origin had seen that, and never the append itself.',
+    'An append with a token comes after all messages that its client knew. Its origin had seen those, but not the append itself.',
   ],
-  ['holes', holes, 'A read or tail shows the ids behind the one it was asked for, one after the other.'],
-  ['dishonest outcomes', dishonestOutcomes, 'What was refused as certainly not done is not in the final log.'],
+  ['holes', holes, 'A read or tail returns consecutive ids, starting after the requested one.'],
+  ['dishonest outcomes', dishonestOutcomes, 'A write that was refused as not done is not in the final log.'],
   [
     'dishonest tokens',
     dishonestTokens,
-    'The token of an answer is no lower than the one sent and than what the answer has, and no higher than what exists.',
+    'The token of a response covers the token sent and the messages returned, and nothing that is not yet written.',
   ],
   [
     'broken tokens',
@@ -118,7 +130,7 @@ export const invariants: readonly Invariant[] = numbered(
   [
     'disorder in streams',
     laneDisorder,
-    'Writes of one lane stand in the log in the order in which they were sent, up to the first that was not acknowledged.',
+    'The writes of one lane are logged in the order they were sent, up to the first unacknowledged one.',
   ],
 );
 

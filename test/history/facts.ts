@@ -48,8 +48,7 @@ function writersIn(appends: readonly Append[]): Map<string, Append> {
   const writers = new Map<string, Append>();
   for (const append of appends)
     for (const text of append.texts) {
-      if (writers.has(text))
-        throw new RangeError(`${text} was written by two appends: such a history cannot be judged`);
+      if (writers.has(text)) throw new RangeError(`${text} was written by two appends: this history cannot be checked`);
       writers.set(text, append);
     }
   return writers;

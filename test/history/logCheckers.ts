@@ -13,7 +13,7 @@ export function lost({ appends, byText }: Facts): string[] {
     .flatMap((append) =>
       append.texts
         .filter((text) => !byText.has(text))
-        .map((text) => `${text} was acknowledged as ${append.outcome.firstId} and is not in the log: ${named(append)}`),
+        .map((text) => `${text} was acknowledged as ${append.outcome.firstId} but is not in the log: ${named(append)}`),
     );
 }
 
@@ -28,7 +28,7 @@ export function duplicates({ appends, log, byText }: Facts): string[] {
     const { outcome, repeats = [] } = append;
     const ids = new Set([outcome, ...repeats].flatMap((each) => (each.kind === 'done' ? [each.firstId] : [])));
     if (ids.size > 1)
-      wrong.push(`tries with key ${append.key} were answered ${[...ids].join(' and ')}: ${named(append)}`);
+      wrong.push(`attempts with key ${append.key} were acknowledged as ${[...ids].join(' and ')}: ${named(append)}`);
   }
   return wrong;
 }
@@ -38,14 +38,14 @@ export function abortedReads({ appends, lists, byText, writerOf, strange }: Fact
   const wrong: string[] = [];
   for (const { message, by } of strange) {
     if (typeof by === 'number' || byText.has(message.text) || !writerOf.has(message.text)) continue;
-    wrong.push(`message ${message.id} (${message.text}) is not in the final log, and was shown by ${named(by)}`);
+    wrong.push(`message ${message.id} (${message.text}) is not in the final log, but was returned by ${named(by)}`);
   }
   const undone = new Set(appends.flatMap(({ outcome, texts }) => (outcome.kind === 'not_done' ? texts : [])));
   const undoneInLog = [...undone].some((text) => byText.has(text));
   for (const list of undoneInLog ? lists : [])
     for (const { id, text } of list.shown)
       if (undone.has(text) && byText.has(text))
-        wrong.push(`message ${id} (${text}) was refused as not done, and was shown by ${named(list)}`);
+        wrong.push(`message ${id} (${text}) was refused as not done, but was returned by ${named(list)}`);
   return wrong;
 }
 
@@ -53,9 +53,9 @@ export function abortedReads({ appends, lists, byText, writerOf, strange }: Fact
 export function phantoms({ lists, log, writerOf, strange }: Facts): string[] {
   const wrong = log
     .filter(({ text }) => !writerOf.has(text))
-    .map(({ id, text }) => `message ${id} (${text}) is in the log, and nobody wrote it`);
+    .map(({ id, text }) => `message ${id} (${text}) is in the log, but no client wrote it`);
   for (const { message, by } of strange)
-    if (!writerOf.has(message.text)) wrong.push(`${whose(by)} has ${inWords(message)}, which nobody wrote`);
+    if (!writerOf.has(message.text)) wrong.push(`${whose(by)} has ${inWords(message)}, which no client wrote`);
   // For each id, note the latest start time of any write up to it. Most reads ended after that, and need no closer check.
   const bornAt = new Map<number, number>();
   const youngest = new Map<number, number>();
@@ -70,7 +70,7 @@ export function phantoms({ lists, log, writerOf, strange }: Facts): string[] {
     if ((youngest.get(list.shown.at(-1)?.id ?? 0) ?? 0) <= list.endedAt) continue;
     for (const { id, text } of list.shown)
       if ((bornAt.get(id) ?? 0) > list.endedAt)
-        wrong.push(`${text} was shown before it was written, by ${named(list)}`);
+        wrong.push(`${text} was returned before it was written, by ${named(list)}`);
   }
   return wrong;
 }
@@ -123,18 +123,19 @@ export function inconsistencies(facts: Facts): string[] {
 
 /** H6: all nodes have the same final log. */
 export function differingLogs({ logs, logOf, log, strange }: Facts): string[] {
-  if (logOf === undefined) return ['no node showed its log'];
+  if (logOf === undefined) return ['no node returned its log'];
   const wrong: string[] = [];
   const strangeIn = new Map<number, ShownMessage>();
   for (const { message, by } of strange) if (typeof by === 'number' && !strangeIn.has(by)) strangeIn.set(by, message);
   for (const [node, other] of logs) {
     const odd = strangeIn.get(node);
-    if (odd) wrong.push(`node ${node} has ${inWords(odd)}, node ${logOf} has not`);
+    if (odd) wrong.push(`node ${node} has ${inWords(odd)}, but node ${logOf} does not`);
     else if (other.length < log.length)
-      wrong.push(`node ${node} has ${other.length} messages, node ${logOf} ${log.length}`);
+      wrong.push(`node ${node} has ${other.length} messages, but node ${logOf} has ${log.length}`);
     else {
       const place = other.findIndex(({ id }, i) => id !== log[i]?.id);
-      if (place >= 0) wrong.push(`nodes ${node} and ${logOf} have place ${place + 1} in another order`);
+      if (place >= 0)
+        wrong.push(`nodes ${node} and ${logOf} order their messages differently at position ${place + 1}`);
     }
   }
   return wrong;
@@ -142,7 +143,7 @@ export function differingLogs({ logs, logOf, log, strange }: Facts): string[] {
 
 /** H7: the ids of the final log are 1, 2, 3, … */
 export function gapsInIds({ log }: Facts): string[] {
-  return log.flatMap(({ id }, i) => (id === i + 1 ? [] : [`place ${i + 1} has id ${id}`]));
+  return log.flatMap(({ id }, i) => (id === i + 1 ? [] : [`position ${i + 1} has id ${id}`]));
 }
 
 /** H8: the texts of an append are all present, adjacent and in order, or all absent. */
@@ -163,7 +164,9 @@ export function tornBatches({ appends, byText }: Facts): string[] {
     );
     if (isWhole) continue;
     const ids = found.map((message) => message?.id ?? 'none').join(', ');
-    wrong.push(`the texts of one append are messages ${ids}, or not of one origin, time and seen: ${named(append)}`);
+    wrong.push(
+      `one append became messages ${ids}, which are not adjacent or differ in origin, time or seen: ${named(append)}`,
+    );
   }
   return wrong;
 }
@@ -173,7 +176,7 @@ function disorderIn(messages: readonly ShownMessage[], where: () => string): str
   let before = 0;
   for (const { id, lamport } of messages) {
     if (lamport <= before)
-      wrong.push(`message ${id} has Lamport time ${lamport}, the one before it ${before}, in ${where()}`);
+      wrong.push(`message ${id} has Lamport time ${lamport}, but the previous one has ${before}, in ${where()}`);
     before = lamport;
   }
   return wrong;
@@ -198,14 +201,14 @@ export function wrongAnswers({ appends, byText }: Facts): string[] {
         if (!message || (message.id === firstId + i && message.lamport === firstLamport + i)) continue;
         const { id, lamport } = message;
         wrong.push(
-          `${text} was answered as ${firstId + i} at ${firstLamport + i}, the log has ${id} at ${lamport}: ${named(append)}`,
+          `${text} was acknowledged as ${firstId + i} at ${firstLamport + i}, but the log has ${id} at ${lamport}: ${named(append)}`,
         );
       }
     }
     // A write without a key has only one attempt, so its origin must be the node that answered.
     const origin = isDone(append) && append.key === undefined ? byText.get(append.texts[0] ?? '')?.origin : undefined;
     if (origin !== undefined && origin !== append.node)
-      wrong.push(`the log says that node ${origin} took ${named(append)}`);
+      wrong.push(`the log says that node ${origin} received ${named(append)}`);
   }
   return wrong;
 }
@@ -217,7 +220,7 @@ export function dishonestOutcomes({ appends, byText }: Facts): string[] {
     if (outcome.kind !== 'not_done') return [];
     return texts.flatMap((text) => {
       const message = byText.get(text);
-      return message ? [`${text} was refused (${outcome.code}) and is message ${message.id}: ${named(append)}`] : [];
+      return message ? [`${text} was refused (${outcome.code}) but is message ${message.id}: ${named(append)}`] : [];
     });
   });
 }

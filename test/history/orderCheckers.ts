@@ -62,7 +62,7 @@ export function holes({ lists }: Facts): string[] {
     const place = list.shown.findIndex(({ id }, i) => id !== list.afterId + 1 + i);
     if (place < 0) continue;
     wrong.push(
-      `place ${place + 1} is message ${list.shown[place]?.id}, not ${list.afterId + 1 + place}, in ${named(list)}`,
+      `position ${place + 1} is message ${list.shown[place]?.id}, not ${list.afterId + 1 + place}, in ${named(list)}`,
     );
   }
   return wrong;

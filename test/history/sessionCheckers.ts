@@ -65,7 +65,7 @@ function* boundCalls(facts: Facts): Generator<BoundCall> {
 }
 
 const sourceOf = ({ by }: Known<Source>): string =>
-  by.kind === 'told' ? `client ${by.by}, who told it at ${by.at.toFixed(1)} ms` : named(by);
+  by.kind === 'told' ? `client ${by.by}, which passed it on at ${by.at.toFixed(1)} ms` : named(by);
 
 /** Finds complete reads with a token that miss a message in this part of their client's memory. */
 function forgetful(facts: Facts, part: Part): string[] {
@@ -149,7 +149,7 @@ export function dishonestTokens(facts: Facts): string[] {
       if (beganAt === undefined) why = 'no message has that Lamport time';
       else if (beganAt > call.endedAt) why = 'the message of that Lamport time was not written yet';
     }
-    if (why) wrong.push(`the answer has token ${tokenAfter}, and ${why}: ${named(call)}`);
+    if (why) wrong.push(`the answer has token ${tokenAfter}, but ${why}: ${named(call)}`);
   }
   return wrong;
 }
@@ -165,10 +165,10 @@ export function brokenTokens(facts: Facts): string[] {
     const asked = upTo.upTo(call.token)?.id ?? 0;
     const message = call.kind === 'append' ? byText.get(call.texts[0] ?? '') : undefined;
     if (call.kind === 'read' && call.complete && reachOf(call) < asked)
-      wrong.push(`${named(call)} ends at ${reachOf(call)}; token ${call.token} asks for ${asked}`);
+      wrong.push(`${named(call)} ends at ${reachOf(call)}; token ${call.token} requires ${asked}`);
     if (message && (message.id <= asked || message.seen < asked))
       wrong.push(
-        `${named(call)} is message ${message.id} and had seen ${message.seen}; token ${call.token} asks for ${asked}`,
+        `${named(call)} is message ${message.id} and had seen ${message.seen}; token ${call.token} requires ${asked}`,
       );
   }
   return wrong;

@@ -169,7 +169,7 @@ export function formatStatistics({ states, transitions, depth, seconds, bytes }:
 export function describe(outcome: Outcome): string {
   const all = formatStatistics(outcome.statistics);
   if (outcome.kind !== 'violated')
-    return `nothing found ${outcome.kind === 'exhausted' ? 'in all states that there are' : 'up to the bound'}: ${all}`;
+    return `no violation ${outcome.kind === 'exhausted' ? 'in any reachable state' : 'up to the bound'}: ${all}`;
   const steps = outcome.steps.map((step, i) => `${String(i + 1).padStart(4)}. ${step}`);
   const end = outcome.end.map((line) => `      ${line}`);
   return [`VIOLATED: ${outcome.violation}`, ...steps, '  then:', ...end, `  ${all}`].join('\n');

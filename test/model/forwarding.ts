@@ -78,11 +78,13 @@ export class ForwardingModel implements Model<World> {
       if (writeOf(value) === w || (size.repeats && w <= 1 && writeOf(value) <= 1)) places.push(index);
     }
     if (places.length > 1) return `P2: write ${w + 1} is committed twice`;
-    if (outcome === notDone && isThere) return `P1: write ${w + 1} was not done, and is committed`;
+    if (outcome === notDone && isThere) return `P1: write ${w + 1} was reported as not done, but is committed`;
     if (outcome !== done) return undefined;
     const place = places[0];
-    if (place === undefined) return `P3: write ${w + 1} is done, and is not committed`;
-    return this.#setting.idAt(committed, place) === id ? undefined : `P3: write ${w + 1} is done with a wrong id`;
+    if (place === undefined) return `P3: write ${w + 1} was acknowledged, but is not committed`;
+    return this.#setting.idAt(committed, place) === id
+      ? undefined
+      : `P3: write ${w + 1} was acknowledged with the wrong id`;
   }
 
   /** Checks liveness (P4). If the newest epoch has a leader, follows one fault-free path until no step is left. */
@@ -98,7 +100,7 @@ export class ForwardingModel implements Model<World> {
       if (next === undefined) return at.writes.some(isOpen) ? 'P4: a send is never resolved' : undefined;
       at = next;
     }
-    return 'P4: the world does not come to rest';
+    return 'P4: the system never becomes idle';
   }
 }
 

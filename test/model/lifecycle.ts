@@ -26,7 +26,7 @@ import { trimmingSteps } from './lifecycle/trimming.ts';
 import { showEpoch } from './logs.ts';
 import type { StateReader, StateWriter } from './stateStore.ts';
 
-const roleNames = ['follows', 'is candidate', 'leads', 'is lost'];
+const roleNames = ['follows', 'is a candidate', 'leads', 'is lost'];
 
 export class LifecycleModel implements Model<World> {
   readonly initial: World;
@@ -66,7 +66,7 @@ export class LifecycleModel implements Model<World> {
     const setting = this.#setting;
     return disks.map(({ promised, role, log, gone, isOld }, i) => {
       const commit = role === leading ? `, committed ${terms[promised]?.commit}` : '';
-      const office = `${roleNames[role]}${commit}${isOld ? ', release before' : ''}`;
+      const office = `${roleNames[role]}${commit}${isOld ? ', previous release' : ''}`;
       return `${name(i)} promised ${showEpoch(setting.epochOf(promised))}, ${office}, log ${setting.showLog(log)}${gone > 0 ? ` without the first ${gone}` : ''}`;
     });
   }

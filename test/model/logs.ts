@@ -110,7 +110,9 @@ export class Logs {
     const parent = this.#at(id);
     const log = this.#rebuilt(id);
     const lamportFault =
-      entry.lamport > parent.entry.lamport ? undefined : `Lamport time ${entry.lamport} behind ${parent.entry.lamport}`;
+      entry.lamport > parent.entry.lamport
+        ? undefined
+        : `Lamport time ${entry.lamport} follows ${parent.entry.lamport}`;
     const fault = attempt(() => log.append(this.#batchOf(log, entry))) ?? lamportFault;
     const child = this.#known.length;
     this.#known.push({

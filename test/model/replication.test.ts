@@ -79,7 +79,10 @@ Shared('finds a ballot that promises a lower epoch (R3)', () => {
   const judge: Ballot['judgePrepare'] = function (this: Ballot, { epoch }) {
     return epoch === this.promised ? 'again' : 'promise';
   };
-  assert.match(violatedWith(Ballot.prototype, 'judgePrepare', judge, { elections: 2 }), /L2: epoch 65537 behind 65538/);
+  assert.match(
+    violatedWith(Ballot.prototype, 'judgePrepare', judge, { elections: 2 }),
+    /L2: epoch 65537 cannot follow epoch 65538/,
+  );
 });
 
 Shared('finds a ballot that always considers its own log the best (R4)', () => {

@@ -142,7 +142,7 @@ function main(): number {
   const { kind, world, broken, states, depth, quiet } = plan;
   const rules = Object.fromEntries(broken.map((rule) => [rule, false]));
   const bounds = { states, ...(depth !== undefined && { depth }) };
-  const report = (progress: Progress): void => say(`  ${formatStatistics(progress)}; ${progress.waiting} wait`);
+  const report = (progress: Progress): void => say(`  ${formatStatistics(progress)}; ${progress.waiting} queued`);
   say(`${kind}${broken.length > 0 ? ` without ${broken.join(', ')}` : ''}: ${describeWorld(world)}`);
   const outcome = check(kinds[kind].make(world, rules), bounds, quiet ? undefined : report);
   say(describe(outcome));

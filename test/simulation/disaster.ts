@@ -34,7 +34,7 @@ export function loseAllButOne({
     cluster.look(id);
     return invariants.isAsCommitted(id);
   });
-  if (left === undefined) return 'power cut of all: none of them may be rescued';
+  if (left === undefined) return 'power cut at all nodes: none of them can be rescued';
   for (const id of cluster.nodes) {
     if (id === left) continue;
     cluster.disk(id).wipe();

@@ -119,7 +119,7 @@ export const faults = {
   blackout: (place) => {
     const all = running(place);
     for (const id of all) place.cluster.crash(id);
-    return all.length > 0 ? `power cut of all: ${all}` : null;
+    return all.length > 0 ? `power cut at all nodes: ${all}` : null;
   },
   failpoint: ({ cluster, random }) => {
     const point = random.pick(failpoints);
@@ -156,7 +156,7 @@ export const faults = {
       others.map((other): Wire => (hears ? [id, other] : [other, id])),
       aWhile(place.random),
     );
-    return `${id} ${hears ? 'is heard by nobody' : 'hears nobody'}`;
+    return `${id} ${hears ? 'cannot send' : 'cannot receive'}`;
   },
   isolate: (place) => {
     const id = randomVictim(place);
@@ -169,7 +169,7 @@ export const faults = {
     const wires = bothWays(place.cluster.nodes.filter((other) => other !== id).map((other): Wire => [id, other]));
     const everyMs = place.random.between(200, 1500);
     for (let i = 0; i < 5; i++) place.later(i * everyMs, () => place.cut(wires, everyMs / 2));
-    return `${id} comes and goes every ${everyMs.toFixed(0)} ms`;
+    return `${id} flaps every ${everyMs.toFixed(0)} ms`;
   },
   chain: (place) => shaped(place, 'chain', (i, j) => j === i + 1),
   hub: (place) => shaped(place, 'hub', (i) => i === 0),
@@ -217,7 +217,7 @@ export const faults = {
     const [a, b] = twoOf(place);
     const swallows = place.random.chance(0.5);
     place.cluster.network.forget(a, b, { swallows });
-    return `${a} forgets its connection with ${b}${swallows ? ', which hears nothing' : ''}`;
+    return `${a} forgets its connection with ${b}${swallows ? ', which is not notified' : ''}`;
   },
   clog: (place) => {
     const { cluster, random } = place;
@@ -236,7 +236,7 @@ export const faults = {
     place.later(aWhile(place.random), () => {
       disk.slowFsyncMs = 0;
     });
-    return `disk of ${id} needs ${ms} ms more`;
+    return `disk of ${id} is ${ms} ms slower`;
   },
   'failing fsync': (place) => {
     const id = randomVictim(place);
@@ -277,7 +277,7 @@ export const faults = {
       if (random.chance(0.4)) cluster.crashAtFailpoint(id, 'damage.recorded');
       place.start(id);
     }
-    return `a bit in ${name} of ${id} turns${goesOn ? '' : ', it starts again'}`;
+    return `a bit in ${name} of ${id} flips${goesOn ? '' : ', and the node restarts'}`;
   },
   /** Flips a bit in one identity slot, provided that both are intact and no write is in flight. */
   'rotten slot': (place) => {
@@ -290,7 +290,7 @@ export const faults = {
     const isWhole = isQuiet && first && second && first.sequence === second.sequence;
     if (isWhole) disk.flip('identity', random.int(2) * 4096 + random.int(200), random.int(8));
     place.start(id);
-    return isWhole ? `a bit in a slot of the identity of ${id} turns` : null;
+    return isWhole ? `a bit in a slot of the identity of ${id} flips` : null;
   },
   /** The node loses its identity, so from now on it must be refused as a voter. */
   wipe: (place) => {

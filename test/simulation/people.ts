@@ -76,7 +76,7 @@ export class Operators {
     const change: Change =
       agreed < (isTrim ? 3 : 2) ? { format: agreed + 1 } : isTrim ? this.#trim(life) : { voters: this.#choose(seen) };
     const revision = this.#random.chance(0.3) ? seen.revision : null;
-    const words = `${describeChange(change)}, ordered at ${at}`;
+    const words = `${describeChange(change)}, requested at ${at}`;
     const asked: SentRequest = { words, at, life, answers: 0 };
     this.#asked.add(asked);
     const since = invariants.configurations.length;
@@ -93,7 +93,7 @@ export class Operators {
       invariants.check(
         stood.some(({ isSettled, ids }) => isSettled && String(ids) === wanted),
         'I13',
-        () => `${words}, is done, and the log has not said so`,
+        () => `${words}, was acknowledged, but the log has no such configuration`,
       );
     };
     this.#cluster.ask(at, 'council', { type: 'order.given', order: { revision, change }, settle });

@@ -36,7 +36,7 @@ export const isJob = (): boolean => process.send !== undefined && process.argv[2
 export function startWorker(script: string): SeedRunner {
   const job = fork(script, [jobArgument], { serialization: 'advanced' }); // Advanced serialization supports Map.
   job.once('exit', (code, signal) => {
-    process.stderr.write(`a process of --jobs ended by itself (${signal ?? `exit code ${code}`})\n`);
+    process.stderr.write(`a worker process exited unexpectedly (${signal ?? `exit code ${code}`})\n`);
     process.exit(1);
   });
   process.once('exit', () => job.kill());

@@ -265,7 +265,7 @@ class Run implements FaultContext {
     if (this.#isChanging) this.#core = plan.bareMajority ? this.#fewest(random.shuffle(healthy)) : nodes;
     else if (plan.bareMajority) this.#core = random.shuffle(healthy).slice(0, majorityOf(nodes.length));
     else this.#core = nodes.filter((id) => !this.wiped.has(id));
-    this.#tell(null, `all heals; the core is ${this.#core.join(' ')}`);
+    this.#tell(null, `all faults end; the core is ${this.#core.join(' ')}`);
     cluster.network.heal();
     cluster.clearFailpoints();
     // A node that was rejected as a duplicate stays inactive until it restarts.
@@ -305,7 +305,7 @@ class Run implements FaultContext {
     invariants.check(
       this.#waitFor(() => cluster.leader === best, leadMsMax),
       'I17',
-      () => `node ${best} does not lead ${leadMsMax} ms after healing, but ${cluster.leader}`,
+      () => `node ${best} does not lead ${leadMsMax} ms after healing; the leader is ${cluster.leader}`,
     );
     // Avoid nodes with a rotten log. They exit when they find the rot, which leaves the outcome of the write unknown.
     const whole = this.#core.filter((id) => !this.rotten.has(id));
@@ -313,7 +313,7 @@ class Run implements FaultContext {
     invariants.check(
       this.#waitFor(() => written() === 'done', convergeMsMax),
       'I18',
-      () => `a write is ${written()}`,
+      () => `the outcome of a write is ${written()}`,
     );
     invariants.check(
       this.#waitFor(() => this.#areLevel(), convergeMsMax),
@@ -324,7 +324,11 @@ class Run implements FaultContext {
     const before = cluster.leaderships.length;
     cluster.run(quietMs);
     const changes = cluster.leaderships.slice(before).map(({ id, epoch }) => `${id} in ${epochWords(epoch)}`);
-    invariants.check(changes.length === 0, 'I21', () => `within ${quietMs} ms of quiet leads ${changes}`);
+    invariants.check(
+      changes.length === 0,
+      'I21',
+      () => `the leader changed within ${quietMs} ms without faults: ${changes}`,
+    );
     invariants.check(
       this.#waitFor(() => this.#clients.questions.unanswered.length === 0, answerMsMax),
       'I20',
@@ -334,7 +338,7 @@ class Run implements FaultContext {
     for (const id of this.wiped)
       if (cluster.isUp(id)) {
         const trouble = cluster.node(id).facade.status().identityTrouble;
-        invariants.check(trouble === 'IDENTITY_LOST', 'I14', () => `node ${id} was wiped, and says ${trouble}`);
+        invariants.check(trouble === 'IDENTITY_LOST', 'I14', () => `node ${id} was wiped, but reports ${trouble}`);
       }
   }
 
@@ -366,7 +370,7 @@ class Run implements FaultContext {
       invariants.check(
         identityTrouble === expected,
         'I14',
-        () => `node ${id} says ${identityTrouble}, not ${expected}`,
+        () => `node ${id} reports ${identityTrouble}, not ${expected}`,
       );
     }
   }
@@ -390,7 +394,7 @@ class Run implements FaultContext {
   #whereIs(id: NodeId): string {
     if (!this.cluster.isUp(id)) return `node ${id} is down`;
     const { commitIndex, lastIndex } = this.cluster.node(id).facade.status();
-    return `node ${id} has ${lastIndex}, committed ${commitIndex}`;
+    return `node ${id} has entries up to ${lastIndex}, committed up to ${commitIndex}`;
   }
 
   #judge(): readonly Broken[] {
@@ -409,7 +413,7 @@ class Run implements FaultContext {
     if (cluster.isUp(id)) return read;
     this.start(id);
     const isLevel = this.#waitFor(() => this.#areLevel(), convergeMsMax);
-    cluster.invariants.check(isLevel, 'I19', () => `after its log rotted ${this.#whereIs(id)}`);
+    cluster.invariants.check(isLevel, 'I19', () => `after its log was corrupted, ${this.#whereIs(id)}`);
     return cluster.serves(id) ? cluster.messages(id) : [];
   }
 

@@ -71,11 +71,11 @@ Simulate('exits with 1 on a violation, and prints the invariant, the event trace
     const [, seed = '', hash = ''] =
       /VIOLATION with seed (\d+) \(hash ([0-9a-f]{8})\)\n {2}I8 {2}/.exec(found.stdout) ?? [];
     assert.ok(seed !== '', found.stdout);
-    assert.match(found.stdout, / I8: a promise is in both slots on the platter before anybody hears of it/);
+    assert.match(found.stdout, / I8: a promise is durable in both slots before it is sent/);
     const [, told = ''] = /\n( +ms {2}node 1 +node 2 +node 3\n(?: *[\d.]+ {2}.*\n)+)/.exec(found.stdout) ?? [];
     assert.is(told.trimEnd().split('\n').length, 13, told);
     assert.match(told, /\*\*\* BROKEN I8/);
-    assert.not.match(found.stdout, /another way/);
+    assert.not.match(found.stdout, /different course/);
     const { violation } = JSON.parse(readFileSync(json, 'utf8'));
     assert.equal([violation.seed, violation.hash, violation.broken[0].invariant], [seed, hash, 'I8']);
 

@@ -36,7 +36,7 @@ function printViolation(result: Result, wanted: SimulateOptions): void {
   if (wanted.storyLines > 0) {
     // Replay the run with tracing on. This way, runs that pass do not pay for tracing.
     const told = runSimulation({ ...wanted, seed, story: wanted.storyLines });
-    if (told.hash !== hash) say(`  (told again it went another way: hash ${told.hash})`);
+    if (told.hash !== hash) say(`  (the replay took a different course: hash ${told.hash})`);
     say(`\n${told.story.join('\n')}`);
   }
   say(`\n${replayCommand(seed, wanted)}`);

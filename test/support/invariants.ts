@@ -18,31 +18,31 @@ import {
 } from '../../actors/protocol/membership/configuration.ts';
 
 export const invariants = {
-  I1: 'one leader per epoch: only its owner campaigns and leads in it, in one of its lives (L1, R2)',
+  I1: 'one leader per epoch: only its owner campaigns and leads in it, and only during one boot (L1, R2)',
   I2: 'log matching: index and epoch identify a batch and its predecessor, in all logs ever written (L2)',
-  I3: 'leader completeness: an established leader holds all that was committed in earlier epochs (L3)',
-  I4: 'state-machine safety: what is committed at an index is the same everywhere and for ever (L4)',
-  I5: 'nothing is committed before a majority has it on the platter (R8, R9)',
-  I6: 'nothing is acknowledged before it is on the platter of who acknowledges it (R8)',
-  I7: 'who has told a promise never promises, acknowledges or leads below it, also after restarts (R1, R3)',
-  I8: 'a promise is in both slots on the platter before anybody hears of it (R1, R-D1a)',
-  I9: 'the commit of a running node never goes back or skips, and a follower commits only what it has on its platter',
-  I10: 'Lamport times rise strictly along every log (§9)',
-  I11: 'ids have no gaps but those that a configuration tells: a batch begins with the id after its predecessor (R42)',
+  I3: 'leader completeness: an established leader holds every entry that was committed in earlier epochs (L3)',
+  I4: 'state-machine safety: the entry committed at an index is the same on all nodes and never changes (L4)',
+  I5: 'nothing is committed before it is durable on a majority (R8, R9)',
+  I6: 'a node acknowledges only entries that are durable on its own disk (R8)',
+  I7: 'a node that has sent a promise never promises, acknowledges or leads in a lower epoch, even after a restart (R1, R3)',
+  I8: 'a promise is durable in both slots before it is sent (R1, R-D1a)',
+  I9: 'the commit index of a running node never goes back or skips, and a follower commits only its durable entries',
+  I10: 'Lamport times increase strictly along every log (§9)',
+  I11: 'ids have no gaps unless a configuration declares one: a batch begins with the id after its predecessor (R42)',
   I12: 'a call is answered at most once',
-  I13: 'what a client is told to be done is committed (R10)',
+  I13: 'every acknowledged write is committed (R10)',
   I14: 'a node on an emptied disk has no vote: it neither campaigns nor leads (R-D4, R31)',
-  I15: 'no node ends by itself, unless a fault must end it',
+  I15: 'no node exits unless a fault forces it to',
   I16: 'a cluster forms and elects a leader',
   I17: 'after healing the highest electable node of the core leads (§10)',
   I18: 'after healing a write commits',
   I19: 'after healing all replicas of the core become equal',
-  I20: 'every call that a living node has taken is answered in time',
-  I21: 'with nothing broken the leader stays',
-  I22: 'after healing a change of voters that was begun ends (R28)',
-  I23: 'no log begins behind the start that is agreed (R32, R34, R35)',
-  I24: 'no file goes before the platter says that the log begins behind it (R35)',
-  I25: 'what goes by its age is as old as was agreed, by no clock that people set (R37)',
+  I20: 'every call that a running node has accepted is answered in time',
+  I21: 'the leader does not change while there are no faults',
+  I22: 'after healing every change of voters that has begun completes (R28)',
+  I23: 'no log begins after the agreed start (R32, R34, R35)',
+  I24: 'no file is removed until it is durable that the log begins after it (R35)',
+  I25: 'retention by age removes only messages of the agreed age, regardless of wall clocks (R37)',
 } as const;
 export type InvariantNumber = keyof typeof invariants;
 
@@ -246,7 +246,7 @@ export class Invariants {
     this.#witness(id).isStranger = true;
   }
   failed(id: NodeId, reason: string, isExpected: boolean): void {
-    this.check(isExpected, 'I15', () => `node ${id} ended: ${reason.slice(0, 600)}`);
+    this.check(isExpected, 'I15', () => `node ${id} exited: ${reason.slice(0, 600)}`);
   }
 
   // ------------------------------------------------------------------------------------------------------ frames
@@ -259,14 +259,14 @@ export class Invariants {
     const usesEpoch = what === 'prepare' || what === 'append';
     const mayLead = !witness.isLearner || this.#named.has(this.#disk(witness) ?? '');
     this.check(mayLead || !usesEpoch, 'I14', words);
-    this.check(epoch >= witness.told, 'I7', () => `${words()} after it told of ${epochWords(witness.told)}`);
+    this.check(epoch >= witness.told, 'I7', () => `${words()} after it announced epoch ${epochWords(witness.told)}`);
     witness.told = Math.max(witness.told, epoch);
     // Two disks with the same node id may open the same epoch without knowing of each other, but only one may lead in it (R31).
     if (usesEpoch) this.#checkSoleHolder(witness, epoch, `${epoch} on ${this.#disk(witness)}`, words);
     if (what === 'append') this.#checkSoleHolder(witness, epoch, `${epoch}`, words);
     if (epoch === witness.toldDurable) return; // Promises on disk never go back, so one check per epoch is enough.
     const onPlatter = durable();
-    this.check(onPlatter >= epoch, 'I8', () => `${words()}, its platter promises ${epochWords(onPlatter)}`);
+    this.check(onPlatter >= epoch, 'I8', () => `${words()}, but its durable promise is ${epochWords(onPlatter)}`);
     witness.toldDurable = epoch;
   }
 
@@ -278,7 +278,7 @@ export class Invariants {
       this.check(
         holder.node === id && holder.life === life,
         'I1',
-        () => `${words()}; node ${holder.node} had it, in another life`,
+        () => `${words()}; node ${holder.node} already used it during another boot`,
       );
   }
 
@@ -287,7 +287,7 @@ export class Invariants {
     const { log, begin, isStranger } = this.#witness(id);
     if (isStranger) return;
     const end = log.at(-1)?.endIndex ?? begin;
-    this.check(end >= match, 'I6', () => `node ${id} acknowledges ${match}, its platter ends at ${end}`);
+    this.check(end >= match, 'I6', () => `node ${id} acknowledges ${match}, but its durable log ends at ${end}`);
   }
 
   // -------------------------------------------------------------------------------------------------------- logs
@@ -355,13 +355,17 @@ export class Invariants {
   logStartsAfter(id: NodeId, index: Index): void {
     const witness = this.#witness(id);
     const start = this.configurations.at(-1)?.start.index ?? 1;
-    this.check(index < start, 'I23', () => `the log of node ${id} begins behind ${index}, agreed is ${start}`);
+    this.check(
+      index < start,
+      'I23',
+      () => `the log of node ${id} begins after ${index}, but the agreed start is ${start}`,
+    );
     witness.begin = index;
     if (witness.commit !== null) witness.commit = Math.max(witness.commit, index);
   }
   /** Checks the removal of a file. `isNeeded` means that the node would look for the file at its next start. */
   removed(id: NodeId, file: string, isNeeded: boolean): void {
-    this.check(!isNeeded, 'I24', () => `node ${id} removes ${file}, and its log begins there or before`);
+    this.check(!isNeeded, 'I24', () => `node ${id} removes ${file}, but its log begins in or before that file`);
   }
 
   #register(id: NodeId, batch: Written): Written {
@@ -375,7 +379,7 @@ export class Invariants {
         known.endIndex === batch.endIndex &&
         known.previousIndex === batch.previousIndex &&
         known.previousEpoch === batch.previousEpoch;
-      this.check(same, 'I2', () => `node ${id} wrote another batch at ${place} than was written before`);
+      this.check(same, 'I2', () => `node ${id} wrote a batch at ${place} that differs from the one written before`);
       return known;
     }
     if (there) there.push(batch);
@@ -390,18 +394,18 @@ export class Invariants {
     this.check(
       isFirst || previous !== undefined,
       'I2',
-      () => `node ${id} wrote ${place} behind ${behind}, where no batch ends`,
+      () => `node ${id} wrote ${place} after ${behind}, where no batch ends`,
     );
     this.check(
       baseIndex === batch.previousIndex + 1 && batch.epoch >= batch.previousEpoch,
       'I2',
-      () => `node ${id} wrote ${place} behind ${behind}`,
+      () => `node ${id} wrote ${place} after ${behind}`,
     );
     const lamport = previous?.endLamport ?? 0;
     this.check(
       batch.baseLamport > lamport,
       'I10',
-      () => `node ${id} wrote ${place} with Lamport time ${batch.baseLamport} behind ${lamport}`,
+      () => `node ${id} wrote ${place} with Lamport time ${batch.baseLamport} after ${lamport}`,
     );
     const nextId = expectedFirstId(isFirst ? 1 : (previous?.nextId ?? batch.firstId), batch);
     this.check(
@@ -433,7 +437,7 @@ export class Invariants {
         this.check(
           known.baseIndex === baseIndex && known.crc === batch.crc && known.endIndex === endIndex,
           'I4',
-          () => `node ${id} commits another batch at ${baseIndex} than was committed before`,
+          () => `node ${id} commits a batch at ${baseIndex} that differs from the one committed before`,
         );
       } else this.#commitFirst(id, batch);
     }
@@ -444,7 +448,7 @@ export class Invariants {
     this.check(
       leads || this.#holds(witness, last),
       'I9',
-      () => `node ${id} follows, and commits ${last.endIndex}, which is not on its platter`,
+      () => `node ${id} commits ${last.endIndex} as a follower, but that entry is not durable on its disk`,
     );
   }
 
@@ -455,12 +459,12 @@ export class Invariants {
     this.check(
       baseIndex === (before?.endIndex ?? 0) + 1,
       'I4',
-      () => `node ${id} commits ${baseIndex} first, behind ${before?.endIndex ?? 0}`,
+      () => `node ${id} is the first to commit ${baseIndex}, after ${before?.endIndex ?? 0}`,
     );
     this.check(
       baseLamport > (before?.endLamport ?? 0),
       'I10',
-      () => `node ${id} commits ${baseIndex} with Lamport time ${baseLamport} behind ${before?.endLamport ?? 0}`,
+      () => `node ${id} commits ${baseIndex} with Lamport time ${baseLamport} after ${before?.endLamport ?? 0}`,
     );
     const expected = expectedFirstId(before?.nextId ?? 1, given);
     this.check(firstId === expected, 'I11', () => `node ${id} commits first id ${firstId}, expected ${expected}`);
@@ -477,7 +481,8 @@ export class Invariants {
       deciding.some((configuration) => configuration.decides((voter) => this.#isOnDiskOf(voter, batch))) ||
         (deciding.length === 0 && holders.length >= majorityOf(this.#voters)),
       'I5',
-      () => `node ${id} commits ${baseIndex}..${endIndex}, which is on the platters of ${holders.map((one) => one.id)}`,
+      () =>
+        `node ${id} commits ${baseIndex}..${endIndex}, which is durable only on nodes ${holders.map((one) => one.id)}`,
     );
   }
 
@@ -491,7 +496,11 @@ export class Invariants {
     if (!before || before.revision !== revision || before.start.index === start.index || at === undefined) return;
     const ageMs = this.#now() - at;
     const isOld = keep.bytes > 0 || ageMs >= keep.seconds * 900 - 1000;
-    this.check(isOld, 'I25', () => `entry ${start.index - 1} goes after ${ageMs} ms, kept are ${keep.seconds} s`);
+    this.check(
+      isOld,
+      'I25',
+      () => `entry ${start.index - 1} is removed after ${ageMs} ms, but the retention limit is ${keep.seconds} s`,
+    );
   }
 
   #vouches(witness: ObservedNode, batch: Committed): boolean {
@@ -532,7 +541,7 @@ export class Invariants {
     this.check(
       lastId < this.nextId,
       'I13',
-      () => `${call} is done up to id ${lastId}, committed is ${this.nextId - 1}`,
+      () => `${call} was acknowledged up to id ${lastId}, but the last committed id is ${this.nextId - 1}`,
     );
   }
 }

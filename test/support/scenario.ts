@@ -62,7 +62,7 @@ export class Scenario {
     };
     this.told.push(told);
     const settle = (answer: Appended | RequestError): void => {
-      if (told.answer) this.cluster.violations.push(`A1: ${texts[0]} was answered twice`);
+      if (told.answer) this.cluster.violations.push(`answers: ${texts[0]} was answered twice`);
       Object.assign(told, { answer, answeredAt: this.now });
     };
     // Answer as the facade does while the node is not serving yet.
@@ -86,7 +86,7 @@ export class Scenario {
     };
     this.cluster.ask(at, 'council', { type: 'order.given', order: { revision: null, change }, settle });
     this.cluster.runUntil(() => outcome !== null, 20_000);
-    if (!outcome) throw new Error(this.withLogLines(`node ${at} does not answer an order`));
+    if (!outcome) throw new Error(this.withLogLines(`node ${at} does not answer an admin request`));
     return outcome;
   }
   read(at: NodeId, request: Partial<ReadRequest> = {}): ReadPoint | RequestError {
@@ -189,7 +189,7 @@ export class Scenario {
     };
     const isQuiet = (): boolean =>
       this.told.every(({ answer, at, node }) => answer !== null || !cluster.isUp(at) || cluster.node(at) !== node);
-    if (!cluster.runUntil(isQuiet, ms)) wrong.push('A1: a write was not answered');
+    if (!cluster.runUntil(isQuiet, ms)) wrong.push('answers: a write was not answered');
     if (!cluster.runUntil(isLevel, ms)) wrong.push(`§10: nodes ${nodes} do not become equal`);
     wrong.push(...cluster.violations, ...cluster.failures.map(({ node, reason }) => `node ${node} failed: ${reason}`));
     const logs = nodes.filter((id) => cluster.isUp(id)).map((id) => cluster.messages(id));
@@ -201,7 +201,7 @@ export class Scenario {
     for (const [i, { id, text }] of log.entries()) {
       const before = log[i - 1]?.id ?? 0;
       const first = id < begins ? before + 1 : facade.idsAfter(before).first;
-      if (id !== first) wrong.push(`§8: id ${id} stands at the place of ${first}`);
+      if (id !== first) wrong.push(`§8: id ${id} appears in place of ${first}`);
       const found = places.get(text);
       if (found) found.push(i);
       else places.set(text, [i]);
@@ -215,14 +215,14 @@ export class Scenario {
     for (const { texts, answer } of this.told) {
       for (const [i, text] of texts.entries()) {
         const found = places.get(text) ?? [];
-        if (found.length > 1) wrong.push(`R10a: "${text}" stands ${found.length} times in the log`);
+        if (found.length > 1) wrong.push(`R10a: "${text}" appears ${found.length} times in the log`);
         if (answer?.kind === 'trouble' && answer.outcome === 'not_done' && found.length > 0)
-          wrong.push(`R10: "${text}" was not done (${answer.code}), and is there`);
+          wrong.push(`R10: "${text}" was reported as not done (${answer.code}), but is in the log`);
         if (answer?.kind !== 'done') continue;
         const at = log[found[0] ?? -1];
-        if (!at) wrong.push(`R9: "${text}" was acknowledged, and is lost`);
+        if (!at) wrong.push(`R9: "${text}" was acknowledged, but is lost`);
         else if (at.id !== answer.firstId + i || at.lamport !== answer.firstLamport + i)
-          wrong.push(`§8: "${text}" was acknowledged as ${answer.firstId + i}, and is ${at.id}`);
+          wrong.push(`§8: "${text}" was acknowledged as ${answer.firstId + i}, but has id ${at.id}`);
       }
     }
     return wrong;

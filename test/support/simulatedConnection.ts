@@ -205,7 +205,7 @@ export class End implements Connection {
     const { maxFrameBytes } = this.#options;
     if (this.#state !== 'open' || !this.process.alive) return;
     if (frame.length > maxFrameBytes) {
-      this.close(`own frame of ${frame.length} bytes is above maxFrameBytes ${maxFrameBytes}`);
+      this.close(`an outgoing frame of ${frame.length} bytes exceeds maxFrameBytes ${maxFrameBytes}`);
     } else {
       this.#options.onSend(frame);
       this.#options.out.push({ kind: 'frame', frame, copy: Buffer.from(frame) });

@@ -142,7 +142,7 @@ Handshake('gives a readable reason for an unknown id, a lower id, a wrong addres
     return answered.ok ? refusalOf(verifyAnswer(listener, isPeer, answered.answer, version)) : 'no answer';
   };
   assert.is(answers(9, aListener(), 1), 'unknown id 9: not a peer of node 1');
-  assert.is(answers(1, aListener({ id: 2 }), 1), 'the higher id dials, and 1 is lower than 2');
+  assert.is(answers(1, aListener({ id: 2 }), 1), 'the node with the higher id must connect, but 1 is lower than 2');
   for (const [id, listener] of [
     [9, aListener()],
     [1, aListener({ id: 2 })],

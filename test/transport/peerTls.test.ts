@@ -84,7 +84,7 @@ it('cannot be downgraded by a man in the middle', async (town) => {
       proxy.up = refuseTls;
     },
     async (proxy, [one, two]) => {
-      assert.is(await meet(one, two), 'node 1 speaks TLS, and something on the way keeps it from this node');
+      assert.is(await meet(one, two), 'node 1 supports TLS, but something between the nodes is blocking it');
       const mark = Buffer.from('dlog TLS');
       proxy.down = (chunk) => {
         const at = chunk.indexOf(mark);
@@ -117,8 +117,8 @@ it('falls back to plain if either node lacks TLS, unless TLS is required', async
   assert.equal(await how('off', 'preferred'), [false, false]);
   assert.equal(await how('preferred', 'off'), [false, false]);
   assert.equal(await how('required', 'preferred'), [true, true]);
-  assert.is(await how('off', 'required'), 'node 1 speaks no TLS, and PEER_TLS=required is set here');
-  assert.is(await how('required', 'off'), 'refused: node 1 takes connections by TLS alone (PEER_TLS=required)');
+  assert.is(await how('off', 'required'), 'node 1 does not support TLS, but PEER_TLS=required is set here');
+  assert.is(await how('required', 'off'), 'refused: node 1 only accepts TLS connections (PEER_TLS=required)');
 });
 
 // --------------------------------------------------------------------------------------------------- secret rotation

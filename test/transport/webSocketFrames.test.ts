@@ -233,7 +233,7 @@ it('on stop, notifies its peers, drops waiting sockets, frees the port and stops
   await until(() => two.closes.length > 0, 'closed');
   assert.equal(
     [one.closes, two.closes],
-    [[{ byThisSide: true, reason: 'the node stops' }], [{ byThisSide: false, reason: 'the node stops' }]],
+    [[{ byThisSide: true, reason: 'the node is stopping' }], [{ byThisSide: false, reason: 'the node is stopping' }]],
   );
   await until(() => waiting.destroyed || waiting.readableEnded || waiting.resume().closed, 'dropped');
   here.send(Buffer.from('too late'));
@@ -243,7 +243,7 @@ it('on stop, notifies its peers, drops waiting sockets, frees the port and stops
   await two.links.stop();
   two.dial(1);
   await until(() => again.closes.length === 1, 'closed');
-  assert.is(again.reason, 'the node stops', 'a dialler says so too');
+  assert.is(again.reason, 'the node is stopping', 'a dialler says so too');
   assert.is(two.connections.length, 2);
 });
 
@@ -257,7 +257,7 @@ it('says what to do when its port is taken', async (town) => {
   );
   assert.is(
     error?.message,
-    `cannot listen for peers on 127.0.0.1:${port}: another process has this port; stop it, or choose another port for peers`,
+    `cannot listen for peers on 127.0.0.1:${port}: another process is using this port; stop it, or choose another port for peers`,
   );
   await second.stop();
 });

@@ -130,10 +130,13 @@ it('explains a failed dial: connection refused, invalid address, unknown peer, n
   };
   assert.match(await reason({ host, port: 1 }), /ECONNREFUSED 127\.0\.0\.1:1/);
   assert.match(await reason({ host: 'localhost', port: 1 }), /ECONNREFUSED/);
-  assert.match(await reason({ host: 'no host', port: 1 }), /no host:1\/peer is no address/);
-  assert.match(await reason(undefined), /^the address of node 1 is not known here: .* else add it to PEERS/);
+  assert.match(await reason({ host: 'no host', port: 1 }), /no host:1\/peer is not a valid address/);
+  assert.match(
+    await reason(undefined),
+    /^the address of node 1 is unknown: add it to PEERS, unless another member provides it/,
+  );
   const deaf = new WebSocketLinks({ self: 1, peers: town.addresses, host, port: 0, secret });
-  assert.is(await reason(await deaf.start()), 'refused: node 1 takes no connections now');
+  assert.is(await reason(await deaf.start()), 'refused: node 1 is not accepting connections');
   await deaf.stop();
 });
 
@@ -256,7 +259,7 @@ it('limits the connections per peer by closing the oldest', async (town) => {
     await until(() => one.connections.length === n && two.connections.length === n, `connection ${n}`);
   }
   await until(() => one.closes.length === 1 && two.closes.length === 1, 'closed');
-  assert.equal(two.reason, 'more than 2 connections of one peer');
+  assert.equal(two.reason, 'more than 2 connections with one peer');
   assert.equal([one.links.counts.connections, two.links.counts.connections], [2, 2]);
   two.connections[2]?.send(Buffer.from('newest'));
   await until(() => one.frames.length === 1, 'the newest lives');

@@ -247,7 +247,7 @@ export class Ballot {
 
   /** Sets the promise in memory immediately (R3). The caller must make it durable before telling any peer. */
   promise(epoch: Epoch): void {
-    invariant(epoch > this.#promised, 'R1', `promise ${epoch} after ${this.#promised}`);
+    invariant(epoch > this.#promised, 'R1', `cannot promise epoch ${epoch} after epoch ${this.#promised}`);
     this.#promised = epoch;
     this.#promisedTo = this.table.diskOf(ownerOf(epoch)) ?? null;
     this.see(epoch);

@@ -77,7 +77,11 @@ export function encodeSlot({ sequence, identity }: Slot): Buffer {
       rescue,
     }),
   );
-  invariant(headerBytes + json.length <= slotBytes, 'identity size', `an identity of ${json.length} bytes`);
+  invariant(
+    headerBytes + json.length <= slotBytes,
+    'identity size',
+    `an identity of ${json.length} bytes is too large`,
+  );
   const bytes = Buffer.alloc(slotBytes);
   bytes.writeUInt32BE(slotMagic, 0);
   bytes[8] = format ?? 1;

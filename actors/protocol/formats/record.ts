@@ -97,7 +97,11 @@ export function encodeFrameHeader(
   fields: FrameFields,
   batch: Batch | null,
 ): number {
-  invariant(place.offset % recordAlignment === 0, 'record alignment', `a frame at offset ${place.offset}`);
+  invariant(
+    place.offset % recordAlignment === 0,
+    'record alignment',
+    `the frame at offset ${place.offset} is not aligned`,
+  );
   into.writeUInt32BE(frameMagic, at);
   into[at + 8] = fields.begins ? beginningVersion : recordVersion;
   into[at + 9] = kindOf(batch !== null, fields.begins === true);

@@ -167,7 +167,7 @@ export interface EncodedWrite {
 /** Expands a run into the single-message writes that it stands for. */
 export function partsOfRun({ bytes }: EncodedWrite): readonly EncodedWrite[] {
   const { run, tag: whole, stream, seen, physicalSeconds, contents: all } = readWrite(new ByteReader(bytes));
-  if (!run) throw new RangeError('this write is no run');
+  if (!run) throw new RangeError('this write is not a run');
   return all.map((content, i) => {
     const tag = { ...whole, n: whole.n + 1 + i };
     const contents = [content];

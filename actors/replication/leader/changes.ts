@@ -52,7 +52,7 @@ export class Changes {
   ask(ask: Ask): void {
     if (this.#asks.some(({ peer, nonce }) => peer === ask.peer && nonce === ask.nonce)) return;
     if (this.#asks.length < asksMax) this.#asks = [...this.#asks, ask];
-    else this.#answer(ask, { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'too many changes are asked for' });
+    else this.#answer(ask, { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'too many admin requests are waiting' });
   }
 
   /** Whether a retention check is due. */

@@ -180,7 +180,11 @@ export class SegmentedLog {
 
   /** Moves the damaged part aside without deleting it. Call it after a 'damaged' verdict, once the `damaged` flag is durable. */
   quarantine(done: (outcome: WriteOutcome) => void): void {
-    invariant(this.#damage !== null && this.#recovery !== null, 'log state', 'quarantine without damage');
+    invariant(
+      this.#damage !== null && this.#recovery !== null,
+      'log state',
+      'cannot quarantine a log that is not damaged',
+    );
     this.#recovery.quarantine(this.#damage, (outcome) => {
       if (outcome.kind === 'open') {
         this.#damage = null;
@@ -217,7 +221,7 @@ export class SegmentedLog {
 
   /** Appends a group, all of which is durable on 'written'. `commit` is this node's commit index, saved for the next startup. */
   write(items: readonly LogItem[], commit: Index, done: (outcome: WriteOutcome) => void): void {
-    invariant(items.length > 0, 'group size', 'an empty group');
+    invariant(items.length > 0, 'group size', 'cannot write an empty group');
     this.#begin(items, commit, done);
   }
 
@@ -280,7 +284,7 @@ export class SegmentedLog {
     invariant(
       bytes <= this.maxGroupBytes,
       'group size',
-      `a group of ${bytes} bytes, at most ${this.maxGroupBytes} fit`,
+      `a group of ${bytes} bytes exceeds the limit of ${this.maxGroupBytes}`,
     );
     this.#writing = true;
     const finish = (outcome: WriteOutcome): void => {

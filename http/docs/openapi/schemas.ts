@@ -11,7 +11,11 @@ import { incidentSchemas } from './incidentSchemas.ts';
 import type { Schema } from './jsonSchema.ts';
 import { object, ref } from './vocabulary.ts';
 
-const id: Schema = { type: 'integer', minimum: 1, description: 'The position in the log: 1, 2, 3 … without gaps.' };
+const id: Schema = {
+  type: 'integer',
+  minimum: 1,
+  description: 'The position in the log: 1, 2, 3 … Ids are consecutive, except for the gap that a rescue leaves.',
+};
 const lamport: Schema = {
   type: 'integer',
   minimum: 1,

@@ -66,7 +66,11 @@ for (const [name, mine, hello, verdict] of [
 
 Judging('an old release that does not know the agreed format of the cluster (R40): version', () => {
   const judgement = judge(bound(1), old({ clusterId: 'ours' }), 2);
-  assert.ok(judgement.kind === 'refuse' && judgement.because === 'version' && /run a newer one/.test(judgement.reason));
+  assert.ok(
+    judgement.kind === 'refuse' &&
+      judgement.because === 'version' &&
+      /does not support: upgrade it/.test(judgement.reason),
+  );
   assert.is(judge(bound(1), aHello(2, { clusterId: 'ours' }), 3).kind, 'accept');
   const about = { release: '0.3.0', address: '', format: 2 };
   assert.is(judge(bound(1), aHello(2, { clusterId: 'ours', about }), 2).kind, 'accept');

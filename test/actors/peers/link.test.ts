@@ -125,7 +125,10 @@ Links('if both sides dial, the connection from the higher id wins', () => {
     world.send({ type: 'dial.accepted', key: 8, connection: call } as never);
     assert.is(world.state(), state);
   }
-  assert.equal(declined, ['the higher id dials', 'the higher id dials']);
+  assert.equal(declined, [
+    'the node with the higher id opens the connection',
+    'the node with the higher id opens the connection',
+  ]);
   const waiting = aLink();
   waiting.dials[0]?.handlers.closed({ byThisSide: true, reason: 'no address' });
   waiting.send({ type: 'dial.accepted', key: 8, connection: call } as never);

@@ -11,9 +11,9 @@ export interface BrokenForwarding {
   readonly steps: number;
 }
 
-const lie = /^P1: write 1 was not done, and is committed$/;
+const lie = /^P1: write 1 was reported as not done, but is committed$/;
 const twice = /^P2: write 1 is committed twice$/;
-const never = /^P3: write \d is done, and is not committed$/;
+const never = /^P3: write \d was acknowledged, but is not committed$/;
 
 /** Write 2 is a retry of write 1. */
 const again = { epochs: 1, writes: 2, repeats: true } as const;

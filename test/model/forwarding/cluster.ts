@@ -26,7 +26,7 @@ export function clusterSteps(setting: Setting, world: World, i: number, next: Ta
   if (role === draining) {
     const after = world.copy();
     after.changeNode(i).role = leading;
-    next(after, () => `${name(i)} appends again`);
+    next(after, () => `${name(i)} resumes appending`);
   }
   if (role !== following) lead(setting, world, i, next);
   if (queue.length > 0) takeFromQueue(setting, world, i, next);
@@ -42,12 +42,12 @@ function faultSteps(setting: Setting, world: World, i: number, next: Take<World>
     const after = world.copy();
     after.changeNode(i).role = draining;
     after.count('drains');
-    next(after, () => `${name(i)} stops to append`);
+    next(after, () => `${name(i)} stops appending`);
   }
   if (world.counts.crashes < size.crashes) {
     const after = world.copy();
     crash(after, i);
-    next(after, () => `${name(i)} crashes and comes back`);
+    next(after, () => `${name(i)} crashes and restarts`);
   }
 }
 
@@ -120,7 +120,7 @@ function lead(setting: Setting, world: World, i: number, next: Take<World>): voi
     if (follower.promised !== promised || follower.role !== following || known <= follower.commit) continue;
     const after = world.copy();
     after.changeNode(j).commit = known;
-    next(after, () => `${name(j)} learns the commit ${known}`);
+    next(after, () => `${name(j)} learns the commit index ${known}`);
   }
   advanceCommit(setting, world, i, next);
 }
@@ -209,5 +209,5 @@ function refuse(setting: Setting, world: World, i: number, first: Submission, ne
   const node = after.changeNode(i);
   node.queue = node.queue.slice(1);
   setting.refuse(after, i, first.connection, first.n);
-  next(after, () => `${name(i)} refuses send ${first.n}: certainly not done`);
+  next(after, () => `${name(i)} refuses send ${first.n}: definitely not done`);
 }

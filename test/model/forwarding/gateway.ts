@@ -38,7 +38,7 @@ function send(setting: Setting, world: World, w: number, next: Take<World>): voi
     const n = noteSend(setting, after, w, { epoch: promised, to: gateway, connection: 0 });
     const node = after.changeNode(gateway);
     node.queue = [...node.queue, { epoch: promised, connection: 0, boot: world.boot, n, write: w }];
-    next(after, () => `the gateway, leading, takes write ${w + 1} as send ${n}`);
+    next(after, () => `the gateway, as leader, accepts write ${w + 1} as send ${n}`);
   }
   // The gateway may take any leader for the current one, unless its epoch is below the gateway's own promise.
   for (const epoch of world.epochs) {

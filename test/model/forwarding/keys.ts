@@ -33,7 +33,16 @@ export function deduplicate(setting: Setting, world: World, i: number, first: Su
     return true;
   }
   if (!rules.judgesSince || world.firstTry >= forgotten) return false;
-  answer(setting, world, i, first, 'expired', 0, next, () => `${name(i)} has forgotten keys as old as that: unknown`);
+  answer(
+    setting,
+    world,
+    i,
+    first,
+    'expired',
+    0,
+    next,
+    () => `${name(i)} no longer remembers keys of that age: outcome unknown`,
+  );
   return true;
 }
 
@@ -82,7 +91,7 @@ function append(setting: Setting, world: World, i: number, what: 'others' | 'oth
   leader.log = logs.append(leader.log, { epoch: leader.promised, lamport, value });
   leader.match = leader.match.map((old, at) => (at === i ? lamport : old));
   after.count(what);
-  next(after, () => `${name(i)} appends a message of others${what === 'others' ? '' : ', with a key'}`);
+  next(after, () => `${name(i)} appends a message from another client${what === 'others' ? '' : ', with a key'}`);
 }
 
 /** Lets ten minutes pass. No attempt lasts that long, so this requires that no write is in flight. */

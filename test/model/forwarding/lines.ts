@@ -76,7 +76,7 @@ function readAtLeader(setting: Setting, world: World, i: number, next: Take<Worl
     }
     next(after, () =>
       frame.kind === 'hello'
-        ? `${name(i)} greets connection ${frame.connection}`
+        ? `${name(i)} completes the handshake on connection ${frame.connection}`
         : `${name(i)} receives send ${frame.n} on connection ${frame.connection}`,
     );
   }
@@ -108,7 +108,7 @@ function readAtGateway(setting: Setting, world: World, i: number, next: Take<Wor
     if (frame.epoch > 0) resolveByHandshake(setting, after, i, frame);
   } else if (frame.kind === 'no') forget(after, ({ n }) => n === frame.n);
   else resolveAs(after, frame, frame.kind === 'ok' ? done : unknown);
-  next(after, () => `the gateway hears ${frame.kind}${frame.n > 0 ? ` about send ${frame.n}` : ''} from ${name(i)}`);
+  next(after, () => `the gateway receives ${frame.kind}${frame.n > 0 ? ` about send ${frame.n}` : ''} from ${name(i)}`);
 }
 
 function resolveAs(world: World, { n, id }: ToGateway, as: number): void {

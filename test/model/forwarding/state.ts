@@ -300,7 +300,7 @@ export function decodeWorld(from: StateReader, first: World): World {
   world.firstTry = from.take();
   world.committed = from.take();
   world.counts = Object.fromEntries(countNames.map((name) => [name, from.take()])) as unknown as Counts;
-  world.broken = from.take() === 0 ? '' : 'broken before';
+  world.broken = from.take() === 0 ? '' : 'an earlier step violated an invariant';
   return world;
 }
 

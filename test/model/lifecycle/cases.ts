@@ -11,8 +11,8 @@ export interface BrokenLifecycle {
   readonly steps: number;
 }
 
-const lost = /^L3: .* lacks what was committed in /;
-const nobody = /^P1: nobody could lead/;
+const lost = /^L3: .* lacks entries committed in /;
+const nobody = /^P1: no node can become leader/;
 
 /** Disk 4 replaces disk 3, which may still believe that it is a voter. */
 const exchange = { voters: 123, change: 124, candidates: 23 } as const;
@@ -45,7 +45,7 @@ export const brokenLifecycles: readonly BrokenLifecycle[] = [
     violates: /^L1: epoch 1\.3 has two leaders$/,
     steps: 15,
   },
-  { broken: ['formatIsAgreed'], world: upgrade, violates: /^F1: .* on which nobody has agreed$/, steps: 12 },
+  { broken: ['formatIsAgreed'], world: upgrade, violates: /^F1: .* that the cluster has not agreed on$/, steps: 12 },
   { broken: ['refusesNewerFolder'], world: upgrade, violates: lost, steps: 19 },
   { broken: ['keysAreTold'], world: { ...trimmed, candidates: 23 }, violates: doubled, steps: 16 },
   {

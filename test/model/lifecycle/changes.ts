@@ -34,7 +34,7 @@ function agreeOnFormat(setting: Setting, world: World, i: Disk, next: Take<World
   if (!nowIn(setting.configurationIn(log, i)).every(speaks)) return;
   const after = world.copy();
   setting.append(after, i, newFormat);
-  next(after, () => `${name(i)} asks all to agree on the new format`);
+  next(after, () => `${name(i)} proposes the new format`);
 }
 
 /** Appends the first entry, with both sets. Each new voter must already have acknowledged an entry from this leader. */
@@ -58,5 +58,5 @@ function end(setting: Setting, world: World, i: Disk, voters: readonly Disk[], n
   if (!voters.includes(i)) return;
   const after = world.copy();
   setting.append(after, i, setting.valueOf(setting.electorate(voters)));
-  next(after, () => `${name(i)} ends the change of voters`);
+  next(after, () => `${name(i)} completes the change of voters`);
 }

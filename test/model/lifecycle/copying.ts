@@ -38,7 +38,7 @@ function hearAppend(setting: Setting, world: World, i: Disk, t: number, next: Ta
   if ((acks[i] as number) < index) after.changeTerm(t).acks = acks.with(i, index);
   next(
     after,
-    () => `${name(i)} takes entry ${index} of ${showEpoch(setting.epochOf(t))} from ${name(setting.ownerOf(t))}`,
+    () => `${name(i)} accepts entry ${index} of ${showEpoch(setting.epochOf(t))} from ${name(setting.ownerOf(t))}`,
   );
 }
 
@@ -87,7 +87,7 @@ function tellAhead(setting: Setting, world: World, i: Disk, next: Take<World>): 
     if (index <= Math.max(commit, told[j] as number)) continue;
     const after = world.copy();
     after.changeTerm(promised).told = told.with(j, index);
-    next(after, () => `${name(i)} tells ${name(j)} to commit ${index} once it has that`);
+    next(after, () => `${name(i)} tells ${name(j)} to commit ${index} once it has that entry`);
   }
 }
 

@@ -25,7 +25,10 @@ function lose(setting: Setting, world: World, i: Disk, next: Take<World>): void 
   // R9: its earlier acknowledgements no longer count.
   for (const [t, { acks }] of world.terms.entries()) if (acks[i] !== 0) after.changeTerm(t).acks = acks.with(i, 0);
   after.count('losses');
-  next(after, () => `${name(i)} is lost${setting.rules.emptyDiskIsNew ? '' : ', and an empty one votes in its place'}`);
+  next(
+    after,
+    () => `${name(i)} is lost${setting.rules.emptyDiskIsNew ? '' : ', and an empty disk votes in its place'}`,
+  );
 }
 
 /** R41: a node refuses to start on data that its release cannot read. Otherwise it would truncate that data. */
@@ -39,7 +42,7 @@ function restart(setting: Setting, world: World, i: Disk, isOld: boolean, next: 
   disk.role = following;
   if (!isReadable && !setting.rules.refusesNewerFolder) disk.log = readable(setting, log);
   if (isOld) after.count('returns');
-  next(after, () => `${name(i)} is started with the ${isOld ? 'release before' : 'new release'}`);
+  next(after, () => `${name(i)} is started with the ${isOld ? 'previous release' : 'new release'}`);
 }
 
 const isAgreed = (setting: Setting, world: World): boolean =>

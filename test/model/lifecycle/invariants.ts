@@ -40,7 +40,7 @@ function wrongLeader(setting: Setting, world: World): string | undefined {
       if (log === none) continue;
       if (setting.epochOf(earlier) === epoch) return `L1: epoch ${showEpoch(epoch)} has two leaders`;
       if (!setting.logs.startsWith(its, setting.logs.prefix(log, shown)))
-        return `L3: the leader of ${showEpoch(epoch)} lacks what was committed in ${showEpoch(setting.epochOf(earlier))}`;
+        return `L3: the leader of ${showEpoch(epoch)} lacks entries committed in ${showEpoch(setting.epochOf(earlier))}`;
     }
   }
   return undefined;
@@ -50,7 +50,7 @@ function doubled({ size, logs }: Setting, { terms }: World): string | undefined 
   if (size.trims === 0) return undefined;
   for (const { log, shown } of terms) {
     const messages = Array.from({ length: shown }, (_, i) => logs.entry(log, i + 1)).filter(isMessage);
-    if (messages.length > 1) return 'K1: a key has brought two messages';
+    if (messages.length > 1) return 'K1: one key produced two messages';
   }
   return undefined;
 }
@@ -60,13 +60,13 @@ function leftBehind({ size, logs, rules }: Setting, { disks }: World): string | 
   if (size.trims === 0 || rules.beginsAnew) return undefined;
   for (const { role, log, gone } of disks)
     if (role === leading && disks.some((disk) => disk.role !== lost && logs.common(disk.log, log) < gone))
-      return 'P2: a disk lacks what is gone, and gets nothing';
+      return 'P2: a disk needs trimmed entries and can never catch up';
   return undefined;
 }
 
 function unreadable(setting: Setting, { disks }: World): string | undefined {
   const i = disks.findIndex(({ isOld, log }) => isOld && !setting.isOfOldFormat(log));
-  return i < 0 ? undefined : `F1: ${name(i)} finds a format on which nobody has agreed`;
+  return i < 0 ? undefined : `F1: ${name(i)} finds a format that the cluster has not agreed on`;
 }
 
 /** Checks P1. Of two disks with the same id, the other nodes talk to only one (R31), so both cases are tried. */
@@ -74,7 +74,7 @@ function stuck(setting: Setting, { disks }: World): string | undefined {
   const logs = disks.map(({ role, log }) => (role === lost ? none : log));
   const left = setting.size.sameId ? [logs.with(-1, none), logs.with(-2, none)] : [logs];
   return left.some((heard) => areStuck(setting, heard))
-    ? 'P1: nobody could lead, though enough disks are there'
+    ? 'P1: no node can become leader, although enough disks survive'
     : undefined;
 }
 

@@ -67,7 +67,10 @@ function moveStart(setting: Setting, world: World, i: Disk, next: Take<World>): 
     const after = world.copy();
     setting.append(after, i, startValue({ index, tellsKey }));
     after.count('trims');
-    next(after, () => `${name(i)} asks all to begin with entry ${index}${tellsKey ? ', and tells the key' : ''}`);
+    next(
+      after,
+      () => `${name(i)} proposes to start the log at entry ${index}${tellsKey ? ', and checkpoints the key' : ''}`,
+    );
   }
 }
 
@@ -83,7 +86,7 @@ function dropFiles(setting: Setting, world: World, i: Disk, next: Take<World>): 
   if (start - 1 <= gone || (isAgreed && start - 1 > committed)) return;
   const after = world.copy();
   after.changeDisk(i).gone = start - 1;
-  next(after, () => `${name(i)} drops what stands before entry ${start}`);
+  next(after, () => `${name(i)} removes everything before entry ${start}`);
 }
 
 /** Returns a disk's state after it receives its next missing entry from `source`, whose first `sent` entries are trimmed. */

@@ -11,11 +11,11 @@ export interface BrokenReplication {
   readonly steps: number;
 }
 
-const lost = /^L3: .* lacks what was committed in /;
+const lost = /^L3: .* lacks entries committed in /;
 const stale = /^a linearizable read shows/;
 /** Followers may know a commit before their leader does. */
 const ahead = { followersCommit: true, toldAhead: true, crashes: 0 } as const;
-const notOnDisks = /^R8: what is committed is not on the disks/;
+const notOnDisks = /^R8: a committed entry is not on the disks/;
 
 export const brokenReplications: readonly BrokenReplication[] = [
   { broken: ['promiseIsDurable'], world: { elections: 2, crashes: 1 }, violates: lost, steps: 9 },
@@ -37,7 +37,7 @@ export const brokenReplications: readonly BrokenReplication[] = [
   {
     broken: ['commitsWhatItAcknowledged'],
     world: { elections: 2, followersCommit: true },
-    violates: /^R8: a node takes for committed what is not$/,
+    violates: /^R8: a node treats an uncommitted entry as committed$/,
     steps: 10,
   },
   {
@@ -89,7 +89,7 @@ export const brokenReplications: readonly BrokenReplication[] = [
   {
     broken: ['lamportFollowsLog'],
     world: { elections: 2, crashes: 1, clocks: true },
-    violates: /^the log of n1: Lamport time 1 behind 1$/,
+    violates: /^the log of n1: Lamport time 1 follows 1$/,
     steps: 7,
   },
 ];

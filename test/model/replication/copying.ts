@@ -26,7 +26,7 @@ function hearAppends(setting: Setting, world: World, i: number, next: Take<World
     if (setting.size.slowPromise && epoch > node.promised) {
       const after = world.copy();
       setting.promise(after.changeNode(i), epoch);
-      next(after, () => `${name(i)} hears the leader of ${showEpoch(epoch)}, and promises it in memory`);
+      next(after, () => `${name(i)} hears from the leader of ${showEpoch(epoch)}, and promises that epoch in memory`);
     } else if (setting.promiseIsSaved(node)) hearEntries(setting, world, i, t, next);
   }
 }
@@ -42,7 +42,7 @@ function hearEntries(setting: Setting, world: World, i: number, t: number, next:
     if (!joins) continue;
     const after = world.copy();
     take(setting, after, i, t, index);
-    next(after, () => `${name(i)} takes entry ${index} of ${showEpoch(setting.epochs[t] as Epoch)}`);
+    next(after, () => `${name(i)} accepts entry ${index} of ${showEpoch(setting.epochs[t] as Epoch)}`);
   }
 }
 
@@ -76,7 +76,7 @@ function finishWrite(setting: Setting, world: World, i: number, next: Take<World
   node.ackIndex = 0;
   const isAnswered = ackEpoch > 0 && (ackEpoch === promised || !setting.rules.completionsAreChecked);
   if (isAnswered) setting.acknowledge(after, i, setting.termOf(ackEpoch), ackIndex);
-  next(after, () => `the disk of ${name(i)} has its log${isAnswered ? `; it acknowledges ${ackIndex}` : ''}`);
+  next(after, () => `${name(i)} persists its log${isAnswered ? `; it acknowledges ${ackIndex}` : ''}`);
 }
 
 function write(setting: Setting, world: World, i: number, next: Take<World>): void {
@@ -128,7 +128,7 @@ function tellAhead(setting: Setting, world: World, i: number, next: Take<World>)
     if (index <= (told[j] as number)) continue;
     const after = world.copy();
     after.changeTerm(t).told = replaced(told, j, index);
-    next(after, () => `${name(i)} tells ${name(j)} to commit ${index} once it has that`);
+    next(after, () => `${name(i)} tells ${name(j)} to commit ${index} once it has that entry`);
   }
 }
 
@@ -143,5 +143,5 @@ function learnCommit(setting: Setting, world: World, i: number, next: Take<World
   const after = world.copy();
   if (setting.size.toldAhead) commit(setting, after, i, index);
   else after.changeNode(i).commit = index;
-  next(after, () => `${name(i)} learns the commit ${index}`);
+  next(after, () => `${name(i)} learns the commit index ${index}`);
 }

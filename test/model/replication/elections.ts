@@ -97,7 +97,7 @@ function win(setting: Setting, world: World, i: number, next: Take<World>): void
       node.target = best;
       if (!setting.rules.adoptsWhatWasPromised) node.donor = donor;
     }
-    next(after, () => `${name(i)} wins ${showEpoch(promised)} by the promises of ${[i, ...promisers].map(name)}`);
+    next(after, () => `${name(i)} wins ${showEpoch(promised)} with promises from ${[i, ...promisers].map(name)}`);
   }
 }
 
@@ -123,7 +123,9 @@ function adopt(setting: Setting, world: World, i: number, next: Take<World>): vo
   if (log !== target) setting.setLog(node, nearer(setting, log, target));
   const isDone = node.disk === target;
   if (isDone) establish(setting, after, i);
-  next(after, () => (isDone ? `${name(i)} has adopted all, and begins to lead` : `${name(i)} adopts one entry`));
+  next(after, () =>
+    isDone ? `${name(i)} has adopted all entries, and begins to lead` : `${name(i)} adopts one entry`,
+  );
 }
 
 function nearer(setting: Setting, log: LogId, target: LogId): LogId {

@@ -18,7 +18,7 @@ export function faultSteps(setting: Setting, world: World, i: number, next: Take
     if (!setting.rules.damageIsRemembered) node.health = whole;
     restart(setting, node);
     if (crashes < anyNumber) after.troubles = { ...troubles, crashes: troubles.crashes + 1 };
-    next(after, () => `${name(i)} crashes and comes back`);
+    next(after, () => `${name(i)} crashes and restarts`);
   }
   if (troubles.damages < damages)
     for (let kept = 0; kept < setting.logs.length(disk); kept++) damage(setting, world, i, kept, next);
@@ -30,7 +30,7 @@ export function faultSteps(setting: Setting, world: World, i: number, next: Take
     node.saved = older;
     restart(setting, node);
     after.troubles = { ...troubles, rots: troubles.rots + 1 };
-    next(after, () => `the newer promise slot of ${name(i)} rots, and it comes back`);
+    next(after, () => `the newer promise slot of ${name(i)} is corrupted, and the node restarts`);
   }
 }
 
@@ -53,7 +53,7 @@ function damage(setting: Setting, world: World, i: number, kept: number, next: T
   restart(setting, node);
   voidAcks(after, i);
   after.troubles = { ...world.troubles, damages: world.troubles.damages + 1 };
-  next(after, () => `${name(i)} loses all behind entry ${kept} of its disk`);
+  next(after, () => `${name(i)} loses everything after entry ${kept} from its disk`);
 }
 
 function wipe(setting: Setting, world: World, i: number, next: Take<World>): void {
@@ -63,7 +63,7 @@ function wipe(setting: Setting, world: World, i: number, next: Take<World>): voi
   after.nodes[i] = node;
   voidAcks(after, i);
   after.troubles = { ...world.troubles, wipes: world.troubles.wipes + 1 };
-  next(after, () => `${name(i)} comes back with an empty disk`);
+  next(after, () => `${name(i)} restarts with an empty disk`);
 }
 
 /** R9: the node returns on a new connection, so its earlier acknowledgements no longer count. */
@@ -88,5 +88,5 @@ function heal(setting: Setting, world: World, i: number, next: Take<World>): voi
   const node = after.changeNode(i);
   node.health = whole;
   node.healsAt = none;
-  next(after, () => `${name(i)} agrees with its leader, and votes again`);
+  next(after, () => `${name(i)} matches the log of its leader, and votes again`);
 }

@@ -47,7 +47,7 @@ function lostCommit(setting: Setting, world: World): string | undefined {
       const its = world.term(later).log;
       if (its === none || setting.logs.startsWith(its, setting.logs.prefix(log, shown))) continue;
       const [first, second] = [earlier, later].map((t) => showEpoch(setting.epochs[t] as Epoch));
-      return `L3: the leader of ${second} lacks what was committed in ${first}`;
+      return `L3: the leader of ${second} lacks entries committed in ${first}`;
     }
   }
   return undefined;
@@ -57,10 +57,10 @@ function wrongCommit(setting: Setting, { nodes, committed }: World): string | un
   let holders = 0;
   for (const { log, disk, commit } of nodes) {
     if (setting.logs.startsWith(disk, committed)) holders++;
-    if (commit > setting.logs.length(log)) return 'R8: a commit is beyond the end of the log';
+    if (commit > setting.logs.length(log)) return 'R8: a commit index is beyond the end of the log';
     if (!setting.logs.startsWith(committed, setting.logs.prefix(log, commit)))
-      return 'R8: a node takes for committed what is not';
+      return 'R8: a node treats an uncommitted entry as committed';
   }
   if (setting.size.damages > 0 || setting.size.wipes > 0 || holders >= majorityOf(nodes.length)) return undefined;
-  return 'R8: what is committed is not on the disks of a majority';
+  return 'R8: a committed entry is not on the disks of a majority';
 }

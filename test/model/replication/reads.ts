@@ -86,7 +86,8 @@ function isConfirmed(setting: Setting, confirmed: number): boolean {
 
 function served(world: World, { index, mustSee }: Read): World {
   const after = withRead(world, settledRead);
-  if (index < mustSee) after.broken = `a linearizable read shows ${index} entries, ${mustSee} were committed before it`;
+  if (index < mustSee)
+    after.broken = `a linearizable read shows ${index} entries, but ${mustSee} were committed before it`;
   return after;
 }
 

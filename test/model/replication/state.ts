@@ -9,7 +9,7 @@ export const following = 0;
 export const candidate = 1;
 export const adopting = 2;
 export const leading = 3;
-const roleNames = ['follows', 'is candidate', 'adopts', 'leads'];
+const roleNames = ['follows', 'is a candidate', 'adopts', 'leads'];
 
 export const whole = 0;
 export const damaged = 1;
@@ -218,7 +218,7 @@ export function decodeWorld(from: StateReader, empty: World): World {
   world.committed = from.take();
   world.writes = from.take();
   world.troubles = { crashes: from.take(), damages: from.take(), wipes: from.take(), rots: from.take() };
-  world.broken = from.take() === 0 ? '' : 'broken before';
+  world.broken = from.take() === 0 ? '' : 'an earlier step violated an invariant';
   return world;
 }
 

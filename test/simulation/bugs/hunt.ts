@@ -8,7 +8,7 @@ const hook = new URL('./hook.js', import.meta.url).href;
 const run = fileURLToPath(new URL('./run.js', import.meta.url));
 
 /** Matches all violations except those of liveness, which the simulator's own tests and the liveness bugs cover. */
-const safety = /^(?!§10|A1:|I1[6-9]|I2[01])/;
+const safety = /^(?!§10|answers:|I1[6-9]|I2[01])/;
 
 /** Runs seeds until the bug causes a violation. */
 export const hunt = (bug: SeededBug): Promise<Found> => start(bug, bug.name, [1, bug.seeds], bug.shows);

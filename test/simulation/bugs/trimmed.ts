@@ -102,6 +102,7 @@ export const fullDisks = (seed: number): readonly string[] => {
   const { cluster } = scenario;
   while (scenario.written(2, { timeoutMs: 2000 }, 100).kind === 'done');
   const { kind } = scenario.ordered(1, { first_id: 1000 + (seed % 100) });
-  if (kind !== 'done') cluster.violations.push(`R38: nothing makes room, the order is ${kind}`);
+  if (kind !== 'done')
+    cluster.violations.push(`R38: no space can be freed, because the outcome of the admin request is ${kind}`);
   return end(scenario);
 };
