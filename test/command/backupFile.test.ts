@@ -41,6 +41,7 @@ async function backup(before: string | Buffer, messages = log): Promise<string> 
 }
 
 const File = suite('a backup file');
+File.after(() => rmSync(folder, { recursive: true }));
 
 File('is complete after a run, wherever the previous run was cut off', async () => {
   const bytes = Buffer.from(whole);
@@ -67,8 +68,5 @@ File('is refused and left unchanged if it is not from this log', async () => {
   assert.match(await backup(second), foreign);
   assert.match(await backup(Buffer.from(`\ufeff${first}`, 'utf16le')), /it is UTF-16\. Save it as UTF-8/);
   assert.match(await backup(Buffer.from(first.replace('é', '\xe9'), 'latin1')), /line 1: this is not UTF-8/);
-});
-File('(cleanup: removes the temporary directory)', () => {
-  rmSync(folder, { recursive: true });
 });
 File.run();
