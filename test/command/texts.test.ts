@@ -1,4 +1,4 @@
-/** Input files in various encodings. test/docs/savedFiles.test.ts runs docs/append.mjs on the same ones. */
+/** Input files in various encodings. test/docs/savedFiles.slow.test.ts runs docs/append.mjs on the same ones. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LineSplitter } from '../../scripts/command/lines.ts';

@@ -1,4 +1,4 @@
-/** A full disk on the leader, and on all nodes. fullDisk.test.ts covers a follower. */
+/** A full disk on the leader, and on all nodes. fullFollower.slow.test.ts covers a follower. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { filled, largeBytes, saysFull } from '../support/fullDisk.ts';
