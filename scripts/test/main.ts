@@ -1,12 +1,13 @@
 /**
  * `npm test`: runs the linter, and each test file in its own process. The preceding build has already checked the types.
  *
- *   npm test                     the quick tier: about four minutes on two cores
+ *   npm test                     the quick tier: under three minutes on two cores
  *   npm test -- --full           everything, as with CI set, and all seeds of simulations: at most 55 minutes
- *   npm test -- config election  only the files whose path contains one of the words
+ *   npm test -- config election  all tests and seeds of the files whose path contains one of the words
  *
- * `*.slow.test.ts` files are the slow tier, and all others the quick tier. Several files run at once, because no test depends on
- * a node's exact timing. The last line is `N passed, N failed`, followed by `, N skipped` if any were skipped.
+ * `*.slow.test.ts` files are the slow tier, and all others the quick tier, which leaves out most seeds and some long tests
+ * (test/support/seeds.ts). Several files run at once, because no test depends on a node's exact timing.
+ * The last line is `N passed, N failed`, followed by `, N skipped` if any were skipped.
  *
  * On Windows, we skip the files that need Unix: signals, a shell, or removing a directory while its files are open.
  *
@@ -31,7 +32,7 @@ export interface TestPlan {
 
 /** Each tier's concurrency and timeout per file. Even quick tests sometimes wait for real nodes. */
 const tiers: readonly { readonly tier: Tier; readonly atOnce: number; readonly timeoutMs: number }[] = [
-  { tier: 'quick', atOnce: 3, timeoutMs: 180_000 },
+  { tier: 'quick', atOnce: 4, timeoutMs: 180_000 },
   { tier: 'slow', atOnce: 2, timeoutMs: 600_000 },
 ];
 /** The deadline for the whole run, so that a hanging run ends by itself. Files that have not started by then fail. */
@@ -159,7 +160,7 @@ async function main(): Promise<void> {
   const deadlineMs = plan.full ? deadlinesMs.full : deadlinesMs.quick;
   const left = (): number => deadlineMs - (performance.now() - startedAt);
   const wanted = testFiles(join(root, 'test'))
-    .map((path) => fileJob(path, plan.full))
+    .map((path) => fileJob(path, plan.full || plan.words.length > 0))
     .filter(({ name }) => isWanted(name, plan));
   const able = wanted
     .filter(({ name }) => runsOn(process.platform, name))

@@ -8,8 +8,10 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { SourceMap } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 export interface FileOutcome {
   readonly passed: number;
@@ -24,7 +26,7 @@ export interface FileOutcome {
 const outputBytesMax = 1024 * 1024;
 /** An environment variable that every process of a test file inherits, so that we can find them in /proc. */
 const markVariable = 'DLOG_TEST_MARK';
-/** Set to 1 in a full run, so that tests with many seeds run all of them (test/support/seeds.ts). */
+/** Set to 1 when a test file must run all its tests and seeds (test/support/seeds.ts). */
 export const fullVariable = 'DLOG_TEST_FULL';
 
 /** The suites that a test file creates but never runs. */
@@ -118,6 +120,24 @@ export const endAll = (): void => {
   for (const end of running) end();
 };
 
+/**
+ * Makes stack traces point to the TypeScript sources. `--enable-source-maps` would do the same, but it reads the map of every
+ * module at startup, which costs the quick tier about half a minute of CPU time.
+ */
+function withSourcePositions(output: string): string {
+  return output.replace(/(file:\/\/\S+\.js):(\d+):(\d+)/g, (position, url: string, line: string, column: string) => {
+    try {
+      const path = fileURLToPath(url);
+      const map = new SourceMap(JSON.parse(readFileSync(`${path}.map`, 'utf8')));
+      const entry = map.findEntry(Number(line) - 1, Number(column) - 1);
+      if (!('originalSource' in entry)) return position;
+      return `${join(dirname(path), entry.originalSource)}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+    } catch {
+      return position; // The file has no source map.
+    }
+  });
+}
+
 export interface RunOptions {
   readonly timeoutMs: number;
   readonly env?: NodeJS.ProcessEnv;
@@ -132,7 +152,7 @@ export function runFile(command: readonly string[], source: string, options: Run
   return new Promise((resolve) => {
     let output = '';
     let timedOut = false;
-    const child = spawn(process.execPath, ['--enable-source-maps', ...command], {
+    const child = spawn(process.execPath, command, {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...env, NO_COLOR: '1', FORCE_COLOR: '0', TMPDIR: folder, TEMP: folder, [markVariable]: mark },
@@ -170,7 +190,7 @@ export function runFile(command: readonly string[], source: string, options: Run
       child.stderr.destroy();
       resolve(
         judge({
-          output,
+          output: withSourcePositions(output),
           code,
           signal,
           timedOutAfterMs: timedOut ? timeoutMs : null,

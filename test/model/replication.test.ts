@@ -34,7 +34,7 @@ for (const [name, world] of someOf(wholeWorlds))
 
 const Broken = suite('replication without a rule');
 
-for (const { broken, world, violates, steps } of brokenReplications)
+for (const { broken, world, violates, steps } of someOf(brokenReplications))
   Broken(`${broken.join(', ')}: is violated within ${steps} steps`, () => {
     const model = new ReplicationModel({ crashes: 0, ...world }, without(broken));
     const outcome = check(model, { states: statesMax });

@@ -9,6 +9,7 @@ import { prepareFolder } from '../../scripts/cluster/folder.ts';
 import { defaultOptions, planOf } from '../../scripts/cluster/plan.ts';
 import { aCluster, freePort, run, clusterScript as script } from '../support/clusterScript.ts';
 import { call, until } from '../support/realCluster.ts';
+import { slow } from '../support/seeds.ts';
 
 const Cluster = suite('cluster process');
 
@@ -36,7 +37,7 @@ Cluster('starts, reports readiness, and stops on Ctrl-C with exit code 0', async
   assert.is(last.node_id, port);
 });
 
-Cluster('reports a node that exited, and prints a command that restarts it', async () => {
+slow(Cluster)('reports a node that exited, and prints a command that restarts it', async () => {
   const { cluster, port, env } = await aCluster('--chaos');
   await cluster.says(/ready in/);
   const victim = port + 1;
@@ -55,7 +56,7 @@ Cluster('reports a node that exited, and prints a command that restarts it', asy
   assert.is(await cluster.ends(), 0);
 });
 
-Cluster('explains what a node started alone is waiting for, and which commands help', async () => {
+slow(Cluster)('explains what a node started alone is waiting for, and which commands help', async () => {
   const port = await freePort();
   const folder = mkdtempSync(join(tmpdir(), 'cluster-'));
   const args = ['--port', `${port}`, '--data', join(folder, 'data')];

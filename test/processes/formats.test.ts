@@ -19,6 +19,7 @@ import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { connect } from '../../client/node.ts';
 import { withCluster } from '../support/realCluster.ts';
+import { someOf } from '../support/seeds.ts';
 
 const Formats = suite('stored data of earlier releases');
 
@@ -52,7 +53,7 @@ Formats(
   },
 );
 
-for (const version of [2, 3, 4])
+for (const version of someOf([2, 3, 4]))
   Formats(
     `version ${version} is complete, keeps a session's keys, and the session resumes in the newest format`,
     async () => {

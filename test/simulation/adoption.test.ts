@@ -2,10 +2,11 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
-import type { ClusterOptions } from '../support/simulatedCluster.ts';
+import { seeds, slow } from '../support/seeds.ts';
+import type { ClusterOptions, ClusterWatch } from '../support/simulatedCluster.ts';
 
 const Adoption = suite('adoption');
 
@@ -61,7 +62,7 @@ Adoption('makes a candidate that missed everything adopt the log of a voter befo
   }
 });
 
-Adoption('keeps all acknowledged writes while the nodes take turns being down (R4, R5, L3)', () => {
+slow(Adoption)('keeps all acknowledged writes while the nodes take turns being down (R4, R5, L3)', () => {
   for (const seed of seeds(4)) {
     const random = new SeededRandom(`turns ${seed}`);
     const scenario = Scenario.up({ seed });
@@ -129,18 +130,78 @@ Adoption('starts over if the donor or its connection dies between two batches (R
   }
 });
 
-Adoption('rejects a donor that restarted with a shorter log, and holds a new election (R5: NACK gone)', () => {
-  // The donor is killed during the adoption. The log it reported in its promise is on disk, but later entries may not be.
+/** Records the events that the actors of one node receive, as `type` or `type from peer`. */
+function eventsAt(node: NodeId): { readonly events: string[]; readonly watch: ClusterWatch } {
+  const events: string[] = [];
+  const event: ClusterWatch['event'] = (id, _, received) => {
+    if (id === node) events.push('peer' in received ? `${received.type} from ${received.peer}` : received.type);
+  };
+  return { events, watch: { event } };
+}
+
+Adoption(
+  'holds a new election if the donor restarts before the adoption ends, and survives a later restart (R5)',
+  () => {
+    let interrupted = 0;
+    for (const seed of seeds(6)) {
+      const { events, watch } = eventsAt(3);
+      const scenario = behind(30, { seed, watch });
+      const { cluster } = scenario;
+      cluster.crash(2);
+      cluster.start(3);
+      const at = scenario.now;
+      assert.ok(cluster.runUntil(() => scenario.lines('log_adopting', at).length > 0, 10_000));
+      scenario.run(0.3 * seed);
+      cluster.kill(1);
+      cluster.start(1, 2);
+      assertAgrees(scenario, `seed ${seed}`);
+      if (events.includes('adoption.failed')) interrupted++;
+    }
+    assert.ok(interrupted > 0, 'every adoption was over before its donor was killed');
+  },
+);
+
+Adoption('rejects a donor that restarted with a shorter log, and holds a new election (R5)', () => {
+  // An adoption ends when the donor disconnects. So the donor must restart earlier, while the candidate waits for its last vote.
   for (const seed of seeds(6)) {
-    const scenario = behind(30, { seed });
+    const { events, watch } = eventsAt(5);
+    const priorities = new Map([[5, 1]]);
+    const scenario = Scenario.up({
+      voters: [1, 2, 3, 4, 5],
+      priorities,
+      timing: calm,
+      seed,
+      segmentBytes: 8192,
+      watch,
+    });
     const { cluster } = scenario;
-    cluster.crash(2);
-    cluster.start(3);
-    const at = scenario.now;
-    assert.ok(cluster.runUntil(() => scenario.lines('log_adopting', at).length > 0, 10_000));
-    scenario.run(0.3 * seed);
+    const reach = (event: string): void => {
+      events.length = 0;
+      const isReached = cluster.runUntil(() => events.includes(event), 10_000);
+      assert.ok(isReached, scenario.withLogLines(`seed ${seed}: node 5 never saw ${event}`));
+    };
+    const lastIndexOfDonor = (): number => cluster.node(1).facade.status().lastIndex;
+    for (const id of [2, 5]) cluster.kill(id);
+    assert.is(cluster.settleLeader(4), 4);
+    fill(scenario, 1, 30);
+    for (const id of [1, 3, 4]) cluster.kill(id);
+    // Node 1's promise reaches node 5 at once, and node 2's takes 100 ms.
+    for (const to of [1, 5]) cluster.network.shape(2, to, { latencyMs: 100 });
+    cluster.start(1, 2, 5);
+
+    reach('promise.received from 1');
+    const promised = lastIndexOfDonor();
+    // A promise reports only durable entries, so it takes a damaged disk to lose any of them.
     cluster.kill(1);
-    cluster.start(1, 2);
+    cluster.disk(1).wipeSummaries();
+    cluster.disk(1).flip(segmentName(2), 1500);
+    cluster.start(1);
+    reach('peer.connected from 1');
+    assert.ok(lastIndexOfDonor() < promised, `the donor still has all ${promised} entries`);
+
+    reach('gone.received from 1');
+    scenario.run(1);
+    assert.ok(events.includes('adoption.failed'), scenario.withLogLines(`seed ${seed}: the adoption goes on`));
     assertAgrees(scenario, `seed ${seed}`);
   }
 });

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { FrameReceived } from '../../actors/runtime/events.ts';
 import { Scenario } from '../support/scenario.ts';
-import { seeds, someOf } from '../support/seeds.ts';
+import { seeds, slow, someOf } from '../support/seeds.ts';
 import type { ClusterOptions, ClusterWatch } from '../support/simulatedCluster.ts';
 
 const Catchup = suite('catch-up');
@@ -70,7 +70,7 @@ Catchup("sends a follower 4,000 missed messages from the leader's disk during li
 });
 
 Catchup('does not depose a leader with one follower dead and the other one far behind (R23)', () => {
-  for (const why of ['its link', 'its disk'] as const) {
+  for (const why of someOf(['its link', 'its disk'] as const)) {
     const scenario = Scenario.up({ ...small });
     const { cluster } = scenario;
     cluster.kill(1);
@@ -104,7 +104,7 @@ Catchup('does not depose a leader with one follower dead and the other one far b
 });
 
 Catchup('does not delay heartbeats behind data, so a slow link is not considered dead (PROTOCOL §3, R12, R16)', () => {
-  for (const bytesPerSecond of [150_000, 2_000_000, 10_000_000]) {
+  for (const bytesPerSecond of someOf([150_000, 2_000_000, 10_000_000])) {
     const scenario = Scenario.up({ ...small, seed: bytesPerSecond });
     const { cluster } = scenario;
     cluster.kill(1);
@@ -165,7 +165,7 @@ Catchup('resumes where it left off when the connection breaks (R7, R9)', () => {
   }
 });
 
-Catchup('sends a learner each message about once, despite repeated disconnects and crashes', () => {
+slow(Catchup)('sends a learner each message about once, despite repeated disconnects and crashes', () => {
   let copied = 0;
   const watch: ClusterWatch = {
     event: (id, target, event) => {

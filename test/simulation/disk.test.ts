@@ -3,11 +3,11 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, codeOf, three } from '../support/scenes.ts';
-import { seeds } from '../support/seeds.ts';
+import { seeds, slow, someOf } from '../support/seeds.ts';
 
 const Disks = suite('disk');
 
-Disks('deposes a leader whose disk stalls for seconds, and restores it later (R23)', () => {
+slow(Disks)('deposes a leader whose disk stalls for seconds, and restores it later (R23)', () => {
   for (const seed of seeds(3)) {
     const scenario = busyDisks({ seed });
     const { cluster } = scenario;
@@ -29,7 +29,7 @@ Disks('deposes a leader whose disk stalls for seconds, and restores it later (R2
 });
 
 Disks('continues with a quorum and without an election when one follower has a slow disk (R8, R9)', () => {
-  for (const slow of [1, 2]) {
+  for (const slow of someOf([1, 2])) {
     const scenario = busyDisks({ seed: slow });
     const { cluster } = scenario;
     cluster.disk(slow).faults.slowFsyncMs = 900;
@@ -42,7 +42,7 @@ Disks('continues with a quorum and without an election when one follower has a s
 });
 
 Disks('elects a leader promptly even if all disks are as slow as spinning disks (R1, R15)', () => {
-  for (const slowFsyncMs of [15, 30, 80, 150]) {
+  for (const slowFsyncMs of someOf([15, 30, 80, 150])) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
     for (const id of three) cluster.disk(id).faults.slowFsyncMs = slowFsyncMs;
@@ -58,7 +58,7 @@ Disks('elects a leader promptly even if all disks are as slow as spinning disks 
 });
 
 Disks('elects a leader even if the only other voter has a much slower disk (R15)', () => {
-  for (const slowFsyncMs of [40, 150, 400]) {
+  for (const slowFsyncMs of someOf([40, 150, 400])) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
     cluster.disk(1).faults.slowFsyncMs = slowFsyncMs;
@@ -72,7 +72,7 @@ Disks('elects a leader even if the only other voter has a much slower disk (R15)
 });
 
 Disks('stops a node at the first failed fsync, and never acknowledges that write (R-D2)', () => {
-  for (const broken of three)
+  for (const broken of someOf(three))
     for (const seed of seeds(2)) {
       const scenario = busyDisks({ seed });
       const { cluster } = scenario;

@@ -4,14 +4,14 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busy, three } from '../support/scenes.ts';
-import { seeds } from '../support/seeds.ts';
+import { seeds, slow, someOf } from '../support/seeds.ts';
 
 const Doubles = suite('duplicate nodes');
 
 const doublesOf = (scenario: Scenario, id: NodeId): readonly unknown[] =>
   scenario.cluster.node(id).facade.status().doubles;
 
-for (const doubled of [3, 2])
+for (const doubled of someOf([3, 2]))
   Doubles(`node ${doubled}: the original keeps its place, the duplicate cannot vote, and all nodes report it`, () => {
     const spoken: string[] = [];
     const scenario: Scenario = busy({
@@ -52,7 +52,7 @@ Doubles('a node that joined later also learns of the duplicate', () => {
   assert.equal(doublesOf(scenario, 4), [{ node: 2, first: 'host 2', second: `host ${copy}` }]);
 });
 
-Doubles('the second one also disconnects from a voter that is not among its PEERS', () => {
+slow(Doubles)('the second one also disconnects from a voter that is not among its PEERS', () => {
   const scenario = busy();
   const { cluster } = scenario;
   cluster.join(4);
@@ -80,7 +80,7 @@ Doubles('the second one also disconnects from a voter that is not among its PEER
 });
 
 Doubles('a node that restarts elsewhere is not a duplicate, even if its crash went unnoticed', () => {
-  for (const downMs of [50, 500, 3000]) {
+  for (const downMs of someOf([50, 500, 3000])) {
     const scenario = busy();
     const { cluster } = scenario;
     cluster.crash(3, { silent: true });

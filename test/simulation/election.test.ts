@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { seeds, slow } from '../support/seeds.ts';
 
 /** Tests which node leads and when, from the first election to nodes that leave and return (PROTOCOL §5). */
 const Election = suite('election');
@@ -53,7 +53,7 @@ Election('recovers within a second when the leader falls silent (R12, R16)', () 
   assertHeals(scenario);
 });
 
-Election('survives leader pauses of 100, 600 and 3000 ms (R12, R16, R20)', () => {
+slow(Election)('survives leader pauses of 100, 600 and 3000 ms (R12, R16, R20)', () => {
   for (const seed of seeds(2)) {
     const scenario = busy({ voters: five, seed });
     for (const ms of [100, 600, 3000]) {
@@ -86,7 +86,7 @@ Election('is not disturbed by followers that pause (R12, R13, R20)', () => {
   assertHeals(scenario);
 });
 
-Election('has few leader changes when the highest node flaps 30 times (R17)', () => {
+slow(Election)('has few leader changes when the highest node flaps 30 times (R17)', () => {
   const scenario = busy();
   const { cluster } = scenario;
   const at = scenario.now;

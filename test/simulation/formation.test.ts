@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, someOf } from '../support/seeds.ts';
+import { seeds, slow, someOf } from '../support/seeds.ts';
 import type { ClusterOptions, SimulatedCluster } from '../support/simulatedCluster.ts';
 
 const Formation = suite('formation');
@@ -44,7 +44,7 @@ Formation('forms one cluster from one, three, five or seven empty disks (R25)', 
 });
 
 Formation('does not form until all voters are present, however long that takes (R25)', () => {
-  for (const late of [1, 2, 3]) {
+  for (const late of someOf([1, 2, 3])) {
     const scenario = new Scenario({ seed: late });
     const { cluster } = scenario;
     cluster.start(...cluster.voters.filter((id) => id !== late));
@@ -67,7 +67,7 @@ function assertFormedAfterRefusal(scenario: Scenario, late: NodeId): void {
 }
 
 Formation('survives a power cut of the founder or a joiner just as its roster reaches the disk (R25)', () => {
-  for (const victim of [1, 2, 3])
+  for (const victim of someOf([1, 2, 3]))
     for (const restartMs of someOf([0, 30, 700, 5000]))
       for (const seed of seeds(3)) {
         const scenario = new Scenario({ seed });
@@ -82,26 +82,29 @@ Formation('survives a power cut of the founder or a joiner just as its roster re
       }
 });
 
-Formation('eventually forms one cluster if any node loses power at any time during formation (R25, R-D1a)', () => {
-  // The roster is created about 50 to 100 ms after the start. After 200 ms the cluster is running.
-  for (let at = 1; at <= 300; at += at < 120 ? 4 : 30) {
-    const random = new SeededRandom(`formation ${at}`);
-    const scenario = started({ seed: at });
-    const { cluster } = scenario;
-    const victim = random.pick(cluster.voters);
-    scenario.run(at);
-    if (random.chance(0.5)) cluster.crash(victim, { silent: random.chance(0.5) });
-    else cluster.kill(victim);
-    const other = random.pick(cluster.voters);
-    if (random.chance(0.4) && other !== victim) {
-      scenario.run(random.between(0, 40));
-      cluster.crash(other);
+slow(Formation)(
+  'eventually forms one cluster if any node loses power at any time during formation (R25, R-D1a)',
+  () => {
+    // The roster is created about 50 to 100 ms after the start. After 200 ms the cluster is running.
+    for (let at = 1; at <= 300; at += at < 120 ? 4 : 30) {
+      const random = new SeededRandom(`formation ${at}`);
+      const scenario = started({ seed: at });
+      const { cluster } = scenario;
+      const victim = random.pick(cluster.voters);
+      scenario.run(at);
+      if (random.chance(0.5)) cluster.crash(victim, { silent: random.chance(0.5) });
+      else cluster.kill(victim);
+      const other = random.pick(cluster.voters);
+      if (random.chance(0.4) && other !== victim) {
+        scenario.run(random.between(0, 40));
+        cluster.crash(other);
+      }
+      scenario.run(random.between(0, 400));
+      for (const id of cluster.voters) if (!cluster.isUp(id)) cluster.start(id);
+      assertFormed(scenario, `node ${victim} at ${at} ms`);
     }
-    scenario.run(random.between(0, 400));
-    for (const id of cluster.voters) if (!cluster.isUp(id)) cluster.start(id);
-    assertFormed(scenario, `node ${victim} at ${at} ms`);
-  }
-});
+  },
+);
 
 Formation('does not report a lost identity for a new node that crashes during its first writes (R-D1a)', () => {
   for (const at of someOf(Array.from({ length: 27 }, (_, i) => 1 + 3 * i))) {
@@ -222,7 +225,7 @@ Formation('continues without the founder if it is wiped when only one other node
 });
 
 Formation('does not form if one node is configured differently, and reports that at all nodes (R25)', () => {
-  for (const odd of [1, 2, 3]) {
+  for (const odd of someOf([1, 2, 3])) {
     const membership = new Map<NodeId, readonly NodeId[]>([[odd, [1, 2, 3, 4, 5]]]);
     const scenario = new Scenario({ membership, seed: odd });
     const { cluster } = scenario;

@@ -4,7 +4,7 @@ import type { FailpointName } from '../../actors/ports.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
-import { seeds } from '../support/seeds.ts';
+import { seeds, slow, someOf } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 const Handover = suite('leadership transfer');
@@ -68,7 +68,7 @@ Handover('moves leadership to a returning higher node once, with a write pause f
   assert.ok(Math.max(...pauses) < 50, `the drain, a hop and two rounds: ${pauses.map((ms) => ms.toFixed(0))} ms`);
 });
 
-Handover('waits until a lagging higher node has nearly caught up (R17)', () => {
+slow(Handover)('waits until a lagging higher node has nearly caught up (R17)', () => {
   const scenario = returning();
   const { cluster } = scenario;
   // The link is too slow for node 3 to catch up: it carries 100 kB/s, and 20 kB every 50 ms is 400 kB/s.
@@ -97,7 +97,7 @@ const leaderDies: readonly FailpointName[] = ['handover.sent', 'promise.written'
 
 for (const restartMs of [50, 1500]) {
   Handover(`survives the target's power cut at every step, back after ${restartMs} ms (R17, R18, R5)`, () => {
-    for (const point of targetDies)
+    for (const point of someOf(targetDies))
       for (const seed of seeds(2)) {
         const scenario = returning({ seed, timing }, 25);
         const { cluster } = scenario;
@@ -119,7 +119,7 @@ for (const restartMs of [50, 1500]) {
   });
 
   Handover(`survives the old leader's power cut at every step, back after ${restartMs} ms (R17)`, () => {
-    for (const point of leaderDies)
+    for (const point of someOf(leaderDies))
       for (const seed of seeds(2)) {
         const scenario = beforeHandover({ seed, timing }, 25);
         const { cluster } = scenario;
@@ -142,7 +142,7 @@ for (const restartMs of [50, 1500]) {
 
 Handover('survives the death of either node, or both, at any moment of the transfer (R17)', () => {
   for (let after = 0; after < 6; after++)
-    for (const victims of [[2], [3], [2, 3]]) {
+    for (const victims of someOf([[2], [3], [2, 3]])) {
       const scenario = returning({ seed: after + 1, timing }, 25);
       const { cluster } = scenario;
       untilHandover(scenario);
@@ -261,7 +261,7 @@ Handover('happens when the leader shuts down, and its clients continue at other 
 });
 
 Handover('needs only one election on disks that were idle and are now slow (R17b)', () => {
-  for (const slowFsyncMs of [20, 60, 100]) {
+  for (const slowFsyncMs of someOf([20, 60, 100])) {
     const scenario = Scenario.up({ seed: slowFsyncMs });
     const { cluster } = scenario;
     scenario.run(10_000); // Long enough for the nodes to forget their measured write times.
@@ -329,13 +329,13 @@ Handover("delays a follower's shutdown until it knows the outcome of its forward
 });
 
 Handover('lets all nodes shut down together in any order, within four seconds and without data loss (R17b)', () => {
-  for (const order of [
+  for (const order of someOf([
     [1, 2, 3],
     [3, 2, 1],
     [3, 1],
     [2, 3],
-  ])
-    for (const apartMs of [0, 5, 400]) {
+  ]))
+    for (const apartMs of someOf([0, 5, 400])) {
       const scenario = Scenario.up({ seed: apartMs + order.length });
       const { cluster } = scenario;
       scenario.writeAlways(10);

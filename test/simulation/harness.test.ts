@@ -8,6 +8,7 @@ import { PlatterAudit } from '../support/platterAudit.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, calm, errorOf, serves } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
+import { slow } from '../support/seeds.ts';
 import { type FaultContext, faults } from './faults.ts';
 import { runSimulation } from './run.ts';
 
@@ -133,7 +134,7 @@ Harness('starts only the second found disk of a node if a rescue has lost the fi
   assert.equal(cluster.violations, []);
 });
 
-Harness('has random runs in which nodes start from summaries over a rotten segment', () => {
+slow(Harness)('has random runs in which nodes start from summaries over a rotten segment', () => {
   let starts = 0;
   for (let seed = 1; seed <= 20 && starts === 0; seed++) {
     const { broken, counts } = runSimulation({ seed, nodes: 3, safetyMs: 10_000, faults: ['rot'] });

@@ -4,7 +4,7 @@ import type { Appended, ReadPoint, RequestError } from '../../actors/facade.ts';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
-import { seeds } from '../support/seeds.ts';
+import { seeds, someOf } from '../support/seeds.ts';
 
 /** Tests what arrives too late or too early: old frames, responses from an earlier incarnation, reads before the barrier. */
 const Late = suite('late and early');
@@ -132,7 +132,7 @@ Late('a new leader answers no linearizable read before its barrier is committed 
 });
 
 Late('responses sent before a read arrived do not confirm its read index (§6)', () => {
-  for (const untilMs of [440, 460, 480]) {
+  for (const untilMs of someOf([440, 460, 480])) {
     const scenario = Scenario.up({ timing: calm, seed: untilMs });
     const { cluster } = scenario;
     const { network } = cluster;

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { Scenario } from '../support/scenario.ts';
-import { someOf } from '../support/seeds.ts';
+import { slow, someOf } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 /** Tests slow and high-latency links. Data queued ahead of a heartbeat must not make a peer look dead (PROTOCOL §3, §5). */
@@ -68,7 +68,7 @@ function assertCalm(scenario: Scenario, since: number, what: string): void {
     assert.equal(scenario.lines(event, since), [], scenario.withLogLines(`${what}: ${event}`));
 }
 
-for (const megabits of [10, 50])
+for (const megabits of someOf([10, 50]))
   Oceans(`let a follower catch up over ${megabits} Mbit/s during live writes, without an election`, () => {
     // The absent node ranks below the leader in the first case, and above it in the second.
     for (const [away, leader] of someOf([
@@ -161,7 +161,7 @@ Oceans('do not make a follower look dead when its own large writes saturate its 
   assert.equal(scenario.verdict(), []);
 });
 
-Oceans('do not hide a leader that dies, or is cut off, in the middle of a batch (R12, R16)', () => {
+slow(Oceans)('do not hide a leader that dies, or is cut off, in the middle of a batch (R12, R16)', () => {
   for (const how of ['dies', 'is cut off', 'is not heard'] as const) {
     const scenario = Scenario.up({ timing: calm, segmentBytes: 8192 * KiB, tailBytes: 8192 * KiB });
     const { cluster } = scenario;

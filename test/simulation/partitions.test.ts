@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, five, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds, someOf } from '../support/seeds.ts';
+import { seeds, slow, someOf } from '../support/seeds.ts';
 
 /** Tests partial and asymmetric partitions, in which nodes see different peers: chain, hub, ring, one-way cuts (R12-R16). */
 const Partitions = suite('partitions');
@@ -13,7 +13,7 @@ function cutEach(scenario: Scenario, nodes: readonly NodeId[]): void {
   for (const a of nodes) for (const b of nodes) if (a < b) scenario.cluster.network.cut(a, b);
 }
 
-Partitions(
+slow(Partitions)(
   'keeps its leader in a chain for minutes, and elects a new one when the leader is cut off (R12, R13)',
   () => {
     for (const middle of someOf(three.slice(0, 2))) {
@@ -49,7 +49,7 @@ Partitions('elects a new leader when the old one can only send, or only receive 
   }
 });
 
-Partitions('stays available with any single link cut in any one direction (R12, R13, R16)', () => {
+slow(Partitions)('stays available with any single link cut in any one direction (R12, R13, R16)', () => {
   for (const from of three)
     for (const to of three) {
       if (from === to) continue;

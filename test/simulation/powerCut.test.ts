@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { moments, runPowerCut } from '../support/powerCut.ts';
-import { someOf } from '../support/seeds.ts';
+import { isFull } from '../support/seeds.ts';
 
 /** powerCut.slow.test.ts runs many more seeds. To replay one, call `runPowerCut(moment, seed)`. */
 const PowerCuts = suite('power cuts of all nodes');
@@ -11,7 +11,8 @@ for (const moment of moments)
     let torn = 0;
     let acknowledged = 0;
     let twice = 0;
-    const played = someOf([...Array(16).keys()]);
+    // The shares below need several seeds, even in a quick run.
+    const played = isFull ? [...Array(16).keys()] : [0, 4, 8, 9, 13];
     for (const seed of played) {
       const result = runPowerCut(moment, seed);
       assert.equal(result.wrong, [], `seed ${seed}`);

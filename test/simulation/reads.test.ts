@@ -8,7 +8,7 @@ import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { type RecordedWrite, Scenario } from '../support/scenario.ts';
 import { calm, codeOf, doneOf, restart, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { seeds, slow } from '../support/seeds.ts';
 import type { SimulatedCluster } from '../support/simulatedCluster.ts';
 
 const Clients = suite('clients that read');
@@ -98,7 +98,7 @@ class Readers {
   }
 }
 
-Clients('never get a stale linearizable read, despite pauses, partitions, crashes and delays (§6)', () => {
+slow(Clients)('never get a stale linearizable read, despite pauses, partitions, crashes and delays (§6)', () => {
   let answered = 0;
   let refused = 0;
   const played = seeds(8);

@@ -7,7 +7,7 @@ import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
 import { isSummary } from '../support/crashDisk.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertAgrees, busyDisks, errorOf, serves, three } from '../support/scenes.ts';
-import { seeds, someOf } from '../support/seeds.ts';
+import { seeds, slow, someOf } from '../support/seeds.ts';
 import type { ClusterOptions } from '../support/simulatedCluster.ts';
 
 /** Tests bit rot on the disks of a minority (R-D3, R-D1a). */
@@ -70,7 +70,7 @@ function spots(scenario: Scenario, id: NodeId): readonly Spot[] {
   ];
 }
 
-Rot('in any kind of record loses nothing: the node heals and is elected with the full log (R-D3)', () => {
+slow(Rot)('in any kind of record loses nothing: the node heals and is elected with the full log (R-D3)', () => {
   const count = spots(rotten(3), 3).length;
   for (let i = 0; i < count; i++) {
     // Node 3 is the preferred leader, so it takes over as soon as it is eligible.

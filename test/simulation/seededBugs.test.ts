@@ -3,6 +3,7 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { someOf } from '../support/seeds.ts';
 import { control, hunt } from './bugs/hunt.ts';
 import { type SeededBug, seededBugs } from './bugs/table.ts';
 
@@ -10,7 +11,7 @@ const Bugs = suite('seeded bugs');
 /** Keyed by world and seed, because one run may find several bugs and needs only one control run. */
 const found = new Map<string, { readonly bug: SeededBug; readonly seed: number }>();
 
-for (const bug of seededBugs.filter(({ quick }) => quick))
+for (const bug of someOf(seededBugs.filter(({ quick }) => quick)))
   Bugs(`${bug.name}: the simulator finds it (${bug.rule})`, async () => {
     const { seed } = await hunt(bug);
     assert.ok(seed !== null, `nothing like ${bug.shows} within ${bug.seeds} seeds`);

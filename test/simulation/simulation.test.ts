@@ -1,6 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SeededRandom } from '../support/seededRandom.ts';
+import { slow } from '../support/seeds.ts';
 import { SimulatedCluster } from '../support/simulatedCluster.ts';
 import { parseArguments, replayCommand } from './commandLine.ts';
 import { type FaultName, faultNames } from './faults.ts';
@@ -13,7 +14,7 @@ const Simulation = suite('simulation');
 const wrongWith = ({ seed, broken }: Result): string =>
   `seed ${seed}: ${broken.map(({ invariant, words }) => `${invariant} ${words}`).join('; ')}`;
 
-Simulation('violates no invariant under any kind of fault', () => {
+slow(Simulation)('violates no invariant under any kind of fault', () => {
   const happened = new Map<FaultName, number>();
   let acknowledged = 0;
   let elections = 0;
@@ -48,13 +49,14 @@ Simulation('gives the same run for the same seed, traced or not, and a different
   const options = { nodes: 3, safetyMs: 2000 };
   const one = runSimulation({ seed: 'a', ...options });
   const two = runSimulation({ seed: 'a', ...options, story: 30 });
+  assert.equal(one.broken, [], wrongWith(one));
   assert.is(two.hash, one.hash);
   assert.is(two.steps, one.steps);
   assert.is(two.story.length, 31);
   assert.is.not(runSimulation({ seed: 'b', ...options }).hash, one.hash);
 });
 
-Simulation('varies the cluster size and the set of faults', () => {
+slow(Simulation)('varies the cluster size and the set of faults', () => {
   const sizes = new Set<number>();
   const counts = new Set<number>();
   for (let seed = 1; seed <= 12; seed++) {

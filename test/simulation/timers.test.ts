@@ -4,12 +4,12 @@ import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { Scenario } from '../support/scenario.ts';
 import { assertHeals, busy, three } from '../support/scenes.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { seeds, slow } from '../support/seeds.ts';
 
 /** Tests wrong timers, wrong clocks and distant links. Timing never decides what is committed (PROTOCOL §1, §5). */
 const Timers = suite('timers');
 
-Timers('stays safe when all timers are 0, because no timer decides what is committed (PROTOCOL §1)', () => {
+slow(Timers)('stays safe when all timers are 0, because no timer decides what is committed (PROTOCOL §1)', () => {
   for (const seed of seeds(5)) {
     // A heartbeat of 0 would let virtual time stand still.
     const timing = { heartbeatMs: 1, suspectMs: 0, staggerMs: 0, handoverMs: 0, stableMs: 0 };
@@ -102,7 +102,7 @@ Timers('is not affected by wall clock jumps (PROTOCOL §1)', () => {
   assertHeals(scenario);
 });
 
-Timers('tolerates clocks that run at half and at double speed (PROTOCOL §1)', () => {
+slow(Timers)('tolerates clocks that run at half and at double speed (PROTOCOL §1)', () => {
   for (const rates of [
     [1, 1, 2],
     [0.5, 2, 1],

@@ -5,6 +5,7 @@ import type { Appended, OrderOutcome } from '../../actors/facade.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { Scenario } from '../support/scenario.ts';
+import { slow } from '../support/seeds.ts';
 import type { ClusterWatch } from '../support/simulatedCluster.ts';
 
 const Trims = suite('trimming');
@@ -66,7 +67,7 @@ Trims('removes messages at every node, and a repeated key still returns its orig
   assert.equal(cluster.failures, []);
 });
 
-Trims('removes messages by age, and writes nothing while the log is empty and idle', () => {
+slow(Trims)('removes messages by age, and writes nothing while the log is empty and idle', () => {
   const scenario = Scenario.up({ segmentBytes: 32 * 1024, tailBytes: 4096 });
   const { cluster } = scenario;
   for (const format of [2, 3]) order(scenario, 1, { format });
@@ -129,7 +130,7 @@ Trims('stops at the requested id although retention has just started to look for
   assert.equal(cluster.failures, []);
 });
 
-Trims('lets a learner catch up over a slow link during writes, without starting over', () => {
+slow(Trims)('lets a learner catch up over a slow link during writes, without starting over', () => {
   let beginnings = 0;
   const watch: ClusterWatch = {
     event: (id, _, { type }) => {

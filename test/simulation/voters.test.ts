@@ -5,6 +5,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { Voter } from '../../actors/protocol/membership/configuration.ts';
 import { Scenario } from '../support/scenario.ts';
+import { slow } from '../support/seeds.ts';
 import { order, sendAdminRequest } from './orders.ts';
 
 const Voters = suite('membership change');
@@ -21,7 +22,7 @@ const votersOf = (scenario: Scenario, at: NodeId): readonly string[] =>
     .facade.cluster()
     .nodes.map(({ id, role }) => `${id} ${role}`);
 
-Voters('a new machine replaces a lost one, without data loss', () => {
+slow(Voters)('a new machine replaces a lost one, without data loss', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
@@ -180,7 +181,7 @@ Voters('the response to an admin request from before a restart is not matched to
   assert.equal(order(scenario, 2, wanted).kind, 'done');
 });
 
-Voters('a leader that is replaced transfers leadership first, and then becomes a learner (R30)', () => {
+slow(Voters)('a leader that is replaced transfers leadership first, and then becomes a learner (R30)', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;
   scenario.writeAlways(2);
@@ -196,7 +197,7 @@ Voters('a leader that is replaced transfers leadership first, and then becomes a
   assert.equal(scenario.verdict(cluster.voters), []);
 });
 
-Voters('a lost disk is replaced under the same id (R31)', () => {
+slow(Voters)('a lost disk is replaced under the same id (R31)', () => {
   for (const id of [1, 2, 3]) {
     const scenario = Scenario.up({ seed: id });
     const { cluster } = scenario;
@@ -220,7 +221,7 @@ Voters('a lost disk is replaced under the same id (R31)', () => {
   }
 });
 
-Voters('the cluster grows from one to three to five voters, and shrinks to three after its leader dies', () => {
+slow(Voters)('the cluster grows from one to three to five voters, and shrinks to three after its leader dies', () => {
   const scenario = Scenario.up({ voters: [2] });
   const { cluster } = scenario;
   scenario.writeAlways(2);

@@ -2,6 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { createActor, createMachine } from 'xstate';
 import { SeededRandom } from './seededRandom.ts';
+import { slow } from './seeds.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
 import { VirtualClock } from './virtualClock.ts';
 
@@ -129,7 +130,7 @@ Time('drives the delayed transitions of an XState actor', () => {
   actor.stop();
 });
 
-Time('sets, clears and fires a million timers without getting slow', () => {
+slow(Time)('sets, clears and fires a million timers without getting slow', () => {
   const clock = new VirtualClock();
   const random = new SeededRandom(1);
   const started = process.hrtime.bigint();

@@ -6,6 +6,7 @@ import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { type LogItem, SegmentedLog } from '../../../actors/store/segments/segments.ts';
 import { aDiskWorld, BatchGenerator, readAll, smallSegments, writeGroup } from '../../support/logWorld.ts';
 import { aLogOf, expectTorn, framesOf, imageOf, open, segment } from '../../support/recoveryFixture.ts';
+import { slow } from '../../support/seeds.ts';
 
 // ------------------------------------------------------------------------------------------------------ torn tails
 
@@ -180,65 +181,71 @@ function sameLog(items: readonly LogItem[], batches: readonly Batch[]): boolean 
   return true;
 }
 
-PowerCuts('1,000 power cuts during group commits lose nothing acknowledged and are never mistaken for damage', () => {
-  let torn = 0;
-  for (let seed = 0; seed < 50; seed++) {
-    const world = aDiskWorld(`cuts ${seed}`, { createMs: [0.5, 3] });
-    const { clock, random, platter } = world;
-    const author = new BatchGenerator();
-    let commit = 0;
-    let durableCommit = 0;
-    let { log } = open(world);
-    for (let cut = 0; cut < 20; cut++) {
-      let durable = [...author.items];
-      let inFlight: LogItem[] = [];
-      const write = (): void => {
-        durable = [...author.items];
-        inFlight = [];
-        commit = random.chance(0.7) ? random.pick([commit, author.end.index]) : commit;
-        if (random.chance(0.2)) {
-          log.mark(commit, write);
-          return;
+slow(PowerCuts)(
+  '1,000 power cuts during group commits lose nothing acknowledged and are never mistaken for damage',
+  () => {
+    let torn = 0;
+    for (let seed = 0; seed < 50; seed++) {
+      const world = aDiskWorld(`cuts ${seed}`, { createMs: [0.5, 3] });
+      const { clock, random, platter } = world;
+      const author = new BatchGenerator();
+      let commit = 0;
+      let durableCommit = 0;
+      let { log } = open(world);
+      for (let cut = 0; cut < 20; cut++) {
+        let durable = [...author.items];
+        let inFlight: LogItem[] = [];
+        const write = (): void => {
+          durable = [...author.items];
+          inFlight = [];
+          commit = random.chance(0.7) ? random.pick([commit, author.end.index]) : commit;
+          if (random.chance(0.2)) {
+            log.mark(commit, write);
+            return;
+          }
+          const replaceable = author.items.filter(({ previous }) => previous.index >= commit).length;
+          if (random.chance(0.3)) author.cut(random.int(replaceable + 1));
+          for (let i = random.int(6); i >= 0; i--) inFlight.push(author.next(1 + random.int(3), random.int(750)));
+          const sent = commit;
+          log.write(inFlight, commit, ({ kind }) => {
+            assert.is(kind, 'written');
+            durableCommit = sent;
+            write();
+          });
+        };
+        write();
+        clock.advance(random.between(0, 6));
+        platter.crash(random.chance(0.8) ? 'power' : 'kill');
+        if (random.chance(0.3)) {
+          // Cut the power again during the recovery.
+          new SegmentedLog(platter.restart(), smallSegments).recover({}, () => {});
+          clock.advance(random.between(0, 3));
+          platter.crash('power');
         }
-        const replaceable = author.items.filter(({ previous }) => previous.index >= commit).length;
-        if (random.chance(0.3)) author.cut(random.int(replaceable + 1));
-        for (let i = random.int(6); i >= 0; i--) inFlight.push(author.next(1 + random.int(3), random.int(750)));
-        const sent = commit;
-        log.write(inFlight, commit, ({ kind }) => {
-          assert.is(kind, 'written');
-          durableCommit = sent;
-          write();
-        });
-      };
-      write();
-      clock.advance(random.between(0, 6));
-      platter.crash(random.chance(0.8) ? 'power' : 'kill');
-      if (random.chance(0.3)) {
-        // Cut the power again during the recovery.
-        new SegmentedLog(platter.restart(), smallSegments).recover({}, () => {});
-        clock.advance(random.between(0, 3));
-        platter.crash('power');
+        const opened = open(world);
+        const { verdict, last, commit: found } = opened.recovered;
+        assert.is.not(verdict.kind, 'damaged', `seed ${seed} cut ${cut}: ${JSON.stringify(verdict)}`);
+        if (verdict.kind === 'torn') torn++;
+        const { reported } = opened;
+        const isPossible = possibleLogs(durable, inFlight).some((items) => sameLog(items, reported));
+        assert.ok(isPossible, `seed ${seed} cut ${cut}: ${reported.length} batches, end ${last.index}`);
+        assert.ok(
+          found >= durableCommit && found <= commit,
+          `commit ${found}, durable ${durableCommit}, was ${commit}`,
+        );
+        author.items = opened.reported.map((batch, i) => ({
+          previous: opened.reported[i - 1]?.end ?? { epoch: 0, index: 0 },
+          batch,
+        }));
+        author.resume(last);
+        if (cut % 4 === 0) assert.ok(sameLog(author.items, readAll(clock, opened.log, 0, 100_000)));
+        commit = found;
+        durableCommit = found;
+        log = opened.log;
       }
-      const opened = open(world);
-      const { verdict, last, commit: found } = opened.recovered;
-      assert.is.not(verdict.kind, 'damaged', `seed ${seed} cut ${cut}: ${JSON.stringify(verdict)}`);
-      if (verdict.kind === 'torn') torn++;
-      const { reported } = opened;
-      const isPossible = possibleLogs(durable, inFlight).some((items) => sameLog(items, reported));
-      assert.ok(isPossible, `seed ${seed} cut ${cut}: ${reported.length} batches, end ${last.index}`);
-      assert.ok(found >= durableCommit && found <= commit, `commit ${found}, durable ${durableCommit}, was ${commit}`);
-      author.items = opened.reported.map((batch, i) => ({
-        previous: opened.reported[i - 1]?.end ?? { epoch: 0, index: 0 },
-        batch,
-      }));
-      author.resume(last);
-      if (cut % 4 === 0) assert.ok(sameLog(author.items, readAll(clock, opened.log, 0, 100_000)));
-      commit = found;
-      durableCommit = found;
-      log = opened.log;
     }
-  }
-  assert.ok(torn > 150, `only ${torn} were torn`);
-});
+    assert.ok(torn > 150, `only ${torn} were torn`);
+  },
+);
 
 PowerCuts.run();

@@ -10,6 +10,7 @@ import { type Certificate, validityOf } from '../../../http/connections/certific
 import { CredentialFiles } from '../../../scripts/node/credentialFiles.ts';
 import { aCertificate } from '../../support/certificate.ts';
 import { inWorld, until } from '../../support/httpWorld.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Certificates = suite('a certificate');
 
@@ -64,7 +65,7 @@ Certificates(
   ),
 );
 
-Certificates('that is valid stays in use until its replacement is valid too', async () => {
+slow(Certificates)('that is valid stays in use until its replacement is valid too', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-certificate-'));
   const tls = { cert: join(folder, 'cert.pem'), key: join(folder, 'key.pem') };
   const save = (certificate: Certificate): Certificate => {

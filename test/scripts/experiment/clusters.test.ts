@@ -12,6 +12,7 @@ import { checkChaos, clusterAt, environmentOf, Unusable } from '../../../scripts
 import { Load } from '../../../scripts/experiment/load.ts';
 import type { Message } from '../../../scripts/experiment/node.ts';
 import type { PairSample, Summary } from '../../../scripts/experiment/results.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Clusters = suite('experiment clusters');
 
@@ -138,7 +139,7 @@ function experiment(...args: readonly string[]): Promise<{ readonly code: number
   });
 }
 
-Clusters('that lose an acknowledged message are detected: exit code 1, and the run is saved', async () => {
+slow(Clusters)('that lose an acknowledged message are detected: exit code 1, and the run is saved', async () => {
   const log: Message[] = [];
   await withNodes(await three({ log, shows: ({ id }) => id !== 7 }), async (urls) => {
     const out = mkdtempSync(join(tmpdir(), 'experiment-'));

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
@@ -36,6 +36,13 @@ Files('pass when all their tests pass', async () => {
   const outcome = await planted(`S('a', () => {}); S('b', async () => {}); S.skip('c', () => {}); S.run();`);
   assert.is(counts(outcome), '2 0 1');
   assert.equal(outcome.troubles, []);
+});
+
+Files('show stack traces with positions in the TypeScript sources', async () => {
+  const waiting = JSON.stringify(new URL('../../support/waiting.js', import.meta.url).href);
+  const { output } = await planted(`import { until } from ${waiting}; S('a', () => until('x', () => {}, 0)); S.run();`);
+  const [, path = '', line = ''] = /at until \((.*waiting\.ts):(\d+):\d+\)/.exec(output) ?? [];
+  assert.match(readFileSync(path, 'utf8').split('\n')[Number(line) - 1] ?? '', 'throw new Error');
 });
 
 Files('fail with a failing test, and show it', async () => {
