@@ -1,14 +1,61 @@
-/** A follower gets SIGTERM under load, and later a second SIGTERM while it is draining. */
+/** The leader gets SIGTERM under load, and then a follower does. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { startLoad } from '../support/loadClient.ts';
-import { longTimeouts, pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { longestGap } from '../history/checkers.ts';
+import { now, startLoad } from '../support/loadClient.ts';
+import { type LogLine, longTimeouts, pause, printNote, untilTrue } from '../support/realCluster.ts';
+import { SharedCluster } from '../support/sharedCluster.ts';
 
-const Stop = suite('SIGTERM of a follower');
+const Stop = suite('SIGTERM under load');
 
-Stop('stops it without pausing the other nodes, and its clients move to them', async () => {
-  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
-    const load = startLoad({ targets: cluster.targets.slice(1), connections: 16 });
+const isHandover = ({ event, handover }: LogLine): boolean => event === 'election_started' && handover === true;
+/** Leaves enough time for a leadership transfer even if a disk stalls for a second. */
+const unhurried = { ...longTimeouts, HANDOVER_MS: '2500' };
+const shared = new SharedCluster(Stop, { env: unhurried });
+
+/** Asserts that every write got a definite answer. A refused one is safe to retry. */
+function assertAnswered(counts: Readonly<Record<string, number>>): void {
+  for (const outcome of Object.keys(counts)) assert.match(outcome, /^(done$|not_done 503 )/);
+}
+
+Stop('makes the leader transfer leadership, drain, and exit with 0', async () => {
+  await shared.use(async (cluster) => {
+    const load = startLoad({ targets: cluster.targets, connections: 32, name: 'leader' });
+    await load.progress(400);
+    const heirs = [1, 2].map((id) => cluster.node(id));
+    const linesOf = (): LogLine[] => heirs.flatMap((node) => node.logLines());
+    const campaignsBefore = linesOf().filter(isHandover).length;
+    const stoppedAt = now();
+    const { code, signal } = await cluster.kill(3, 'SIGTERM');
+    const tookMs = now() - stoppedAt;
+    await load.progress(200);
+    const until = now();
+    const operations = await load.stop();
+
+    assert.is(signal, null);
+    assert.is(code, 0);
+    assert.equal(await shared.faults(operations, 1, 2), []);
+    assertAnswered(load.counts);
+    const gap = longestGap(operations, stoppedAt - 50, until);
+    printNote(
+      `longest gap ${gap.ms.toFixed(0)} ms; exit after ${tookMs.toFixed(0)} ms; ${JSON.stringify(load.counts)}`,
+    );
+    assert.ok(gap.ms < 10_000, 'before clients see their time-outs');
+    const events = cluster
+      .node(3)
+      .logLines()
+      .map(({ event }) => event);
+    assert.ok(events.includes('node_stopped'));
+    await untilTrue(
+      'an election that the transfer started',
+      () => linesOf().filter(isHandover).length > campaignsBefore,
+    );
+  });
+});
+
+Stop('stops a follower without pausing the other nodes; a second signal ends it while it drains', async () => {
+  await shared.use(async (cluster) => {
+    const load = startLoad({ targets: cluster.targets.slice(1), connections: 16, name: 'others' });
     const own = startLoad({ targets: cluster.targets, connections: 16, name: 'own' });
     await own.progress(200);
     assert.is((await cluster.kill(1, 'SIGTERM')).code, 0);
@@ -17,9 +64,8 @@ Stop('stops it without pausing the other nodes, and its clients move to them', a
     await cluster.ready(1);
     const operations = [...(await load.stop()), ...(await own.stop())];
     assert.equal(Object.keys(load.counts), ['done']);
-    // Every write got a definite answer. A refused one is safe to retry.
-    for (const outcome of Object.keys(own.counts)) assert.match(outcome, /^(done$|not_done 503 )/);
-    assert.equal(await cluster.faults(operations), []);
+    assertAnswered(own.counts);
+    assert.equal(await shared.faults(operations), []);
     assert.is((await cluster.leader()).id, 3);
 
     // No peer acknowledges this write, so the node would wait several seconds for it.

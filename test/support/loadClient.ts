@@ -24,7 +24,7 @@ export const newClient = (): number => ++clients;
 
 export const now = (): number => performance.now();
 
-function outcomeOf({ status, json }: HttpAnswer): Outcome {
+export function outcomeOf({ status, json }: HttpAnswer): Outcome {
   if (status === 200)
     return { kind: 'done', firstId: json.id as number, firstLamport: json.lamport_timestamp as number };
   return { kind: json.outcome === 'not_done' ? 'not_done' : 'unknown', code: `${status} ${json.code}` };
