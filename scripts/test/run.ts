@@ -122,7 +122,7 @@ export const endAll = (): void => {
 
 /**
  * Makes stack traces point to the TypeScript sources. `--enable-source-maps` would do the same, but it reads the map of every
- * module at startup, which costs the quick tier about half a minute of CPU time.
+ * module at startup, which adds almost a tenth to the CPU time of a small test file.
  */
 function withSourcePositions(output: string): string {
   return output.replace(/(file:\/\/\S+\.js):(\d+):(\d+)/g, (position, url: string, line: string, column: string) => {

@@ -187,7 +187,7 @@ Clusters('are measured by individual pings and their variance, not by the smooth
 Clusters('that are unreachable, and invalid arguments, give exit code 2', async () => {
   const unknown = await experiment('leadership');
   assert.is(unknown.code, 2);
-  assert.match(unknown.output, 'there is no such experiment');
+  assert.match(unknown.output, 'EXPERIMENT: leadership; accepted: concurrency, ');
   const nobody = await experiment('latency', '--urls', 'http://127.0.0.1:1,http://127.0.0.1:2,http://127.0.0.1:3');
   assert.is(nobody.code, 2);
   assert.match(nobody.output, 'no node answers there');
