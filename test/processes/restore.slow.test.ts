@@ -96,10 +96,11 @@ Restore('copy every message to a new cluster once, in order and under its old id
       child.stdin.on('error', () => {}); // It is killed before it has read everything.
       const half = file();
       child.stdin.write(half.subarray(0, half.length / 2));
-      await untilTrue(
-        'some of it',
-        async () => Number((await cluster.node(2).metrics()).messages_received) > 8,
-      ).finally(() => child.kill('SIGKILL'));
+      // The restore may write to any node, and a node counts the messages that it took itself as sent.
+      await untilTrue('some of it', async () => {
+        const { messages_sent: sent, messages_received: received } = await cluster.node(2).metrics();
+        return Number(sent) + Number(received) > 8;
+      }).finally(() => child.kill('SIGKILL'));
       if (child.exitCode === null && child.signalCode === null) await once(child, 'close');
       await cluster.kill(3);
       assert.is(contentsOf(await cluster.node(1).messages()).length < contents.length, true, 'in the middle');
