@@ -123,8 +123,8 @@ Bench('reports all invalid arguments at once and starts nothing', async () => {
   await inFolder(async (out) => {
     const { code, stderr } = await bench('--only', 'nope', '--runs', '0', '--out', join(out, 'not-made')).ended;
     assert.is(code, 2);
-    assert.match(stderr, '--only nope');
-    assert.match(stderr, '--runs 0');
+    assert.match(stderr, '--only: nope');
+    assert.match(stderr, '--runs: 0');
     assert.equal(readdirSync(out), []);
   });
 });
