@@ -11,7 +11,8 @@ export * from '../../../actors/replication/leader/leader.ts';
 
 export class Leader extends real.Leader {
   override readIndex(peer: NodeId, question: Pick<ReadIndex, 'nonce' | 'epoch'>): void {
-    this.followers.highestEarlyCommit = 0;
+    // The request itself causes a commit notice, which would raise a plain zero again.
+    Object.defineProperty(this.followers, 'highestEarlyCommit', { get: () => 0, set: () => {} });
     super.readIndex(peer, question);
   }
 }
