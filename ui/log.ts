@@ -1,0 +1,13 @@
+/** The full client, connected to the node that serves this page. It uses the session cookie. Import it from lazy chunks only. */
+import { connect, type Log } from '../client/index.ts';
+import { checkSession } from './access.ts';
+import { basePath } from './basePath.ts';
+
+export const log: Log<string> = connect(`${location.origin}${basePath}`, {
+  fetch: async (url, options) => {
+    const response = await fetch(url, options);
+    // The token may have been withdrawn, or its rights may have changed.
+    if (response.status === 401 || response.status === 403) void checkSession();
+    return response;
+  },
+});
