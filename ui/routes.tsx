@@ -1,6 +1,7 @@
 /** The pages. Each is loaded when it is first shown. */
 import { effect, signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
+import { useEffect } from 'preact/hooks';
 import { type Route, route } from './address.ts';
 import { words } from './preferences.ts';
 
@@ -17,10 +18,11 @@ const loaders: Readonly<Record<Route, Load>> = {
 /** The style sheet for all pages except the overview. The browser does not fetch it until it is enabled. */
 let style: Promise<unknown> | undefined;
 function styled(): Promise<unknown> {
-  style ??= new Promise((done) => {
+  style ??= new Promise((done, fail) => {
     const link = document.querySelector<HTMLLinkElement>('#pages-style');
     if (link === null) return done(null);
-    link.onload = link.onerror = done; // An unstyled page is better than none.
+    link.onload = done;
+    link.onerror = fail;
     link.disabled = false;
   });
   return style;
@@ -46,21 +48,44 @@ effect(() => {
   if (loaded.peek()[wanted] === undefined) void load(wanted);
 });
 
+const retryMs = 2000;
+/** Whether a reload has just failed to help. Reloading again and again would make the dashboard unusable. */
+const hasReloadFailed = (): boolean =>
+  (performance.getEntriesByType('navigation')[0] as PerformanceNavigationTiming | undefined)?.type === 'reload' &&
+  Object.values(loaded.peek()).every((one) => 'failed' in one);
+
+/** Reloads the dashboard once its node answers. Importing the page again would not do, because browsers cache the failure. */
+function Failed() {
+  const w = words.value;
+  const isRetrying = !hasReloadFailed();
+  useEffect(() => {
+    if (!isRetrying) return;
+    const leaving = new AbortController();
+    const timer = setInterval(async () => {
+      const response = await fetch(location.pathname, { cache: 'no-store', signal: leaving.signal }).catch(() => null);
+      if (response?.ok) location.reload();
+    }, retryMs);
+    return () => {
+      clearInterval(timer);
+      leaving.abort();
+    };
+  }, [isRetrying]);
+  return (
+    <p class="loading">
+      {w.pageFailed} {isRetrying && `${w.pageRetries} `}
+      <button type="button" onClick={() => location.reload()}>
+        {w.tryAgain}
+      </button>
+    </p>
+  );
+}
+
 export function CurrentPage() {
   const wanted = route.value;
   const found = loaded.value[wanted];
   const w = words.value;
   if (found === undefined) return <p class="loading">{w.loading}</p>;
-  if ('failed' in found) {
-    return (
-      <p class="loading">
-        {w.pageFailed}{' '}
-        <button type="button" onClick={() => location.reload()}>
-          {w.tryAgain}
-        </button>
-      </p>
-    );
-  }
+  if ('failed' in found) return <Failed />;
   const Page = found.page;
   return <Page />;
 }

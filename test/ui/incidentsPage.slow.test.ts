@@ -78,4 +78,26 @@ test('saves its data to a file, reopens it without the cluster, and says why it 
   );
 });
 
+test('loads by itself once its node is back, and marks data that it cannot refresh as old', async () => {
+  await onPage(await fakeFeed(), async ({ page }) => {
+    const loseNode = () => page.route('**/*', (request) => request.abort('connectionrefused'));
+    await page.locator('main .panel').first().waitFor();
+    await loseNode();
+    await page.evaluate(`location.hash = 'incidents'`);
+    await see(page, 'This page could not be loaded. It will load as soon as the node answers.');
+    await page.unrouteAll();
+    await page.locator('.time-line').waitFor();
+    const levels = await page.locator('.strip').first().locator('.level').allInnerTexts();
+    assert.equal(levels, ['1 ms', '10 ms', '100 ms', '1 sec', '10 sec']);
+
+    await loseNode();
+    await see(page, /This is old data, up to .*The page keeps trying/);
+    await page.evaluate(`location.hash = '${time}'`);
+    await see(page, /Could not load incidents .*The page keeps trying/);
+    await page.unrouteAll();
+    await page.locator('.time-line').waitFor();
+    await page.getByText('The page keeps trying').waitFor({ state: 'detached' });
+  });
+});
+
 Incidents.run();

@@ -39,6 +39,12 @@ export const topOf = (columns: readonly (readonly Slice[])[], calls: readonly Ca
   const waits = columns.flatMap((all, i) => all.map((slice) => slice[calls[i] ?? 'writes'].p99_ms ?? 0));
   return 10 ** Math.ceil(Math.log10(waits.reduce((most, ms) => Math.max(most, ms), 100)));
 };
+/** The latencies that get a grid line and a label: each power of ten, or every other one if the labels would not fit. */
+export function levelsOf(mostMs: number): readonly number[] {
+  const powers = Math.round(Math.log10(mostMs));
+  const step = powers > 4 ? 2 : 1;
+  return Array.from({ length: Math.floor(powers / step) + 1 }, (_, i) => 10 ** (i * step));
+}
 
 const width = 1000;
 const height = 100;

@@ -24,7 +24,7 @@ import {
 import { momentText } from './strip.tsx';
 import { words } from './texts.ts';
 import { TimeLine } from './timeLine.tsx';
-import { timeOf, zone } from './times.ts';
+import { timeOf } from './times.ts';
 
 const everyMs = 1000;
 
@@ -57,9 +57,10 @@ export function IncidentsPage() {
       </div>
       <File />
       <Controls span={span} />
-      {failure.value !== null && file.value === null && (
-        <p class="bad">
-          ⚠ {w.failure}: <span lang="en">{failure.value}</span>
+      {failure.value !== null && (
+        <p class="banner warn" role="status">
+          ⚠ {view ? w.outdated(timeOf(view.known_until)) : w.failure} (<span lang="en">{failure.value}</span>).{' '}
+          {w.retrying}
         </p>
       )}
       {view ? (
@@ -135,7 +136,7 @@ function Told({ view: { node, nodes, from, to } }: { readonly view: IncidentsVie
   const [silent, old] = [those('unreachable'), those('too_old')];
   return (
     <ul class="told faint">
-      <li>{w.asked(node, timeOf(to), zone())}</li>
+      <li>{w.asked(node, timeOf(to))}</li>
       {silent !== '' && <li class="warn">⚠ {w.unreachable(silent)}</li>}
       {old !== '' && <li class="warn">⚠ {w.tooOld(old)}</li>}
       {nodes.map(

@@ -2,18 +2,18 @@
  * The data of the incidents page: the nodes' history for the range in the URL, polled until it is final, or an opened file.
  *
  * - Selecting anything fixes the time range and puts it in the URL, because a link cannot point into a sliding range.
- * - Only the latest request counts. While it is pending, or if it fails, the previous data stays.
+ * - Only the latest request counts. While it is pending, or if it fails, the previous data stays. The page marks it as old.
  */
 
-import { computed, effect, signal } from '@preact/signals';
+import { computed, signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { place, route } from '../address.ts';
-import { basePath } from '../basePath.ts';
 import { download } from '../download.ts';
-import { asOfNodeMs, isLive, state } from '../live.ts';
+import { asOfNodeMs } from '../live.ts';
 import { type Asked, type Chosen, placeIn, spanOf, textOf } from './address.ts';
 import type { Span } from './drawing.ts';
+import { fetchIncidents, poll, retryMs } from './polling.ts';
 import { readSaved, type Unreadable, viewIn } from './reading.ts';
 
 export const shownPlace = computed(() => placeIn(route.value === 'incidents' ? place.value : ''));
@@ -47,30 +47,23 @@ export const shownSpan = computed<Span>(() => {
 
 /** The polling interval: short enough to follow events, and long enough to put no real load on the node. */
 const pauseFor = (lengthMs: number): number => Math.min(60_000, Math.max(5000, lengthMs / 120));
-/** The delay before we ask about a new event, so that the peers have noticed it too. */
-const newsMs = 1500;
 
-let asked = 0;
-async function ask(to: string): Promise<void> {
-  const mine = ++asked;
-  const isCurrent = (): boolean => mine === asked;
+/** Fetches the range `to`, and returns the pause before the next request, or null if none is needed. */
+async function ask(to: string, isWanted: () => boolean): Promise<number | null> {
   const { asked: wanted } = placeIn(to);
+  if (isFinal(wanted)) return null;
   const time = 'lastMs' in wanted ? `since=${wanted.lastMs / 1000}s` : `from=${wanted.from}&to=${wanted.to}`;
   try {
-    const response = await fetch(`${basePath}/incidents?${time}`);
-    const said: unknown = await response.json();
-    if (!isCurrent()) return;
-    const view = response.ok ? viewIn(said) : null;
-    const isView = view !== null && 'nodes' in view;
-    if (isView) answered.value = { to, view };
-    failure.value = isView ? null : reasonIn(said, response.status);
+    const view = viewIn(await fetchIncidents(time));
+    if ('why' in view) throw new Error(`The response has no valid “${view.detail}”`);
+    if (!isWanted()) return null;
+    answered.value = { to, view };
+    failure.value = null;
+    return pauseFor(lengthOf(wanted));
   } catch (error) {
-    if (isCurrent()) failure.value = error instanceof Error ? error.message : String(error);
+    if (isWanted()) failure.value = error instanceof Error ? error.message : String(error);
+    return retryMs;
   }
-}
-function reasonIn(said: unknown, status: number): string {
-  const { error, detail } = (said ?? {}) as { readonly error?: unknown; readonly detail?: unknown };
-  return [error ?? `HTTP ${status}`, detail].filter(Boolean).join(': ');
 }
 
 /** Whether the data can no longer change: the range is in the past, and all nodes have responded. */
@@ -83,38 +76,11 @@ const lengthOf = (wanted: Asked): number => ('lastMs' in wanted ? wanted.lastMs 
 
 /** Polls for data while the page is mounted. */
 export function useAnswers(): void {
+  const [range, isFile] = [askedText.value, file.value !== null];
   useEffect(() => {
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const stop = effect(() => {
-      if (file.value !== null || !isLive.value) return;
-      const text = askedText.value;
-      const { asked: wanted } = placeIn(text);
-      let isCurrent = true;
-      const askIn = (ms: number): void => {
-        clearTimeout(timer);
-        if (isCurrent && !isFinal(wanted)) timer = setTimeout(again, ms);
-      };
-      const again = async (): Promise<void> => {
-        if (!document.hidden) await ask(text);
-        askIn(pauseFor(lengthOf(wanted)));
-      };
-      if (shown.peek() === null || 'lastMs' in wanted) void again();
-      else askIn(newsMs);
-      // Poll sooner when the feed reports a new event.
-      const stopNews = state.events.subscribe(() => {
-        if (shown.peek() !== null) askIn(newsMs);
-      });
-      return () => {
-        isCurrent = false;
-        stopNews();
-        clearTimeout(timer);
-      };
-    });
-    return () => {
-      stop();
-      asked++;
-    };
-  }, []);
+    failure.value = null;
+    return isFile ? undefined : poll((isWanted) => ask(range, isWanted));
+  }, [range, isFile]);
 }
 
 // -------------------------------------------------------------------------------------------------------- selection

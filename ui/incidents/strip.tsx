@@ -6,7 +6,7 @@
 import type { NodePast, Slice } from '../../http/incidents/view.ts';
 import type { Calls } from '../../http/incidents/waits.ts';
 import { format } from '../preferences.ts';
-import { columnsOf, heightOf, pathOf, peakAt, type Span, shareOf, untoldOf } from './drawing.ts';
+import { columnsOf, heightOf, levelsOf, pathOf, peakAt, type Span, shareOf, untoldOf } from './drawing.ts';
 import { choose, shownPlace } from './past.ts';
 import { words } from './texts.ts';
 import { timeOf } from './times.ts';
@@ -49,6 +49,8 @@ export function Strip({ past, calls, span, mostMs }: StripProps) {
   };
   const name = calls === 'writes' ? w.writesAt(node) : w.readsAt(node);
   const untold = untoldOf(past, span);
+  const levels = levelsOf(mostMs);
+  const topOfLevel = (ms: number): number => 100 - 100 * heightOf(ms, mostMs);
   return (
     <div class="strip">
       <span class="name" aria-hidden="true">
@@ -78,12 +80,15 @@ export function Strip({ past, calls, span, mostMs }: StripProps) {
           }}
         >
           <Untold span={span} untold={untold} />
+          {levels.map((ms) => (
+            <span key={ms} class="level" style={{ top: `${topOfLevel(ms)}%` }} aria-hidden="true">
+              {format.value.duration(ms)}
+            </span>
+          ))}
           <svg viewBox="0 0 1000 100" preserveAspectRatio="none" aria-hidden="true">
-            {Array.from({ length: Math.log10(mostMs) - 1 }, (_, i) => 100 - 100 * heightOf(10 ** (i + 1), mostMs)).map(
-              (y) => (
-                <path key={y} class="grid" d={`M0 ${y}H1000`} />
-              ),
-            )}
+            {levels.map((ms) => (
+              <path key={ms} class="grid" d={`M0 ${topOfLevel(ms)}H1000`} />
+            ))}
             <path class="area" d={pathOf(columns, (slice) => slice[calls].p99_ms, span, mostMs).area} />
             <path class="p99" d={pathOf(columns, (slice) => slice[calls].p99_ms, span, mostMs).line} />
             <path class="p50" d={pathOf(columns, (slice) => slice[calls].p50_ms, span, mostMs).line} />

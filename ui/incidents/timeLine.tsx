@@ -2,7 +2,6 @@
 
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
-import { format } from '../preferences.ts';
 import { answerFor, nameOf } from './answer.ts';
 import {
   barAt,
@@ -19,7 +18,7 @@ import {
 import { choose, shownPlace } from './past.ts';
 import { boxOf, Strip, Untold } from './strip.tsx';
 import { words } from './texts.ts';
-import { tickText, zoneMsAt } from './times.ts';
+import { tickText, zone, zoneMsAt } from './times.ts';
 
 interface Shown {
   readonly view: IncidentsView;
@@ -45,8 +44,8 @@ export function TimeLine({ view, span }: Shown) {
             <span class={`key ${name}`} /> {w[name]}
           </li>
         ))}
-        <li>{w.scale(format.value.duration(mostMs))}</li>
       </ul>
+      <p class="axis">{w.latencyAxis}</p>
       <div class="drawn">
         {drawn.map(({ calls, past }) => (
           <Strip key={`${calls} ${past.id}`} calls={calls} past={past} span={span} mostMs={mostMs} />
@@ -55,6 +54,7 @@ export function TimeLine({ view, span }: Shown) {
         <Ticks span={span} />
         <Marked view={view} span={span} />
       </div>
+      <p class="axis time">{w.timeAxis(zone())}</p>
     </div>
   );
 }

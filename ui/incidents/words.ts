@@ -78,7 +78,8 @@ export const incidentWords = dictionary(
     readsAt: (node: number) => `Reads at ${node}`,
     chart: (what: string) => `${what}, as seen by its clients: use the arrow keys to select a moment`,
     noRequests: 'no requests',
-    scale: (most: string) => `Log scale from 1 ms to ${most}; each line is ten times the one below`,
+    latencyAxis: 'Latency (log scale)',
+    timeAxis: (zone: string) => `Time (${zone})`,
     p50: 'median (p50)',
     p99: '99th percentile (p99)',
     failed: 'some failed',
@@ -97,12 +98,13 @@ export const incidentWords = dictionary(
     brief: (count: string) => `include slowdowns under a second (${count})`,
     nothing: 'The nodes recorded nothing unusual.',
     andMore: (count: string) => `${count} more: choose a shorter time range.`,
-    asked: (node: number, at: string, zone: string) =>
-      `Data from node ${node} and the nodes it could reach, up to ${at}. Times are in your time zone: ${zone}.`,
+    asked: (node: number, at: string) => `Data from node ${node} and the nodes it could reach, up to ${at}.`,
     unreachable: (nodes: string) => `${nodes} did not answer: events recorded only there are missing for now.`,
     tooOld: (nodes: string) => `The release running on ${nodes} keeps no incident history.`,
     sinceOnly: (node: number, when: string) => `The history of ${node} only goes back to ${when}.`,
     failure: 'Could not load incidents',
+    outdated: (at: string) => `This is old data, up to ${at}. It could not be refreshed`,
+    retrying: 'The page keeps trying.',
     unreadable: {
       tooLong: (name: string, detail: string) => `${name} is ${detail}; a saved file is never larger than 100 MB.`,
       packed: (name: string) => `${name} is compressed. Decompress it first.`,
@@ -133,7 +135,8 @@ export const incidentWords = dictionary(
     readsAt: (node: number) => `Lecturas en ${node}`,
     chart: (what: string) => `${what}, según sus clientes: selecciona un momento con las flechas`,
     noRequests: 'sin peticiones',
-    scale: (most: string) => `Escala logarítmica de 1 ms a ${most}; cada línea es diez veces la anterior`,
+    latencyAxis: 'Latencia (escala logarítmica)',
+    timeAxis: (zone: string) => `Hora (${zone})`,
     p50: 'mediana (p50)',
     p99: 'percentil 99 (p99)',
     failed: 'algunas fallaron',
@@ -152,13 +155,14 @@ export const incidentWords = dictionary(
     brief: (count: string) => `incluir demoras de menos de un segundo (${count})`,
     nothing: 'Los nodos no registraron nada fuera de lo normal.',
     andMore: (count: string) => `${count} más: elige un intervalo más corto.`,
-    asked: (node: number, at: string, zone: string) =>
-      `Datos del nodo ${node} y de los nodos que pudo consultar, hasta las ${at}. Horas en tu zona horaria: ${zone}.`,
+    asked: (node: number, at: string) => `Datos del nodo ${node} y de los nodos que pudo consultar, hasta las ${at}.`,
     unreachable: (nodes: string) =>
       `Sin respuesta de ${nodes}: por ahora faltan los eventos que solo se registraron allí.`,
     tooOld: (nodes: string) => `La versión instalada en ${nodes} no guarda historial de incidentes.`,
     sinceOnly: (node: number, when: string) => `El historial de ${node} solo llega hasta ${when}.`,
     failure: 'No se pudieron cargar los incidentes',
+    outdated: (at: string) => `Estos datos son antiguos y llegan hasta las ${at}. No se pudieron actualizar`,
+    retrying: 'La página lo sigue intentando.',
     unreadable: {
       tooLong: (name: string, detail: string) =>
         `${name} ocupa ${detail}; un archivo guardado nunca supera los 100 MB.`,
