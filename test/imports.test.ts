@@ -43,7 +43,7 @@ const shown = [
 const atBothEnds = [
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['http/cluster/clusterSteps.ts', 'http/cluster/clusterView.ts'],
-  ...['judge', 'leaderTerms', 'causes', 'waits', 'problems', 'changes', 'words'].map(
+  ...['judge', 'leaderTerms', 'causes', 'waits', 'problems', 'changes', 'outages', 'words'].map(
     (name) => `http/incidents/${name}.ts`,
   ),
 ];

@@ -10,6 +10,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { leaderlessCause, unknown } from './causes.ts';
 import { changesIn } from './changes.ts';
 import { isHeard, leaderTermsIn, overlap, pastOf, type Span } from './leaderTerms.ts';
+import { byTime, outagesIn } from './outages.ts';
 import { problemsIn } from './problems.ts';
 import type { Cause, Incident, IncidentsView, Judgement, LeaderTerm, NodePast, Slice } from './view.ts';
 import { type Calls, type Known, waitsAt, whyWaited } from './waits.ts';
@@ -24,11 +25,17 @@ export function judge(nodes: readonly NodePast[], from: number, until: number): 
   const incidents = [
     ...vacancies,
     ...problemsIn(nodes, until),
-    ...changesIn(heard),
     ...heard.flatMap((node) => [...waitsAt(known, node, 'writes', until), ...waitsAt(known, node, 'reads', until)]),
   ];
-  const asked = incidents.filter((one) => one.to >= from && one.from <= until && isSignificant(one, incidents));
-  return { known_until: until, leaders, incidents: asked.sort((a, b) => a.from - b.from || a.to - b.to) };
+  const isAsked = (one: Span): boolean => one.to >= from && one.from <= until;
+  const asked = incidents.filter((one) => isAsked(one) && isSignificant(one, incidents)).sort(byTime);
+  const changes = changesIn(heard).filter(isAsked);
+  return {
+    known_until: until,
+    leaders,
+    incidents: [...asked, ...changes].sort(byTime),
+    outages: outagesIn(nodes, asked),
+  };
 }
 
 /** Shorter incidents are harmless, and are reported only if they explain another incident. */

@@ -136,6 +136,33 @@ export interface Judgement {
   readonly leaders: readonly LeaderTerm[];
   /** Sorted by `from`. */
   readonly incidents: readonly Incident[];
+  /** The same incidents in groups, without the administrative changes. Sorted by `from`; `byHarm` in outages.ts ranks them. */
+  readonly outages: readonly Outage[];
+}
+
+/** One disruption with everything that followed from it. It is reported whole, even if the requested period covers only a part. */
+export interface Outage {
+  readonly from: number;
+  readonly to: number;
+  readonly goes_on: boolean;
+  /** `major`: a call failed, or a wait or the time without a leader reached a second. */
+  readonly severity: 'major' | 'minor';
+  /** The root cause, which is never of the kind `no_leader`. */
+  readonly cause: Cause;
+  readonly harm: Harm;
+  /** The nodes whose history does not cover it. Its cause is then provisional, and its harm may have been greater. */
+  readonly missing: readonly NodeId[];
+  /** Sorted by `from`. The steps of the recovery, such as a leadership transfer, may come after `to`. */
+  readonly details: readonly Incident[];
+}
+/** Calls are writes and linearizable reads. A call that reached no running node cannot be counted. */
+export interface Harm {
+  readonly leaderless_ms: number;
+  /** 0 if no call waited longer than usual. */
+  readonly longest_wait_ms: number;
+  /** The number of calls that took more than 100 ms. Null if a node's release does not count them. */
+  readonly waited: number | null;
+  readonly failed: number;
 }
 
 /** A leader term, which lasts while a majority hears the leader. If `leader` is null, it is a period without a leader. */
@@ -167,7 +194,14 @@ export type IncidentDetails =
       readonly election_ms: number | null;
     }
   /** Clients of `node` waited longer than usual, or were refused. */
-  | { readonly kind: 'writes' | 'reads'; readonly node: NodeId; readonly max_ms: number; readonly failed: number }
+  | {
+      readonly kind: 'writes' | 'reads';
+      readonly node: NodeId;
+      readonly max_ms: number;
+      readonly failed: number;
+      /** The number of calls that took more than 100 ms. Absent if the node's release does not count them. */
+      readonly waited?: number;
+    }
   /** `node_away`: it did not run, or no peer heard it. */
   | { readonly kind: 'node_away' | 'node_paused' | 'disk_full'; readonly node: NodeId }
   /** `max_ms` is the longest write, or for a link the longest round trip. */

@@ -3,6 +3,7 @@
  * and has leadership transferred back to it. Later its link to 8001 is slow, and finally one write is slow for an unknown reason.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
+import { outagesIn } from '../../http/incidents/outages.ts';
 import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../http/incidents/view.ts';
 
 export const threeOClock = Date.UTC(2026, 11, 20, 3);
@@ -77,7 +78,7 @@ const nodes: readonly NodePast[] = [
   ),
 ];
 
-export const exampleIncidents: IncidentsView = {
+const example: Omit<IncidentsView, 'outages'> = {
   node: 8001,
   from: at(0),
   to: at(120),
@@ -184,3 +185,4 @@ export const exampleIncidents: IncidentsView = {
     },
   ],
 };
+export const exampleIncidents: IncidentsView = { ...example, outages: outagesIn(nodes, example.incidents) };

@@ -49,6 +49,7 @@ const incidents: Operation = {
         known_until: 1_772_377_500_000,
         leaders: [],
         incidents: [],
+        outages: [],
         nodes: [
           {
             id: 8001,

@@ -2,6 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { explain, judge } from '../../../http/incidents/judge.ts';
+import { byHarm } from '../../../http/incidents/outages.ts';
 import type { Absence, NodePast, PastEvent } from '../../../http/incidents/view.ts';
 import { sentence } from '../../../http/incidents/words.ts';
 import { exampleIncidents, threeOClock } from '../../support/incidents.ts';
@@ -9,8 +10,21 @@ import { exampleIncidents, threeOClock } from '../../support/incidents.ts';
 const Judge = suite('incidents: analysis');
 
 Judge('derives the leaders, incidents and causes from the histories of the nodes', () => {
-  const { nodes, from, known_until, leaders, incidents } = exampleIncidents;
-  assert.equal(judge(nodes, from, known_until), { known_until, leaders, incidents });
+  const { nodes, from, known_until, leaders, incidents, outages } = exampleIncidents;
+  assert.equal(judge(nodes, from, known_until), { known_until, leaders, incidents, outages });
+});
+
+Judge('makes one outage of a freeze with all its effects, and ranks it above the blips', () => {
+  const ranked = [...exampleIncidents.outages].sort(byHarm);
+  assert.equal(
+    ranked.map(({ severity, cause, from, to, details }) => [severity, cause.kind, to - from, details.length]),
+    [
+      ['major', 'paused', 2000, 6],
+      ['minor', 'unknown', 1000, 1],
+      ['minor', 'link_slow', 10_000, 2],
+    ],
+  );
+  assert.equal(ranked[0]?.harm, { leaderless_ms: 271, longest_wait_ms: 2001, waited: null, failed: 0 });
 });
 
 Judge('explains a single slow request, or says that the cause is unknown', () => {

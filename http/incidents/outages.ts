@@ -1,0 +1,139 @@
+/**
+ * Groups incidents into outages, and gives each outage one cause and a measure of its harm. Pure, so browsers run it too.
+ *
+ * A fault is something wrong with a node, a disk or a link. A symptom is what clients notice: a period without a leader, or slow
+ * calls. An outage consists of symptoms that overlap, and of the faults that caused them.
+ */
+import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { slackMs } from './causes.ts';
+import { isHeard, overlap, type Span } from './leaderTerms.ts';
+import type { Cause, Harm, Incident, NodePast, Outage } from './view.ts';
+
+/** A preferred leader that has returned gets its leadership back within this time. That transfer belongs to the same outage. */
+const handBackMs = 15_000;
+/** Only a fault that began this close to the loss of the majority belongs to it. An earlier fault is an outage of its own. */
+const togetherMs = 3000;
+/** An outage is major if a call failed, or if clients were held up for this long. */
+const majorMs = 1000;
+
+const isWait = (one: Incident): one is Extract<Incident, { failed: number }> =>
+  one.kind === 'writes' || one.kind === 'reads';
+const isSymptom = (one: Incident): boolean => one.kind === 'no_leader' || isWait(one);
+const lengthOf = (one: Incident): number => ('max_ms' in one ? one.max_ms : one.to - one.from);
+const sum = (all: readonly number[]): number => all.reduce((total, one) => total + one, 0);
+export const hullOf = (spans: readonly Span[]): Span => ({
+  from: Math.min(...spans.map(({ from }) => from)),
+  to: Math.max(...spans.map(({ to }) => to)),
+});
+
+/** What an incident comes down to. A fault is its own cause. */
+function rootOf(one: Incident): Cause {
+  const ms = Math.round(lengthOf(one));
+  if (one.kind === 'node_paused') return { kind: 'paused', node: one.node, ms };
+  if (one.kind === 'disk_slow') return { kind: 'disk_slow', node: one.node, ms };
+  if (one.kind === 'disk_full') return { kind: 'disk_full', nodes: [one.node] };
+  if (one.kind === 'link_slow') return { kind: 'link_slow', node: one.node, peer: one.peer, ms };
+  if (one.kind === 'link_lost') return { kind: 'cut_off', node: one.node, peers: [one.peer] };
+  return one.cause.kind === 'no_leader' ? one.cause.because : one.cause;
+}
+
+function culpritsOf(cause: Cause): readonly NodeId[] {
+  if (cause.kind === 'no_majority') return cause.away;
+  if (cause.kind === 'disk_full') return cause.nodes;
+  if (cause.kind === 'cut_off') return [cause.node, ...cause.peers];
+  if (cause.kind === 'link_slow') return [cause.node, cause.peer];
+  if (cause.kind === 'handed_over') return [cause.to];
+  return 'node' in cause ? [cause.node] : [];
+}
+
+/** Whether the fault is the one that the symptom's cause speaks of. */
+function explains(fault: Incident, symptom: Incident): boolean {
+  const [own, cause] = [rootOf(fault), rootOf(symptom)];
+  if (!culpritsOf(own).some((id) => culpritsOf(cause).includes(id))) return false;
+  if (cause.kind === 'no_majority') return Math.abs(fault.from - symptom.from) <= togetherMs;
+  return cause.kind === own.kind || (fault.kind === 'node_away' && cause.kind !== 'cut_off');
+}
+
+function belongTogether(a: Incident, b: Incident): boolean {
+  if (overlap(a, b) < -slackMs) return false;
+  if (isSymptom(a)) return isSymptom(b) || explains(b, a);
+  return isSymptom(b) ? explains(a, b) : Math.abs(a.from - b.from) <= slackMs;
+}
+
+/** If the incident is a leadership transfer to a node that has just recovered, this is the fault that it recovered from. */
+function recoveredFrom(one: Incident, all: readonly Incident[]): Incident | undefined {
+  const { cause } = one;
+  if (cause.kind !== 'handed_over') return undefined;
+  const faults = all.filter(
+    (fault) =>
+      !isSymptom(fault) &&
+      fault.to <= one.to &&
+      one.from - fault.to <= handBackMs &&
+      culpritsOf(rootOf(fault)).includes(cause.to),
+  );
+  // The fault that cost it the leadership comes before any brief stall that followed.
+  const ousted = all.findLast((gap) => gap.kind === 'no_leader' && gap.lost === cause.to && gap.from < one.from);
+  return faults.findLast((fault) => ousted && overlap(fault, ousted) >= -slackMs) ?? faults.at(-1);
+}
+
+/** `incidents` are sorted by time, and include no administrative changes. */
+export function outagesIn(nodes: readonly NodePast[], incidents: readonly Incident[]): readonly Outage[] {
+  const groups = new Map<Incident, Incident[]>();
+  let recent: readonly Incident[] = [];
+  for (const one of incidents) {
+    recent = recent.filter(({ to }) => to >= one.from - slackMs);
+    const related = [...recent.filter((other) => belongTogether(other, one)), recoveredFrom(one, incidents)];
+    const group = [...new Set(related.map((other) => (other && groups.get(other)) ?? []))].flat().concat(one);
+    for (const member of group) groups.set(member, group);
+    recent = [...recent, one];
+  }
+  return [...new Set(groups.values())].map((group) => outageOf(nodes, group.sort(byTime))).sort(byTime);
+}
+
+export const byTime = (a: Span, b: Span): number => a.from - b.from || a.to - b.to;
+
+function outageOf(nodes: readonly NodePast[], details: readonly Incident[]): Outage {
+  // Waits are only known to the second, and a transfer of leadership comes after the recovery.
+  const exact = details.filter((one) => !isWait(one) && one.cause.kind !== 'handed_over');
+  const gaps = details.filter(({ kind }) => kind === 'no_leader');
+  const span = hullOf([exact, gaps, details].find(({ length }) => length > 0) ?? details);
+  const waits = details.filter(isWait);
+  const harm: Harm = {
+    leaderless_ms: Math.round(sum(gaps.map(lengthOf))),
+    longest_wait_ms: Math.max(0, ...waits.map(lengthOf)),
+    waited: waits.some(({ waited }) => waited === undefined) ? null : sum(waits.map(({ waited = 0 }) => waited)),
+    failed: sum(waits.map(({ failed }) => failed)),
+  };
+  return {
+    ...span,
+    goes_on: details.some(({ goes_on }) => goes_on),
+    severity: harm.failed > 0 || heldUpMs(harm) >= majorMs ? 'major' : 'minor',
+    cause: causeOf(details),
+    harm,
+    missing: nodes.filter((node) => !isHeard(node) || (node.since ?? 0) > span.from).map(({ id }) => id),
+    details,
+  };
+}
+
+/**
+ * The reason for losing a leader comes first, and the steps of a recovery come last. Otherwise the longest incident decides. An
+ * unexplained one counts half, so that the cause is unknown only if the known causes are much too small.
+ */
+function causeOf(details: readonly Incident[]): Cause {
+  const ranked = details.map((one) => {
+    const cause = rootOf(one);
+    const isRecovery = cause.kind === 'started' || cause.kind === 'handed_over';
+    const isKnown = cause.kind !== 'unknown';
+    const rank = isRecovery ? 2 : one.kind === 'no_leader' && isKnown ? 0 : 1;
+    return { cause, rank, ms: lengthOf(one) / (isKnown ? 1 : 2) };
+  });
+  return ranked.sort((a, b) => a.rank - b.rank || b.ms - a.ms)[0]?.cause ?? { kind: 'unknown' };
+}
+
+const heldUpMs = (harm: Harm): number => Math.max(harm.leaderless_ms, harm.longest_wait_ms);
+/** Sorts the worst outage first: major before minor, then by how long clients were held up, by failed calls, and newest first. */
+export const byHarm = (a: Outage, b: Outage): number =>
+  Number(b.severity === 'major') - Number(a.severity === 'major') ||
+  heldUpMs(b.harm) - heldUpMs(a.harm) ||
+  b.harm.failed - a.harm.failed ||
+  b.from - a.from;
