@@ -1,4 +1,4 @@
-/** The client's entry point for web pages. To stay small, it leaves out workers, which pages rarely are. index.ts has them. */
+/** The client's entry point for web pages. To stay small, it leaves out workers and listings, which pages rarely need. index.ts has them. */
 import { type Connect, connectBy } from './connect.ts';
 import { browserTransport } from './request.ts';
 import { openWebSocket } from './webSocket.ts';
@@ -7,11 +7,14 @@ export { json } from './codec.ts';
 export { LogError, type Outcome } from './errors.ts';
 export type * from './types.ts';
 
+function needsFullClient(): never {
+  throw new TypeError('to use this call in a browser, import distributed-log/client/full');
+}
+
 /** Creates a client for a cluster. Browsers cannot send a token with a WebSocket, so with `auth`, `appendFrom` uses POST. */
 export const connect: Connect = connectBy({
   openSocket: openWebSocket,
   transport: browserTransport,
-  consume: () => {
-    throw new TypeError('to use consume() in a browser, import distributed-log/client/full');
-  },
+  consume: needsFullClient,
+  listStreams: needsFullClient,
 });

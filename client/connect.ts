@@ -5,6 +5,7 @@ import type { Consume } from './consumer.ts';
 import { Nodes } from './nodes.ts';
 import type { Transport } from './request.ts';
 import { Client } from './session.ts';
+import type { listStreams } from './streamListing.ts';
 import type { Codec, Log, Options } from './types.ts';
 
 export interface Connect {
@@ -28,10 +29,11 @@ export interface Platform {
   readonly openSocket: OpenSocket;
   readonly transport: Transport;
   readonly consume: Consume;
+  readonly listStreams: typeof listStreams;
 }
 
 export const connectBy =
-  ({ openSocket, transport, consume }: Platform): Connect =>
+  ({ transport, ...platform }: Platform): Connect =>
   <T>(
     urls: string | readonly string[],
     { codec, bookmark, ...options }: Options & { readonly codec?: Codec<T> } = {},
@@ -40,8 +42,7 @@ export const connectBy =
     const shared = {
       nodes: new Nodes(typeof urls === 'string' ? [urls] : urls, options, transport),
       codec: codec ?? (plainText as Codec<unknown> as Codec<T>),
-      openSocket,
-      consume,
+      ...platform,
       timeoutMs,
       bufferLength: bufferBytes,
       held: { length: 0 },

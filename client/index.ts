@@ -2,6 +2,7 @@
 import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
 import { serverTransport } from './request.ts';
+import { listStreams } from './streamListing.ts';
 import { openWebSocket } from './webSocket.ts';
 import { randomName } from './writer.ts';
 
@@ -13,5 +14,6 @@ export type * from './types.ts';
 export const connect: Connect = connectBy({
   openSocket: openWebSocket,
   transport: serverTransport,
+  listStreams,
   consume: consumeAs(() => `worker-${randomName().slice(0, 6)}`),
 });

@@ -4,6 +4,7 @@ import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
 import { openSocket } from './nodeSocket.ts';
 import { serverTransport } from './request.ts';
+import { listStreams } from './streamListing.ts';
 
 export { json } from './codec.ts';
 export { LogError, type Outcome } from './errors.ts';
@@ -13,5 +14,6 @@ export type * from './types.ts';
 export const connect: Connect = connectBy({
   openSocket,
   transport: serverTransport,
+  listStreams,
   consume: consumeAs(() => `${hostname()}:${process.pid}`),
 });

@@ -9,6 +9,7 @@ import { Reader, type Source } from './reader.ts';
 import { StreamReplica } from './replica.ts';
 import { Stream } from './stream.ts';
 import { appendAll, deleteStream, type StreamSource } from './streamCalls.ts';
+import type { listStreams } from './streamListing.ts';
 import { readStream } from './streamReader.ts';
 import { Attempts } from './tries.ts';
 import type {
@@ -19,6 +20,8 @@ import type {
   Command,
   Consumer,
   Handler,
+  ListedStream,
+  ListOptions,
   Log,
   Logic,
   Message,
@@ -41,6 +44,7 @@ export interface Shared<T> {
   readonly codec: Codec<T>;
   readonly openSocket: OpenSocket;
   readonly consume: Consume;
+  readonly listStreams: typeof listStreams;
   readonly timeoutMs: number;
   readonly bufferLength: number;
   readonly held: { length: number };
@@ -95,6 +99,10 @@ class ClientSession<T> implements Session<T> {
     return this.#shared.consume(this.#source(), group, options, handle);
   }
 
+  async listStreams(options: ListOptions = {}): Promise<ListedStream[]> {
+    // The overloads of `Session` say when the result has folders too.
+    return this.#shared.listStreams(this.#source(), options) as Promise<ListedStream[]>;
+  }
   stream<V>(name: string, { keep }: { readonly keep?: boolean } = {}): NamedStream<V> {
     return {
       append: async (values, options = {}) => {

@@ -54,6 +54,9 @@ export interface Session<T> {
    * worker at a time. A message may be delivered more than once, but the results that `handle` returns are appended exactly once.
    */
   consume<V = unknown>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer;
+  /** Returns one page of the streams, sorted by name. It is linearizable. With `delimiter`, deeper names are grouped into folders. */
+  listStreams(options?: ListOptions & { readonly delimiter?: undefined }): Promise<ListedStream[]>;
+  listStreams(options: ListOptions): Promise<(ListedStream | ListedFolder)[]>;
   /**
    * Returns a handle for a named stream, such as `chat/tea`, without contacting a node. A name that ends in `/*` stands for all
    * streams below it, and `*` for all streams; these can only be read. The client's codec does not apply to named streams.
@@ -104,6 +107,38 @@ export interface NamedStream<V> {
   follow(options?: CallOptions & Pick<StreamReadOptions, 'after'>): AsyncIterable<Envelope<V>>;
   /** Deletes the stream. Retries share an idempotency key, so they spare a stream that was created again in the meantime. */
   delete(options?: CallOptions): Promise<void>;
+}
+
+/** Options for `listStreams()`. */
+export interface ListOptions extends CallOptions {
+  /** List only names that begin with this text. Default: all names. */
+  readonly prefix?: string;
+  /** Group the names that have a `/` after the prefix into folders. Default: no folders. */
+  readonly delimiter?: '/' | undefined;
+  /** Start after this stream or folder, to get the next page. Default: start at the first name. */
+  readonly after?: string;
+  /** The most entries to return, up to 100,000. Default: 1,000. */
+  readonly limit?: number;
+}
+/** A line of `GET /v1/streams`. `messages` and `bytes` include what has been trimmed, but not what a fork inherits. */
+export interface ListedStream {
+  readonly stream: string;
+  /** It changes if the stream is deleted and created again. */
+  readonly id: number;
+  readonly content_type: string;
+  readonly tail: string;
+  readonly messages: number;
+  readonly bytes: number;
+  readonly closed: boolean;
+  readonly keep: boolean;
+  readonly ttl_seconds?: number;
+  readonly expires_at?: string;
+  readonly forked_from?: string;
+}
+/** The totals of all streams whose names begin with `folder`, which ends in `/`. */
+export interface ListedFolder extends Pick<ListedStream, 'messages' | 'bytes'> {
+  readonly folder: string;
+  readonly streams: number;
 }
 
 /** One stream's part of `appendAll()`. */

@@ -17,6 +17,8 @@ export interface Formats {
   share(part: number): string;
   /** The N in "1 of N", with one decimal place below 10. */
   ratio(value: number): string;
+  /** Formats bytes in decimal units: 512 B, 1.5 kB, 34 MB. */
+  size(bytes: number): string;
 }
 
 type Format = (value: number) => string;
@@ -74,6 +76,10 @@ function formatsOf(language: Language): Formats {
     clockMs: time({ fractionalSecondDigits: 3 }),
     share: number({ style: 'percent', maximumFractionDigits: 0 }),
     ratio: (value) => (value < 10 ? tenths(value) : count(value)),
+    size: (bytes) => {
+      const power = [1e3, 1e6, 1e9, 1e12].filter((step) => bytes >= step).length;
+      return `${tenths(bytes / 1000 ** power)} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`;
+    },
   };
 }
 

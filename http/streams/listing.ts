@@ -9,6 +9,7 @@ import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { type ListNeeds, ResponseStream } from '../messages/stream.ts';
 import { integerOf, parametersOf } from '../request/query.ts';
+import { type Folder, pageOf } from './listingPage.ts';
 import { offsetText } from './offsets.ts';
 import { viewFor } from './views.ts';
 
@@ -17,22 +18,22 @@ const pageRows = 1_000;
 const ndjson = 'application/x-ndjson';
 
 export async function listStreams(edge: ListNeeds & Pick<Edge, 'access'>, ctx: Context): Promise<void> {
-  const query = parametersOf(ctx.url, ['prefix', 'after', 'limit', 'consistency', 'timeout']);
+  const query = parametersOf(ctx.url, ['prefix', 'delimiter', 'after', 'limit', 'consistency', 'timeout']);
   if (query instanceof Refusal) return refuse(ctx, query);
   const limit = integerOf(query, 'limit', { min: 1, max: streamLimits.streams, otherwise: pageRows });
   if (limit instanceof Refusal) return refuse(ctx, limit);
+  const delimiter = query.get('delimiter');
+  if (delimiter !== undefined && delimiter !== '/')
+    return refuse(ctx, new Refusal('PARAMETER_INVALID', 'the only delimiter is "/"'));
   const [prefix, after] = [query.get('prefix') ?? '', query.get('after') ?? ''];
   const view = requireRights(edge, ctx, [`read:${prefix}`]) ?? (await viewFor(edge.node, ctx, query));
   if (view instanceof Refusal) return refuse(ctx, view);
-  const rows = [...view.table.rows].filter(
-    ({ name, isDeleted }) => !isDeleted && name > after && name.startsWith(prefix),
-  );
-  const page = rows.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, limit);
-  const sources = page.map((row) => view.table.sourceOf(row));
+  const page = pageOf(view.table.rows, { prefix, after, limit, hasFolders: delimiter === '/' });
+  const sources = page.map((entry) => ('id' in entry ? view.table.sourceOf(entry) : undefined));
   const pieceAt = (at: number): string =>
     page
       .slice(at, at + pageRows)
-      .map((row, i) => lineOf(row, sources[at + i]))
+      .map((entry, i) => ('id' in entry ? lineOf(entry, sources[at + i]) : folderLineOf(entry)))
       .join('');
   if (page.length <= pageRows) return send(ctx, 200, ndjson, pieceAt(0));
   begin(ctx, 200, ndjson, []);
@@ -43,6 +44,9 @@ export async function listStreams(edge: ListNeeds & Pick<Edge, 'access'>, ctx: C
   }
   response.end('');
 }
+
+const folderLineOf = ({ name, streams, count, bytes }: Folder): string =>
+  `${JSON.stringify({ folder: name, streams, messages: count, bytes })}\n`;
 
 const lineOf = (
   { name, id, settings, tail, count, bytes, isClosed }: StreamRow,

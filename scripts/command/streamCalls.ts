@@ -1,5 +1,5 @@
 /**
- * The stream calls that the client library does not offer: listing, settings, and messages as the bytes that were written.
+ * The stream calls that the client library does not offer: listings tied to a commit, settings, and messages as the bytes that were written.
  *
  * A call is retried at the next node until `--timeout`, so it must be safe to repeat. It fails with a `LogError`, as the calls
  * of the library do. All calls go to one log: the first answer names it, and nodes of any other log refuse.
@@ -7,7 +7,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
-import { LogError } from '../../client/node.ts';
+import { type ListedStream, LogError } from '../../client/node.ts';
 import { maxTimeoutMs } from '../../http/request/query.ts';
 import { elementsOf, membersOf } from '../../http/streams/json.ts';
 import { offsetText } from '../../http/streams/offsets.ts';
@@ -24,14 +24,7 @@ export interface StreamSettings {
   readonly ttl_seconds?: number | undefined;
   readonly expires_at?: string | undefined;
 }
-/** A row of `GET /v1/streams`. `messages` and `bytes` include what has been trimmed, but not what a fork inherits. */
-export interface ListedStream extends StreamSettings {
-  readonly id: number;
-  readonly tail: string;
-  readonly messages: number;
-  readonly bytes: number;
-  readonly forked_from?: string;
-}
+export type { ListedStream };
 export interface Listing<Row = ListedStream> {
   readonly rows: readonly Row[];
   /** The commit at which the rows were listed. */

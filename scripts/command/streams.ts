@@ -1,6 +1,6 @@
 /** `distributed-log streams`: lists named streams, or deletes one. */
 import { covers } from '../../actors/protocol/groups/rows.ts';
-import { formatOfStreams, nameError } from '../../actors/protocol/streams/limits.ts';
+import { formatOfStreams, nameError, streamLimits } from '../../actors/protocol/streams/limits.ts';
 import { LogError } from '../../client/node.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
@@ -35,7 +35,13 @@ not those that a fork inherits.
 });
 
 async function list(prefix: string, talk: CommandContext): Promise<void> {
-  const { rows } = await new StreamCalls(talk).list(prefix);
+  let rows: ListedStream[] = [];
+  // The first page has all streams. The next one shows that no proxy cut it off.
+  for (let count = -1; rows.length > count; ) {
+    count = rows.length;
+    const after = rows.at(-1)?.stream ?? '';
+    rows = rows.concat(await talk.log.listStreams({ prefix, after, limit: streamLimits.streams, signal: talk.signal }));
+  }
   if (talk.isJson) for (const row of rows) await talk.out.say(`${JSON.stringify(row)}\n`);
   else if (rows.length === 0)
     process.stderr.write(prefix ? `No stream begins with ${prefix}\n` : 'There are no streams.\n');

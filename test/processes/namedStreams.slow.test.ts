@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { connect } from '../../client/node.ts';
 import { makeToken } from '../../http/auth/tokenFile.ts';
 import { RawClient, until } from '../support/httpWorld.ts';
 import { type HttpAnswer, type HttpCall, RealCluster, type RealNode } from '../support/realCluster.ts';
@@ -187,6 +188,13 @@ test('a prefix is read in log order, also live, and its streams are listed', asy
     rows.map(({ stream, messages }) => `${stream} ${messages}`),
     ['chat/b 2', 'chat/new 1'],
   );
+  const [folder, stream] = await connect(`http://127.0.0.1:${two.port}`).listStreams({
+    prefix: 'chat',
+    delimiter: '/',
+  });
+  assert.equal(folder, { folder: 'chat/', streams: 3, messages: 4, bytes: 13 });
+  assert.is(stream && 'stream' in stream && stream.stream, 'chatter');
+  assert.is(errorOf(await two.call('/v1/streams?delimiter=-')), '400 PARAMETER_INVALID');
 });
 
 test('a long stream comes in one answer, but its envelopes come in pieces', async ([one, two]) => {

@@ -53,6 +53,9 @@ class FalseLog implements Log<string> {
   stream(): never {
     throw new Error('this log has no named streams');
   }
+  listStreams(): never {
+    return this.stream();
+  }
   appendAll(): never {
     return this.stream();
   }

@@ -62,4 +62,10 @@ export const streamSchemas = {
       forked_from: { ...streamName, description: 'The source of a fork.' },
     },
   ),
+  Folder: object('The totals of the streams whose names begin with a common prefix.', {
+    folder: { type: 'string', description: 'The prefix, which ends in `/`.' },
+    streams: whole('The number of streams below it, at any depth.'),
+    messages: whole('The number of messages appended to them, including trimmed ones.'),
+    bytes: whole('The size of those messages.'),
+  }),
 } as const satisfies Readonly<Record<string, Schema>>;

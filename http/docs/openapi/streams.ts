@@ -250,20 +250,25 @@ const list: Operation = {
   description: 'Returns the streams as they are at the `Lamport-Time` of the response, sorted by name.',
   parameters: [
     query('prefix', string, 'Return only names that begin with this text.'),
+    query(
+      'delimiter',
+      { type: 'string', enum: ['/'] },
+      'Group the names that have a `/` after the prefix into folders.',
+    ),
     query('after', string, 'Return only names that sort after this one, to get the next page.'),
     query(
       'limit',
       { type: 'integer', minimum: 1, maximum: streamLimits.streams, default: 1_000 },
-      'The most streams to return.',
+      'The most lines to return.',
     ),
     ...readParameters,
   ],
   answers: [
     {
       status: 200,
-      description: 'One line per stream.',
+      description: 'One line per stream or folder.',
       headers: ['Lamport-Time'],
-      content: { [ndjson]: { schema: string, itemSchema: schema('Stream') } },
+      content: { [ndjson]: { schema: string, itemSchema: { oneOf: [schema('Stream'), schema('Folder')] } } },
     },
   ],
   errors: [...readErrors, 'UNKNOWN_PARAMETER'],
@@ -273,6 +278,12 @@ const list: Operation = {
       status: 200,
       type: ndjson,
       answer: `${JSON.stringify({ ...listed, closed: false, keep: false })}\n`,
+    },
+    {
+      path: '/v1/streams?prefix=chat&delimiter=/',
+      status: 200,
+      type: ndjson,
+      answer: `${JSON.stringify({ folder: 'chat/', streams: 1, messages: 1, bytes: 16 })}\n`,
     },
   ],
 };

@@ -1,0 +1,74 @@
+/** Keeps one level of the stream tree up to date. */
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { LogError } from '../../client/index.ts';
+import { sleep } from '../../client/waiting.ts';
+import { log } from '../log.ts';
+import { type Entry, nameOf, rateOf } from './levels.ts';
+
+export interface Level {
+  readonly rows: readonly { readonly entry: Entry; readonly rate?: number | undefined }[];
+  /** When the rows were listed, by `performance.now()`. */
+  readonly listedAt?: number;
+  /** If there are more entries, the number of rows that come before them. */
+  readonly moreAt?: number | undefined;
+  /** Why the latest listing failed. The rows are then old. */
+  readonly error?: LogError;
+}
+
+/** Each listing costs the node a pass over all streams, so a page makes about one a second, however many folders are open. */
+let openLevels = 0;
+const pauseMs = (): number => Math.max(2, openLevels) * 1000;
+
+/** Lists the first entries, and after them the wanted one if it comes later. */
+async function list(prefix: string, limit: number, wanted: string | undefined, signal: AbortSignal) {
+  const options = { prefix, delimiter: '/', signal, timeoutMs: 5_000 } as const;
+  const entries = await log.listStreams({ ...options, limit: limit + 1 });
+  const [next] = entries.splice(limit);
+  if (next && wanted !== undefined && wanted >= nameOf(next)) {
+    // A stream is the first name with its own prefix. A folder comes right after the names that have `.` instead of its `/`.
+    const start = wanted.endsWith('/') ? { after: `${wanted.slice(0, -1)}.\uffff` } : { prefix: wanted };
+    const found = await log.listStreams({ ...options, ...start, limit: 1 });
+    entries.push(...found.filter((entry) => nameOf(entry) === wanted));
+  }
+  return { entries, moreAt: next && limit };
+}
+
+export function useLevel(prefix: string, limit: number, wanted: string | undefined): Level {
+  const [level, setLevel] = useState<Level>({ rows: [] });
+  // Selecting a stream among the first entries needs no new listing.
+  const isListed = level.rows.slice(0, level.moreAt).some(({ entry }) => nameOf(entry) === wanted);
+  const sought = useRef(wanted);
+  if (wanted !== undefined && !isListed) sought.current = wanted;
+  useEffect(() => {
+    const stop = new AbortController();
+    const refresh = async (): Promise<void> => {
+      const { entries, moreAt } = await list(prefix, limit, sought.current, stop.signal);
+      const now = performance.now();
+      setLevel(({ rows, listedAt = now }) => {
+        const old = new Map(rows.map((row) => [nameOf(row.entry), row]));
+        const ms = now - listedAt;
+        const rated = (entry: Entry): Level['rows'][number] => {
+          const before = old.get(nameOf(entry));
+          // A short interval gives a wild rate, and a long one, as in a hidden tab, says little about the present.
+          if (ms < 1000) return { entry, rate: before?.rate };
+          return { entry, rate: ms < 5 * pauseMs() ? rateOf(before?.entry, entry, ms) : undefined };
+        };
+        return { rows: entries.map(rated), listedAt: now, moreAt };
+      });
+    };
+    const fail = (error: LogError): void => {
+      if (!stop.signal.aborted) setLevel(({ rows }) => ({ rows: rows.map(({ entry }) => ({ entry })), error }));
+    };
+    openLevels++;
+    void (async () => {
+      await refresh().catch(fail);
+      for (await sleep(pauseMs(), stop.signal); !stop.signal.aborted; await sleep(pauseMs(), stop.signal))
+        if (!document.hidden) await refresh().catch(fail);
+    })();
+    return () => {
+      openLevels--;
+      stop.abort();
+    };
+  }, [prefix, limit, sought.current]);
+  return level;
+}
