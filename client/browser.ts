@@ -7,14 +7,5 @@ export { json } from './codec.ts';
 export { LogError, type Outcome } from './errors.ts';
 export type * from './types.ts';
 
-function needsFullClient(): never {
-  throw new TypeError('to use this call in a browser, import distributed-log/client/full');
-}
-
 /** Creates a client for a cluster. Browsers cannot send a token with a WebSocket, so with `auth`, `appendFrom` uses POST. */
-export const connect: Connect = connectBy({
-  openSocket: openWebSocket,
-  transport: browserTransport,
-  consume: needsFullClient,
-  listStreams: needsFullClient,
-});
+export const connect: Connect = connectBy({ openSocket: openWebSocket, transport: browserTransport });

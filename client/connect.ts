@@ -2,10 +2,10 @@
 import type { OpenSocket } from './appendSocket.ts';
 import { plainText } from './codec.ts';
 import type { Consume } from './consumer.ts';
+import type * as listings from './listings.ts';
 import { Nodes } from './nodes.ts';
 import type { Transport } from './request.ts';
 import { Client } from './session.ts';
-import type { listStreams } from './streamListing.ts';
 import type { Codec, Log, Options } from './types.ts';
 
 export interface Connect {
@@ -28,8 +28,8 @@ export interface Connect {
 export interface Platform {
   readonly openSocket: OpenSocket;
   readonly transport: Transport;
-  readonly consume: Consume;
-  readonly listStreams: typeof listStreams;
+  /** The calls that the entry point for browsers leaves out. */
+  readonly full?: typeof listings & { readonly consume: Consume };
 }
 
 export const connectBy =
@@ -40,9 +40,9 @@ export const connectBy =
   ): Log<T> => {
     const { timeoutMs = 30_000, bufferBytes = 16 * 1024 * 1024 } = options;
     const shared = {
+      ...platform,
       nodes: new Nodes(typeof urls === 'string' ? [urls] : urls, options, transport),
       codec: codec ?? (plainText as Codec<unknown> as Codec<T>),
-      ...platform,
       timeoutMs,
       bufferLength: bufferBytes,
       held: { length: 0 },

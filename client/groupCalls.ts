@@ -22,6 +22,12 @@ export interface Lease {
   readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];
 }
 
+export function groupPathOf(group: string): string {
+  // Nodes check names, but they would never see these, which change the URL's path.
+  if (/^\.*$/.test(group)) throw new TypeError(`${JSON.stringify(group)} is not a group name`);
+  return `/v1/groups/${encodeURIComponent(group)}`;
+}
+
 export class GroupCalls {
   readonly #source: StreamSource;
   readonly #path: string;
@@ -33,10 +39,8 @@ export class GroupCalls {
 
   /** Once `stopping` aborts, calls get only a limited time. Once `abandoned` aborts too, they get none. */
   constructor(source: StreamSource, group: string, stopping: AbortSignal, abandoned: AbortSignal) {
-    // Nodes check names, but they would never see these, which change the URL's path.
-    if (/^\.*$/.test(group)) throw new TypeError(`${JSON.stringify(group)} is not a group name`);
     this.#source = source;
-    this.#path = `/v1/groups/${encodeURIComponent(group)}`;
+    this.#path = groupPathOf(group);
     this.#stopping = stopping;
     this.#abandoned = abandoned;
   }

@@ -1,8 +1,8 @@
 /** The whole client, for any runtime that has `fetch`. It has no dependencies. */
 import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
+import * as listings from './listings.ts';
 import { serverTransport } from './request.ts';
-import { listStreams } from './streamListing.ts';
 import { openWebSocket } from './webSocket.ts';
 import { randomName } from './writer.ts';
 
@@ -14,6 +14,5 @@ export type * from './types.ts';
 export const connect: Connect = connectBy({
   openSocket: openWebSocket,
   transport: serverTransport,
-  listStreams,
-  consume: consumeAs(() => `worker-${randomName().slice(0, 6)}`),
+  full: { ...listings, consume: consumeAs(() => `worker-${randomName().slice(0, 6)}`) },
 });

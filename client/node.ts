@@ -2,9 +2,9 @@
 import { hostname } from 'node:os';
 import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
+import * as listings from './listings.ts';
 import { openSocket } from './nodeSocket.ts';
 import { serverTransport } from './request.ts';
-import { listStreams } from './streamListing.ts';
 
 export { json } from './codec.ts';
 export { LogError, type Outcome } from './errors.ts';
@@ -14,6 +14,5 @@ export type * from './types.ts';
 export const connect: Connect = connectBy({
   openSocket,
   transport: serverTransport,
-  listStreams,
-  consume: consumeAs(() => `${hostname()}:${process.pid}`),
+  full: { ...listings, consume: consumeAs(() => `${hostname()}:${process.pid}`) },
 });

@@ -1,6 +1,5 @@
 /** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
-import type { OpenSocket } from './appendSocket.ts';
-import type { Consume } from './consumer.ts';
+import type { Platform } from './connect.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
 import { SessionPosition } from './memory.ts';
 import { checkedMessage, Received } from './message.ts';
@@ -9,7 +8,6 @@ import { Reader, type Source } from './reader.ts';
 import { StreamReplica } from './replica.ts';
 import { Stream } from './stream.ts';
 import { appendAll, deleteStream, type StreamSource } from './streamCalls.ts';
-import type { listStreams } from './streamListing.ts';
 import { readStream } from './streamReader.ts';
 import { Attempts } from './tries.ts';
 import type {
@@ -19,6 +17,8 @@ import type {
   Codec,
   Command,
   Consumer,
+  GroupStatus,
+  GroupSummary,
   Handler,
   ListedStream,
   ListOptions,
@@ -39,12 +39,9 @@ import { within } from './waiting.ts';
 import { type Busy, Writer } from './writer.ts';
 
 /** What all sessions of a client have in common. */
-export interface Shared<T> {
+export interface Shared<T> extends Omit<Platform, 'transport'> {
   readonly nodes: Nodes;
   readonly codec: Codec<T>;
-  readonly openSocket: OpenSocket;
-  readonly consume: Consume;
-  readonly listStreams: typeof listStreams;
   readonly timeoutMs: number;
   readonly bufferLength: number;
   readonly held: { length: number };
@@ -96,12 +93,18 @@ class ClientSession<T> implements Session<T> {
   }
 
   consume<V>(group: string, options: WorkerOptions, handle: Handler<V>): Consumer {
-    return this.#shared.consume(this.#source(), group, options, handle);
+    return this.#full().consume(this.#source(), group, options, handle);
+  }
+  async listGroups(options?: CallOptions): Promise<GroupSummary[]> {
+    return this.#full().listGroups(this.#source(), options);
+  }
+  async describeGroup(name: string, options?: CallOptions): Promise<GroupStatus> {
+    return this.#full().describeGroup(this.#source(), name, options);
   }
 
-  async listStreams(options: ListOptions = {}): Promise<ListedStream[]> {
+  async listStreams(options?: ListOptions): Promise<ListedStream[]> {
     // The overloads of `Session` say when the result has folders too.
-    return this.#shared.listStreams(this.#source(), options) as Promise<ListedStream[]>;
+    return this.#full().listStreams(this.#source(), options) as Promise<ListedStream[]>;
   }
   stream<V>(name: string, { keep }: { readonly keep?: boolean } = {}): NamedStream<V> {
     return {
@@ -165,6 +168,11 @@ class ClientSession<T> implements Session<T> {
   #source(): Source<T> & StreamSource {
     this.#checkOpen();
     return { ...this.#shared, memory: this.#memory, closing: this.#shared.closing.signal };
+  }
+  #full(): NonNullable<Platform['full']> {
+    const { full } = this.#shared;
+    if (!full) throw new TypeError('for this call, import distributed-log/client/full');
+    return full;
   }
   #checkOpen(): void {
     if (this.#shared.closing.signal.aborted)

@@ -57,6 +57,10 @@ export interface Session<T> {
   /** Returns one page of the streams, sorted by name. It is linearizable. With `delimiter`, deeper names are grouped into folders. */
   listStreams(options?: ListOptions & { readonly delimiter?: undefined }): Promise<ListedStream[]>;
   listStreams(options: ListOptions): Promise<(ListedStream | ListedFolder)[]>;
+  /** Lists the consumer groups whose streams you may read, sorted by name. */
+  listGroups(options?: CallOptions): Promise<GroupSummary[]>;
+  /** Describes one consumer group. Fails with GROUP_NOT_FOUND if it does not exist. */
+  describeGroup(name: string, options?: CallOptions): Promise<GroupStatus>;
   /**
    * Returns a handle for a named stream, such as `chat/tea`, without contacting a node. A name that ends in `/*` stands for all
    * streams below it, and `*` for all streams; these can only be read. The client's codec does not apply to named streams.
@@ -276,6 +280,31 @@ export interface Consumer {
    * Rejects with TIMEOUT if an acknowledgement takes longer than the client's `timeoutMs`.
    */
   stop(): Promise<void>;
+}
+/** A consumer group's settings and progress, with the field names of `GET /v1/groups`. */
+export interface GroupSummary {
+  readonly group: string;
+  readonly streams: string;
+  readonly lease_ms: number;
+  readonly backoff_ms: number;
+  readonly tries: number;
+  /** `lag` counts unacknowledged messages, `leased` and `backing_off` streams, and `dead` the messages in `dead/GROUP`. */
+  readonly lag: number;
+  readonly leased: number;
+  readonly backing_off: number;
+  readonly dead: number;
+}
+/** A group with the 20 streams that lag most, its 500 oldest leases, and the 500 back-offs with the most failures. */
+export type GroupStatus = GroupSummary & Readonly<Record<'behind' | 'leases' | 'backoffs', readonly GroupPosition[]>>;
+/** A group's progress in one stream. `failures` and `error` are about its first unacknowledged message. */
+export interface GroupPosition {
+  readonly stream: string;
+  readonly lag: number;
+  /** The worker that holds the lease, or null if there is no lease. */
+  readonly worker: string | null;
+  readonly failures: number;
+  readonly error?: string;
+  readonly waits_for_archive?: boolean;
 }
 /** Options for `read()` and `follow()`. */
 export interface ReadOptions extends CallOptions {

@@ -1,7 +1,7 @@
 /** `GET /v1/groups` and `GET /v1/groups/NAME`: the settings of consumer groups, and how far behind they are. */
 import type { Context } from 'koa';
 import type { StreamsView } from '../../actors/facade.ts';
-import { deadLettersOf, type GroupRow } from '../../actors/protocol/groups/rows.ts';
+import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
 import type { Group } from '../../actors/protocol/groups/table.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
@@ -13,6 +13,8 @@ import { denialToLook, groupFailureOf } from './calls.ts';
 type Needs = Pick<Edge, 'node' | 'access'>;
 
 export const shownStreams = 20;
+/** The limit for the list of leases, and for that of back-offs. */
+export const shownPositions = 500;
 
 export const settingsOf = ({ name, streams, leaseMs, backoffMs, tries }: GroupRow): object => ({
   group: name,
@@ -36,14 +38,42 @@ const summaryOf = (view: StreamsView, group: Group): object => ({
   dead: deadCountOf(view, group),
 });
 
-const behindOf = ({ table }: StreamsView, group: Group): object[] =>
-  [...group.lags]
-    .sort(([a, lagOfA], [b, lagOfB]) => lagOfB - lagOfA || a - b)
-    .slice(0, shownStreams)
-    .map(([id, lag]) => {
-      const { lease, failures, error } = group.positionIn(id);
-      return { stream: table.get(id)?.name, lag, worker: lease?.worker ?? null, failures, error: error ?? undefined };
-    });
+/** The first `count` items in this order. It never holds or sorts more than twice as many, however many there are. */
+export function firstOf<T>(items: Iterable<T>, count: number, compare: (a: T, b: T) => number): T[] {
+  let kept: T[] = [];
+  let worst: T | undefined;
+  for (const item of items) {
+    if (worst !== undefined && compare(item, worst) >= 0) continue;
+    if (kept.push(item) < 2 * count) continue;
+    kept = kept.sort(compare).slice(0, count);
+    worst = kept.at(-1);
+  }
+  return kept.sort(compare).slice(0, count);
+}
+
+/** The streams with the most lag, the oldest leases, and the back-offs with the most failures. */
+export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Group) {
+  const [leased, waiting]: [Position[], Position[]] = [[], []];
+  for (const position of group.positions.values()) {
+    if (leased.length + waiting.length === group.leased + group.backingOff) break;
+    if (position.lease) leased.push(position);
+    if (position.isBackingOff) waiting.push(position);
+  }
+  const shown = ({ stream, lease, failures, error, isBackingOff }: Position) => ({
+    stream: table.get(stream)?.name,
+    lag: group.lags.get(stream) ?? 0,
+    worker: lease?.worker ?? null,
+    failures,
+    ...(error !== null && { error }),
+    ...(isBackingOff === 'forArchive' && { waits_for_archive: true }),
+  });
+  const behind = firstOf(group.lags, shownStreams, (a, b) => b[1] - a[1] || a[0] - b[0]);
+  return {
+    behind: behind.map(([id]) => shown(group.positionIn(id))),
+    leases: firstOf(leased, shownPositions, (a, b) => (a.lease?.number ?? 0) - (b.lease?.number ?? 0)).map(shown),
+    backoffs: firstOf(waiting, shownPositions, (a, b) => b.failures - a.failures || a.stream - b.stream).map(shown),
+  };
+}
 
 async function viewOf({ node }: Needs, ctx: Context): Promise<StreamsView | Refusal> {
   const query = parametersOf(ctx.url, ['consistency', 'timeout']);
@@ -68,5 +98,5 @@ export async function getGroup(edge: Needs, ctx: Context, name: string): Promise
   if (!group) return refuse(ctx, groupFailureOf('groupNotFound', name));
   const denial = denialToLook(edge, ctx, group.row.streams);
   if (denial) return refuse(ctx, denial);
-  sendJson(ctx, 200, { ...summaryOf(view, group), behind: behindOf(view, group) });
+  sendJson(ctx, 200, { ...summaryOf(view, group), ...streamListsOf(view, group) });
 }

@@ -1,4 +1,5 @@
 /** The calls to consumer groups. They are retried as described in streamCalls.ts, and leave the JSON of messages unparsed. */
+import type { GroupStatus, GroupSummary } from '../../client/node.ts';
 import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
 import { elementsOf, membersOf } from '../../http/streams/json.ts';
 import type { Arguments } from '../arguments.ts';
@@ -6,29 +7,7 @@ import { objectIn } from './nodeCall.ts';
 import type { StoredMessage } from './storedLines.ts';
 import { listingOf, type StreamCalls } from './streamCalls.ts';
 
-export interface GroupSettings {
-  readonly group: string;
-  readonly streams: string;
-  readonly lease_ms: number;
-  readonly backoff_ms: number;
-  readonly tries: number;
-}
-/** A row of `GET /v1/groups`. */
-export interface ListedGroup extends GroupSettings {
-  readonly lag: number;
-  readonly leased: number;
-  readonly backing_off: number;
-  readonly dead: number;
-}
-export interface ShownGroup extends ListedGroup {
-  readonly behind: readonly {
-    readonly stream: string;
-    readonly lag: number;
-    readonly worker: string | null;
-    readonly failures: number;
-    readonly error?: string;
-  }[];
-}
+export type GroupSettings = Omit<GroupSummary, 'lag' | 'leased' | 'backing_off' | 'dead'>;
 export interface Lease {
   readonly receipt: string;
   readonly messages: readonly (StoredMessage & { readonly receipt: string })[];
@@ -38,10 +17,11 @@ export function checkGroupName(name: string, place: string, given: Arguments): v
   if (!namePattern.test(name)) given.faults.push(`${place}: ${name || '(nothing given)'}; accepted: ${nameAccepted}`);
 }
 
-export const listGroups = async (calls: StreamCalls): Promise<readonly ListedGroup[]> =>
-  (await calls.call({ path: '/v1/groups' }, listingOf<ListedGroup>)).rows;
+/** Unlike `log.listGroups()`, this asks the same log as the other `calls`, with their consistency. */
+export const listGroups = async (calls: StreamCalls): Promise<readonly GroupSummary[]> =>
+  (await calls.call({ path: '/v1/groups' }, listingOf<GroupSummary>)).rows;
 
-/** The calls to one group. */
+/** The calls to one group. All of them go to the same log. */
 export class GroupCalls {
   readonly #calls: StreamCalls;
   readonly #path: string;
@@ -51,8 +31,8 @@ export class GroupCalls {
     this.#path = `/v1/groups/${name}`;
   }
 
-  get(): Promise<ShownGroup> {
-    return this.#calls.call({ path: this.#path }, objectWith<ShownGroup>('behind'));
+  get(): Promise<GroupStatus> {
+    return this.#calls.call({ path: this.#path }, objectWith<GroupStatus>('behind'));
   }
 
   put(body: object): Promise<{ readonly settings: GroupSettings; readonly isNew: boolean }> {

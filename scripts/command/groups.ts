@@ -1,8 +1,9 @@
 /** `distributed-log groups`: shows how far behind consumer groups are. */
 import { deadLettersOf } from '../../actors/protocol/groups/rows.ts';
+import type { GroupSummary } from '../../client/node.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
-import { checkGroupName, GroupCalls, type GroupSettings, type ListedGroup, listGroups } from './groupCalls.ts';
-import { StreamCalls, withUpgradeHint } from './streamCalls.ts';
+import { checkGroupName, type GroupSettings } from './groupCalls.ts';
+import { withUpgradeHint } from './streamCalls.ts';
 import { aligned } from './table.ts';
 import { visible } from './visible.ts';
 
@@ -26,14 +27,14 @@ messages in dead/NAME. With NAME, it also shows that group's settings and the 20
 });
 
 async function list(talk: CommandContext): Promise<void> {
-  const rows = await listGroups(new StreamCalls(talk));
+  const rows = await talk.log.listGroups({ signal: talk.signal });
   if (talk.isJson) for (const row of rows) await talk.out.say(`${JSON.stringify(row)}\n`);
   else if (rows.length === 0) process.stderr.write('There are no consumer groups.\n');
   else await talk.out.say(tableOf(rows));
 }
 
 async function show(name: string, talk: CommandContext): Promise<void> {
-  const group = await new GroupCalls(new StreamCalls(talk), name).get();
+  const group = await talk.log.describeGroup(name, { signal: talk.signal });
   if (talk.isJson) return talk.out.say(`${JSON.stringify(group)}\n`);
   await talk.out.say(`${tableOf([group])}\n${wordsOfSettings(group)}\n`);
   const rows = group.behind.map(({ stream, lag, failures, worker, error = '' }) => [
@@ -47,7 +48,7 @@ async function show(name: string, talk: CommandContext): Promise<void> {
     await talk.out.say(`\n${aligned([['stream', 'lag', 'failures', 'worker', 'last error'], ...rows])}`);
 }
 
-const tableOf = (rows: readonly ListedGroup[]): string =>
+const tableOf = (rows: readonly GroupSummary[]): string =>
   aligned([
     ['group', 'streams', 'lag', 'leased', 'backing off', 'dead'],
     ...rows.map((row) => [row.group, row.streams, row.lag, row.leased, row.backing_off, row.dead].map(String)),

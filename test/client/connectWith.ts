@@ -2,8 +2,8 @@
 import type { OpenSocket } from '../../client/appendSocket.ts';
 import { type Connect, connectBy } from '../../client/connect.ts';
 import { consumeAs } from '../../client/consumer.ts';
+import * as listings from '../../client/listings.ts';
 import { serverTransport } from '../../client/request.ts';
-import { listStreams } from '../../client/streamListing.ts';
 
 export const connectWith = (openSocket: OpenSocket): Connect =>
-  connectBy({ openSocket, transport: serverTransport, consume: consumeAs(() => 'test'), listStreams });
+  connectBy({ openSocket, transport: serverTransport, full: { ...listings, consume: consumeAs(() => 'test') } });

@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Lease, ShownGroup } from '../../scripts/command/groupCalls.ts';
+import type { GroupStatus } from '../../client/node.ts';
+import type { Lease } from '../../scripts/command/groupCalls.ts';
 import { longTimeouts, pause, type RealCluster, type RealNode, untilTrue } from '../support/realCluster.ts';
 import { SharedCluster } from '../support/sharedCluster.ts';
 import { type Ran, Running } from './running.ts';
@@ -39,8 +40,8 @@ class User {
     assert.ok(answer.status < 300, `${method} ${path}: ${answer.body}`);
     return answer.body.length > 0 ? answer.json : undefined;
   }
-  async look(name: string): Promise<ShownGroup> {
-    return (await this.node.call(`/v1/groups/${name}`)).json as unknown as ShownGroup;
+  async look(name: string): Promise<GroupStatus> {
+    return (await this.node.call(`/v1/groups/${name}`)).json as unknown as GroupStatus;
   }
   /** Starts a reader whose output is not read. The first message fits into the pipe, and the second does not. */
   async stall(name: string, settings = {}): Promise<Running> {

@@ -57,7 +57,8 @@ test('a worker claims, renews and acknowledges at any node, and its results are 
   assert.equal([valuesIn(lease), lease.messages[0]?.stream, lease.failures], [[{ total: 30 }, 2], 'orders/17', 0]);
   assert.ok(await isIdle(two, 'billing'));
   const behind = [{ stream: 'orders/17', lag: 3, worker: 'w1', failures: 0 }];
-  assert.equal(await look(two, 'billing'), { ...settings, lag: 3, leased: 1, backing_off: 0, dead: 0, behind });
+  const lists = { behind, leases: behind, backoffs: [] };
+  assert.equal(await look(two, 'billing'), { ...settings, lag: 3, leased: 1, backing_off: 0, dead: 0, ...lists });
   assert.equal((await post(three, 'billing/renew', { receipt: lease.receipt })).json, { offsets: [] });
 
   const ack = { receipt: lease.messages[1]?.receipt, appends: [{ stream: 'invoices/17', values: [{ due: 30 }] }] };

@@ -56,6 +56,12 @@ class FalseLog implements Log<string> {
   listStreams(): never {
     return this.stream();
   }
+  listGroups(): never {
+    return this.stream();
+  }
+  describeGroup(): never {
+    return this.stream();
+  }
   appendAll(): never {
     return this.stream();
   }

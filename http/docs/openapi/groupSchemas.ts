@@ -3,7 +3,7 @@ import { defaultSettings, groupLimits } from '../../../actors/protocol/groups/ro
 import { maxStreamsInWrite, maxTextBytes } from '../../../actors/protocol/streams/limits.ts';
 import { namePattern } from '../../auth/tokenFile.ts';
 import { defaultLeaseMessages } from '../../groups/bodies.ts';
-import { shownStreams } from '../../groups/listing.ts';
+import { shownPositions, shownStreams } from '../../groups/listing.ts';
 import type { Schema } from './jsonSchema.ts';
 import { envelopeContent, envelopePlace, streamName, whole } from './streamSchemas.ts';
 import { object, ref } from './vocabulary.ts';
@@ -55,6 +55,12 @@ const appends: Schema = {
   maxItems: maxStreamsInWrite,
   description: 'Results, as for `POST /v1/append`. They are written together with this call, or not at all.',
 };
+const positions = (maxItems: number, description: string): Schema => ({
+  type: 'array',
+  items: ref('GroupPosition'),
+  maxItems,
+  description: `${description} At most ${maxItems} are listed.`,
+});
 
 export const groupSchemas = {
   NewGroup: object(
@@ -72,14 +78,11 @@ export const groupSchemas = {
   ),
   GroupSettings: object('The settings of a consumer group.', settings),
   GroupSummary: object('A consumer group and its progress.', summary),
-  Group: object('A consumer group, with the streams in which it is furthest behind.', {
+  Group: object('A consumer group, with its leases and the streams that hold it up.', {
     ...summary,
-    behind: {
-      type: 'array',
-      items: ref('GroupPosition'),
-      maxItems: shownStreams,
-      description: 'The most lag comes first.',
-    },
+    behind: positions(shownStreams, 'The streams with lag. The most lag comes first.'),
+    leases: positions(shownPositions, 'The streams that a worker holds. The oldest lease comes first.'),
+    backoffs: positions(shownPositions, 'The streams that are backing off. The most failures come first.'),
   }),
   GroupPosition: object(
     "A group's progress in one stream.",
@@ -89,7 +92,10 @@ export const groupSchemas = {
       worker: { type: ['string', 'null'], description: 'The worker that holds the lease, if there is one.' },
       failures,
     },
-    { error: { type: 'string', description: 'The error of the last failure.' } },
+    {
+      error: { type: 'string', description: 'The error of the last failure.' },
+      waits_for_archive: { type: 'boolean', description: 'The stream backs off because the archive was unavailable.' },
+    },
   ),
   Claim: object(
     'A request for a lease.',

@@ -147,6 +147,7 @@ const fail: Operation = {
   examples: [example(`${audit}/fail`, { receipt: second.messages[0].receipt, error }, 200, { offsets: [] })],
 };
 
+const failed = { stream: 'bank/b', lag: 1, worker: null, failures: 1, error };
 const get: Operation = {
   ...reading,
   id: 'getGroup',
@@ -156,13 +157,7 @@ const get: Operation = {
   parameters: [name, ...readParameters],
   answers: [answerOf(200, 'The group.', 'Group')],
   errors: [...readErrors, 'UNKNOWN_PARAMETER', 'GROUP_NOT_FOUND'],
-  examples: [
-    {
-      path: audit,
-      status: 200,
-      answer: { ...summary, behind: [{ stream: 'bank/b', lag: 1, worker: null, failures: 1, error }] },
-    },
-  ],
+  examples: [{ path: audit, status: 200, answer: { ...summary, behind: [failed], leases: [], backoffs: [failed] } }],
 };
 
 const list: Operation = {
