@@ -29,20 +29,20 @@ export function pageOf(rows: Iterable<StreamRow>, { prefix, after, limit, hasFol
     if (row.isDeleted || !row.name.startsWith(prefix)) continue;
     const slash = hasFolders ? row.name.indexOf('/', prefix.length) : -1;
     const name = slash < 0 ? row.name : row.name.slice(0, slash + 1);
-    let folder = slash < 0 ? undefined : folders.get(name);
-    if (folder === undefined) {
-      if ((last !== undefined && name > last) || name <= after) continue;
-      folder = slash < 0 ? undefined : { name, streams: 0, count: 0, bytes: 0 };
-      if (folder) folders.set(name, folder);
-      if (entries.push(folder ?? row) === 2 * limit) {
-        entries.sort(byName).length = limit;
-        last = entries.at(-1)?.name;
+    if ((last !== undefined && name > last) || name <= after) continue;
+    if (slash < 0) entries.push(row);
+    else {
+      const folder = folders.get(name) ?? { name, streams: 0, count: 0, bytes: 0 };
+      if (folder.streams++ === 0) {
+        folders.set(name, folder);
+        entries.push(folder);
       }
-    }
-    if (folder) {
-      folder.streams++;
       folder.count += row.count;
       folder.bytes += row.bytes;
+    }
+    if (entries.length === 2 * limit) {
+      for (const dropped of entries.sort(byName).splice(limit)) folders.delete(dropped.name);
+      last = entries.at(-1)?.name;
     }
   }
   return entries.sort(byName).slice(0, limit);
