@@ -30,14 +30,7 @@ export function StreamTree({ selected }: { readonly selected: string | null }) {
         spellcheck={false}
         onInput={({ currentTarget }) => setTyped(currentTarget.value)}
       />
-      <div
-        role="tree"
-        aria-label={w.streams}
-        tabIndex={0}
-        onKeyDown={navigate}
-        onFocusIn={enter}
-        onFocusOut={({ currentTarget }) => currentTarget.setAttribute('tabindex', '0')}
-      >
+      <div role="tree" aria-label={w.streams} tabIndex={0} onKeyDown={navigate} onFocus={enter}>
         {roots.length === 0 && <Note depth={1} text={w.notReadable} />}
         {roots.map((prefix) => (
           <Rows key={prefix} prefix={prefix} depth={1} selected={selected} />
@@ -148,16 +141,17 @@ function reveal({ parentElement: tree, offsetTop, offsetHeight }: HTMLElement): 
     tree.scrollTop = offsetTop - tree.clientHeight / 2;
 }
 
-/** Passes the focus on to an item, and takes the tree out of the tab order meanwhile, so that Shift+Tab can leave it. */
-function enter({ target, currentTarget }: FocusEvent): void {
-  const tree = currentTarget as HTMLElement;
-  tree.tabIndex = -1;
-  if (target === tree && tree.matches(':focus-visible'))
+/** Passes the keyboard focus on to an item, unless it is leaving the tree. */
+function enter({ target, relatedTarget }: FocusEvent): void {
+  const tree = target as HTMLElement;
+  if (tree.matches('[role=tree]:focus-visible') && !tree.contains(relatedTarget as Node))
     (tree.querySelector<HTMLElement>('[aria-selected=true]') ?? (tree.firstElementChild as HTMLElement)).focus();
 }
 
 function navigate(event: KeyboardEvent): void {
-  const items = [...(event.currentTarget as HTMLElement).children] as HTMLElement[];
+  const tree = event.currentTarget as HTMLElement;
+  if (event.key === 'Tab' && event.shiftKey) tree.focus(); // The browser then moves on to what comes before the tree.
+  const items = [...tree.children] as HTMLElement[];
   const item = event.target as HTMLElement;
   const at = items.indexOf(item);
   const parent = items.slice(0, at).findLast(({ ariaLevel }) => Number(ariaLevel) < Number(item.ariaLevel));

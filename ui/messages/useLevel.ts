@@ -22,12 +22,13 @@ const pauseMs = (): number => Math.max(2, openLevels) * 1000;
 /** Lists the first entries, and after them the wanted one if it comes later. */
 async function list(prefix: string, limit: number, wanted: string | undefined, signal: AbortSignal) {
   const options = { prefix, delimiter: '/', signal, timeoutMs: 5_000 } as const;
-  const entries = await log.listStreams({ ...options, limit: limit + 1 });
+  const session = log.session(); // An older session would refuse a log that has been replaced.
+  const entries = await session.listStreams({ ...options, limit: limit + 1 });
   const [next] = entries.splice(limit);
   if (next && wanted !== undefined && wanted >= nameOf(next)) {
     // A stream is the first name with its own prefix. A folder comes right after the names that have `.` instead of its `/`.
     const start = wanted.endsWith('/') ? { after: `${wanted.slice(0, -1)}.\uffff` } : { prefix: wanted };
-    const found = await log.listStreams({ ...options, ...start, limit: 1 });
+    const found = await session.listStreams({ ...options, ...start, limit: 1 });
     entries.push(...found.filter((entry) => nameOf(entry) === wanted));
   }
   return { entries, moreAt: next && limit };
