@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { causeWords, sentence } from '../../http/incidents/words.ts';
-import { longestMs, placeIn, textOf } from '../../ui/incidents/address.ts';
-import { answerFor, isBrief, nameOf } from '../../ui/incidents/answer.ts';
+import { linkTo, longestMs, placeIn, textOf } from '../../ui/incidents/address.ts';
+import { answerFor, nameOf, selectionIn } from '../../ui/incidents/answer.ts';
 import {
   barAt,
   columnsOf,
@@ -17,6 +17,7 @@ import {
   untoldOf,
 } from '../../ui/incidents/drawing.ts';
 import { readSaved, type Unreadable } from '../../ui/incidents/reading.ts';
+import { merged, nextQuery } from '../../ui/incidents/recent.ts';
 import { incidentWords } from '../../ui/incidents/words.ts';
 import { threeOClock, exampleIncidents as view } from '../support/incidents.ts';
 
@@ -73,7 +74,8 @@ Drawing('picks the highest peak under the pointer, and nothing where there were 
 });
 
 Drawing('has a lane per node with its leader terms, and one for a slow link', () => {
-  const lanes = lanesOf(view);
+  const [outages, ...lanes] = lanesOf(view);
+  assert.is(barAt(outages?.bars ?? [], span, shareOf(span, view.from + 31_000))?.outage, view.outages[0]);
   assert.equal(
     lanes.map(({ name }) => name),
     ['8001', '8002', '8003', '8001–8003'],
@@ -133,10 +135,15 @@ Answers('can be looked up by the name of each incident', () => {
   }
 });
 
-Answers('of sub-second slowness appear only on request, unless clients were affected', () => {
-  assert.equal(view.incidents.filter(isBrief), [], 'a link that was a little slow for ten seconds is shown at once');
-  const brief = view.incidents.filter((one) => isBrief({ ...one, to: one.from + 400 })).map(({ kind }) => kind);
-  assert.equal(brief, ['node_paused', 'link_slow'], 'and so is what clients felt, however short');
+Answers("lead to an outage's card from its link and from each of its details", () => {
+  assert.is(view.outages.length, 3);
+  for (const outage of view.outages) {
+    const { chosen } = placeIn(linkTo(outage).replace('#incidents/', ''));
+    assert.is(selectionIn(view, chosen).outage, outage);
+    for (const detail of outage.details) assert.is(selectionIn(view, nameOf(detail, view.nodes)).outage, outage);
+  }
+  assert.is(selectionIn(view, { kind: 'writes', node: 8001, at: view.from + 5000 }).outage, undefined);
+  assert.is(selectionIn(view, { kind: 'outage', node: null, at: view.from }).outage, undefined);
 });
 
 Answers('exist in both languages', () => {
@@ -146,6 +153,30 @@ Answers('exist in both languages', () => {
   }
   const cause = { kind: 'no_leader', ms: 2100, because: { kind: 'died', node: 8003 } } as const;
   assert.match(causeWords(cause, incidentWords.es.sentences), /^no hubo líder durante 2,1 s porque 8003 se cayó/);
+});
+
+const Recent = suite('the outages of the last hour');
+
+Recent('are kept without asking for them again, until they are an hour old', () => {
+  const known = merged(null, view);
+  assert.is(known.settledAt, view.known_until - 20_000);
+  const quiet = (ms: number) => ({ ...view, from: known.settledAt, known_until: view.to + ms, outages: [] });
+  assert.equal(merged(known, quiet(10_000)).outages, view.outages);
+  assert.equal(merged(known, quiet(3_600_000)).outages, []);
+  assert.is(nextQuery(null), 'since=1h');
+});
+
+Recent('are asked for again while a node that could explain them is unreachable', () => {
+  const outage = { ...view.outages[0]!, missing: [8003] };
+  const nodes = [first, second, { ...third, heard: 'unreachable', since: null } as const];
+  const known = merged(null, { ...view, nodes, outages: [outage] });
+  assert.ok(known.settledAt < outage.from);
+  assert.equal(merged(known, { ...view, from: known.settledAt }).outages, view.outages);
+});
+
+Recent("cover no more than the nodes' history", () => {
+  const nodes = view.nodes.map((node) => ({ ...node, since: view.from }));
+  assert.is(merged(null, { ...view, nodes }).since, view.from);
 });
 
 const Files = suite('a saved incident file');
@@ -166,6 +197,11 @@ Files('loads as it was saved, even after an editor changed its encoding or forma
     read.leaders.map(({ leader }) => leader),
     [8003, null, 8002, null, 8003],
   );
+});
+
+Files('of release 0.7.1, which has no outages, gets them from its records', () => {
+  const read = readSaved(bytesOf(JSON.stringify({ ...view, outages: undefined })));
+  assert.equal('outages' in read && read.outages.map(({ cause }) => cause.kind), ['paused', 'link_slow', 'unknown']);
 });
 
 Files('from a later release loads without the parts that this release does not know', () => {
@@ -192,4 +228,4 @@ Files('is rejected with a reason: truncated, foreign, compressed, empty, not tex
   assert.is(whyNot(Buffer.from('{"name":"señal"}', 'latin1')), 'notText');
 });
 
-for (const each of [Address, Drawing, Answers, Files]) each.run();
+for (const each of [Address, Drawing, Answers, Recent, Files]) each.run();

@@ -53,6 +53,20 @@ const electionsAt = (node: RealNode) =>
     .filter(({ event }) => event === 'leader_elected')
     .map(({ leader, epoch, time }) => ({ leader, epoch, at: Date.parse(`${time}`) }));
 
+/** Unfolds one card after another on the Incidents page, and selects the first detail that matches. */
+async function selectDetail(page: Page, wanted: RegExp): Promise<void> {
+  const detail = page.locator('.happened .lines').getByRole('button', { name: wanted }).first();
+  let tries = 0;
+  const unfoldNext = async (): Promise<true | undefined> => {
+    if (await detail.isVisible()) return true;
+    const cards = await page.locator('.outage > button, .happened > button').all();
+    await cards[tries++ % cards.length]?.click({ timeout: 5000 }).catch(() => {}); // New data may have replaced the card.
+    return undefined;
+  };
+  await until(`a card with the detail ${wanted}`, unfoldNext, 30_000, 100);
+  await detail.click();
+}
+
 export async function pageSays(page: Page, place: string, wanted: RegExp): Promise<void> {
   let text = '';
   const isSaid = async (): Promise<true | undefined> => {
@@ -105,8 +119,7 @@ export class OutageRecorder {
 
     const span = [from - 500, view.to].map((at) => new Date(at).toISOString()).join('/');
     await page.evaluate(`location.hash = '#incidents/${span}'`);
-    await pageSays(page, '.happened', explained);
-    await page.locator('.happened').getByRole('button', { name: explained }).first().click();
+    await selectDetail(page, explained);
     await pageSays(page, '.why', explained);
     await picture(page, name);
     return view;

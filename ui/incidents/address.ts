@@ -4,6 +4,7 @@
  *   #incidents                                              the last ten minutes, live
  *   #incidents/1h                                           the last hour, live
  *   #incidents/2026-12-21T03:00:00Z/2026-12-21T03:10:00Z    a fixed range, the same for everyone who gets the link
+ *   …/outage@2026-12-21T03:00:30.000Z                       selects the outage that began then
  *   …/no_leader@2026-12-21T03:00:30.000Z                    selects the incident that began then
  *   …/writes-8001@2026-12-21T03:00:31.000Z                  selects the write latency at 8001 at that time
  */
@@ -74,6 +75,15 @@ export function textOf({ asked, chosen }: Place): string {
   const what = chosen && `/${chosen.kind}${chosen.node === null ? '' : `-${chosen.node}`}@${iso(chosen.at)}`;
   return `/${short(asked.from)}/${short(asked.to)}${what ?? ''}`;
 }
+
+export const nameOfOutage = ({ from }: { readonly from: number }): Chosen => ({ kind: 'outage', node: null, at: from });
+/** A link to an outage's card, with half a minute of context on each side. */
+export function linkTo(outage: { readonly from: number; readonly to: number }): string {
+  const second = (at: number): number => Math.round(at / 1000) * 1000;
+  const asked = spanOf(second(outage.from - 30_000), second(outage.to + 30_000));
+  return `#incidents${textOf({ asked, chosen: nameOfOutage(outage) })}`;
+}
+
 function lengthOf(ms: number): string {
   const [unit = 's', size = 1000] = Object.entries(units).findLast(([, size]) => ms % size === 0) ?? [];
   return `${ms / size}${unit}`;

@@ -1,6 +1,6 @@
 /** Explains the moment that the user selected: a peak in a chart, or an incident. Pure. */
 import { explain } from '../../http/incidents/judge.ts';
-import type { Incident, IncidentsView, NodePast, Slice } from '../../http/incidents/view.ts';
+import type { Incident, IncidentsView, NodePast, Outage, Slice } from '../../http/incidents/view.ts';
 import type { Calls } from '../../http/incidents/waits.ts';
 import type { Chosen } from './address.ts';
 import { isCall } from './drawing.ts';
@@ -34,12 +34,34 @@ function waitAt(view: IncidentsView, node: number, at: number, kind: Calls): Ans
   return { incident: { kind, node, ...span, max_ms: max_ms ?? 0, failed, cause, seen_by: [node] }, slice };
 }
 
-const briefMs = 1000;
-/** Whether a node, disk or link was slow only briefly. Such incidents are frequent, and often have no effect. */
-export const isBrief = (one: Incident): boolean =>
-  one.kind === 'node_paused' || one.kind === 'link_lost'
-    ? one.to - one.from < briefMs
-    : (one.kind === 'disk_slow' || one.kind === 'link_slow') && Math.max(one.max_ms, one.to - one.from) < briefMs;
+/** What the page marks in the chart and in the cards. */
+export interface Selection {
+  readonly answer: Answer | null;
+  /** The listed incident that is selected, or that the selected moment belongs to. */
+  readonly detail: Incident | undefined;
+  readonly outage: Outage | undefined;
+}
+
+/** A link made from a long range has its times from slices of this length. */
+const coarseMs = 10_000;
+
+export function selectionIn(view: IncidentsView | null, chosen: Chosen | null): Selection {
+  if (view === null || chosen === null) return { answer: null, detail: undefined, outage: undefined };
+  const { kind, node, at } = chosen;
+  if (kind === 'outage') {
+    const [outage] = view.outages
+      .filter(({ from, to }) => from - coarseMs <= at && at <= to + movesMs)
+      .sort((a, b) => Math.abs(a.from - at) - Math.abs(b.from - at));
+    return { answer: null, detail: undefined, outage };
+  }
+  const answer = answerFor(view, chosen);
+  const detail = answer?.slice
+    ? view.incidents.find(
+        (one) => one.kind === kind && 'node' in one && one.node === node && one.from <= at && at < one.to,
+      )
+    : answer?.incident;
+  return { answer, detail, outage: detail && view.outages.find(({ details }) => details.includes(detail)) };
+}
 
 /** Identifies an incident in the URL. A period of slow requests is identified by its worst moment. */
 export function nameOf(incident: Incident, nodes: readonly NodePast[]): Chosen {

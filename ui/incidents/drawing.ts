@@ -4,7 +4,7 @@
  * Each column shows the longest wait in its interval, so downsampling never hides a peak. Periods without data are left empty.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import type { Incident, IncidentsView, NodePast, Slice } from '../../http/incidents/view.ts';
+import type { Incident, IncidentsView, NodePast, Outage, Slice } from '../../http/incidents/view.ts';
 import type { Calls } from '../../http/incidents/waits.ts';
 
 export interface Span {
@@ -87,11 +87,12 @@ export function peakAt(columns: readonly Slice[], calls: Calls, span: Span, shar
 
 export interface Bar extends Span {
   readonly tone: 'lead' | 'none' | 'bad' | 'warn' | 'mark';
-  /** The incident that the bar shows, or null for a leader term. */
+  /** The incident that the bar shows, or null for a leader term or an outage. */
   readonly incident: Incident | null;
+  readonly outage?: Outage;
 }
 export interface Lane {
-  readonly kind: 'node' | 'link' | 'changes';
+  readonly kind: 'outages' | 'node' | 'link' | 'changes';
   readonly name: string;
   /** Later bars are drawn on top. */
   readonly bars: readonly Bar[];
@@ -102,8 +103,8 @@ const toneOf = ({ kind }: Incident): Bar['tone'] =>
 
 const lostAbove = (a: Bar, b: Bar): number => Number(a.tone === 'bad') - Number(b.tone === 'bad');
 
-/** The lanes: each node's leader terms and failures, lost or slow links, and administrative changes. */
-export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly Lane[] {
+/** The lanes: outages, each node's leader terms and failures, lost or slow links, and administrative changes. */
+export function lanesOf({ nodes, leaders, incidents, outages }: IncidentsView): readonly Lane[] {
   const problems = new Map<string, Bar[]>();
   const links = new Map<string, Bar[]>();
   const changes: Bar[] = [];
@@ -117,14 +118,16 @@ export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly 
     const bar: Bar = { from: incident.from, to: incident.to, tone: toneOf(incident), incident };
     if (incident.kind === 'no_leader') vacancies.push(bar);
     else if ('peer' in incident) into(links, `${incident.node}–${incident.peer}`, bar);
-    else if (isCall(incident.kind))
-      continue; // These have their own charts.
-    else if ('node' in incident && incident.kind !== 'upgraded') into(problems, `${incident.node}`, bar);
-    else changes.push({ ...bar, tone: 'mark' });
+    else if (isChange(incident)) changes.push({ ...bar, tone: 'mark' });
+    else if ('node' in incident && !isCall(incident.kind)) into(problems, `${incident.node}`, bar); // Calls have charts.
   }
   const ledBy = (id: NodeId): readonly Bar[] =>
     leaders.flatMap(({ from, to, leader }) => (leader === id ? [{ from, to, tone: 'lead', incident: null }] : []));
+  const outageBars = outages.map(
+    (outage): Bar => ({ ...outage, tone: outage.severity === 'major' ? 'bad' : 'warn', incident: null, outage }),
+  );
   return [
+    { kind: 'outages', name: '', bars: outageBars.sort(lostAbove) },
     ...nodes.map(({ id }): Lane => {
       const name = `${id}`;
       return { kind: 'node', name, bars: [...vacancies, ...ledBy(id), ...(problems.get(name) ?? [])] };
@@ -133,6 +136,8 @@ export function lanesOf({ nodes, leaders, incidents }: IncidentsView): readonly 
     ...(changes.length > 0 ? [{ kind: 'changes', name: '', bars: changes } as const] : []),
   ];
 }
+export const isChange = (one: Incident): boolean =>
+  one.kind === 'upgraded' || !(one.kind === 'no_leader' || 'node' in one);
 export const isCall = (kind: string): kind is Calls => kind === 'writes' || kind === 'reads';
 
 /** Keeps only one of the bars that would be drawn in the same place, since a week may have ten thousand. */
@@ -151,7 +156,7 @@ export function barAt(bars: readonly Bar[], span: Span, share: number): Bar | nu
   const reach = 0.02;
   const away = ({ from, to }: Bar): number => Math.max(0, shareOf(span, from) - share, share - shareOf(span, to));
   const found = bars
-    .filter((one) => one.incident !== null && away(one) <= reach)
+    .filter((one) => one.tone !== 'lead' && away(one) <= reach)
     .sort((a, b) => away(a) - away(b) || a.to - a.from - (b.to - b.from));
   return found[0] ?? null;
 }

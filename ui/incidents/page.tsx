@@ -2,19 +2,19 @@
  * The incidents page: why was the cluster slow, or without a leader, at three o'clock? Shows all nodes' history on one timeline.
  */
 import { useSignal } from '@preact/signals';
-import type { Incident, IncidentsView } from '../../http/incidents/view.ts';
+import type { IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
-import { isLive, useSubscription } from '../live.ts';
+import { useSubscription } from '../live.ts';
 import { format } from '../preferences.ts';
-import { answerFor, isBrief, nameOf } from './answer.ts';
+import { Cards } from './cards.tsx';
 import { Controls } from './controls.tsx';
 import { isCall } from './drawing.ts';
 import {
-  choose,
   closeFile,
   failure,
   file,
   open,
+  selection,
   shown,
   shownPlace,
   shownSpan,
@@ -22,6 +22,7 @@ import {
   useAnswers,
 } from './past.ts';
 import { momentText } from './strip.tsx';
+import { capital, harmOf, headlineOf } from './summary.ts';
 import { words } from './texts.ts';
 import { TimeLine } from './timeLine.tsx';
 import { timeOf } from './times.ts';
@@ -64,14 +65,16 @@ export function IncidentsPage() {
         </p>
       )}
       {view ? (
-        <>
-          <div class="why" role="status">
-            <Why view={view} />
+        <div class="findings">
+          <Cards view={view} />
+          <div>
+            <div class="why" role="status">
+              <Why />
+            </div>
+            <TimeLine view={view} span={span} />
+            <Told view={view} />
           </div>
-          <TimeLine view={view} span={span} />
-          <Told view={view} />
-          <IncidentList view={view} from={span.from} to={span.to} />
-        </>
+        </div>
       ) : (
         failure.value === null && <p class="loading">{w.loading}</p>
       )}
@@ -98,15 +101,12 @@ function File() {
   );
 }
 
-const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
-
 /** Explains the selection in one sentence, with the numbers behind it and the nodes that reported it. */
-function Why({ view }: { readonly view: IncidentsView }) {
+function Why() {
   const w = words.value;
-  const { chosen } = shownPlace.value;
-  if (chosen === null) return <p class="faint">{w.intro}</p>;
-  const answer = answerFor(view, chosen);
-  if (answer === null) return <p>{w.noLonger}</p>;
+  if (shownPlace.value.chosen === null) return <p class="faint">{w.intro}</p>;
+  const { answer, outage } = selection.value;
+  if (answer === null) return <p>{outage ? `${headlineOf(outage)}: ${harmOf(outage)}.` : w.noLonger}</p>;
   const { incident, slice } = answer;
   const { kind, seen_by } = incident;
   const counts = slice && isCall(kind) ? slice[kind] : null;
@@ -143,74 +143,5 @@ function Told({ view: { node, nodes, from, to } }: { readonly view: IncidentsVie
         ({ id, since }) => since !== null && since > from && <li key={id}>{w.sinceOnly(id, timeOf(since))}</li>,
       )}
     </ul>
-  );
-}
-
-const rowsMost = 100;
-
-function IncidentList({
-  view,
-  from,
-  to,
-}: {
-  readonly view: IncidentsView;
-  readonly from: number;
-  readonly to: number;
-}) {
-  const w = words.value;
-  const { chosen } = shownPlace.value;
-  const answer = chosen && answerFor(view, chosen);
-  const withBrief = useSignal(false);
-  const within = view.incidents.filter((one) => one.to >= from && one.from <= to);
-  const briefCount = within.filter(isBrief).length;
-  const all = withBrief.value ? within : within.filter((one) => !isBrief(one));
-  const isChosen = (one: Incident): boolean =>
-    answer?.incident === one ||
-    (answer?.slice != null &&
-      one.kind === answer.incident.kind &&
-      'node' in one &&
-      one.node === chosen?.node &&
-      one.from <= answer.slice.from &&
-      answer.slice.from < one.to);
-  return (
-    <>
-      <div class="panel-head">
-        <h4 id="happened">{w.listTitle}</h4>
-        {briefCount > 0 && (
-          <label class="check">
-            <input
-              type="checkbox"
-              checked={withBrief.value}
-              onChange={({ currentTarget }) => {
-                withBrief.value = currentTarget.checked;
-              }}
-            />{' '}
-            {w.brief(format.value.count(briefCount))}
-          </label>
-        )}
-      </div>
-      {all.length === 0 ? (
-        <p>{isLive.value || file.value ? w.nothing : ''}</p>
-      ) : (
-        <ol class="happened" aria-labelledby="happened">
-          {all
-            .slice(-rowsMost)
-            .reverse()
-            .map((one) => (
-              <li key={`${one.kind} ${one.from} ${'node' in one ? one.node : ''} ${'peer' in one ? one.peer : ''}`}>
-                <button
-                  type="button"
-                  class="plain"
-                  aria-pressed={isChosen(one)}
-                  onClick={() => choose(nameOf(one, view.nodes))}
-                >
-                  <time class="faint">{timeOf(one.from)}</time> {capital(sentence(one, w.sentences))}
-                </button>
-              </li>
-            ))}
-        </ol>
-      )}
-      {all.length > rowsMost && <p class="faint">{w.andMore(format.value.count(all.length - rowsMost))}</p>}
-    </>
   );
 }

@@ -12,6 +12,7 @@ import { place, route } from '../address.ts';
 import { download } from '../download.ts';
 import { asOfNodeMs } from '../live.ts';
 import { type Asked, type Chosen, placeIn, spanOf, textOf } from './address.ts';
+import { selectionIn } from './answer.ts';
 import type { Span } from './drawing.ts';
 import { fetchIncidents, poll, retryMs } from './polling.ts';
 import { readSaved, type Unreadable, viewIn } from './reading.ts';
@@ -34,6 +35,11 @@ const askedText = computed(() => textOf({ asked: shownPlace.value.asked, chosen:
 /** The data to show. Null until there is a response for this time range. */
 export const shown = computed(
   () => file.value?.view ?? (answered.value?.to === askedText.value ? answered.value.view : null),
+);
+export const selection = computed(() => selectionIn(shown.value, shownPlace.value.chosen));
+/** Whether the data reaches up to the present. */
+export const isCurrent = computed(
+  () => file.value === null && failure.value === null && 'lastMs' in shownPlace.value.asked,
 );
 /** The range of the timeline. A sliding range ends at the latest response. */
 export const shownSpan = computed<Span>(() => {

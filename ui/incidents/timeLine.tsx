@@ -2,7 +2,8 @@
 
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
-import { answerFor, nameOf } from './answer.ts';
+import { nameOfOutage } from './address.ts';
+import { nameOf } from './answer.ts';
 import {
   barAt,
   columnsOf,
@@ -15,8 +16,9 @@ import {
   topOf,
   untoldOf,
 } from './drawing.ts';
-import { choose, shownPlace } from './past.ts';
+import { choose, selection } from './past.ts';
 import { boxOf, Strip, Untold } from './strip.tsx';
+import { headlineOf } from './summary.ts';
 import { words } from './texts.ts';
 import { tickText, zone, zoneMsAt } from './times.ts';
 
@@ -52,7 +54,7 @@ export function TimeLine({ view, span }: Shown) {
         ))}
         <Lanes view={view} span={span} />
         <Ticks span={span} />
-        <Marked view={view} span={span} />
+        <Marked span={span} />
       </div>
       <p class="axis time">{w.timeAxis(zone())}</p>
     </div>
@@ -63,17 +65,11 @@ function Lanes({ view, span }: Shown) {
   const w = words.value;
   const lanes = lanesOf(view);
   return (
-    // Keyboard users select these incidents in the list below.
-    <div
-      role="img"
-      aria-label={`${w.line}: ${view.incidents
-        .slice(-8)
-        .map((one) => sentence(one, w.sentences))
-        .join('; ')}`}
-    >
+    // The cards give the same information as text, and keyboard users select there.
+    <div role="img" aria-label={w.line}>
       {lanes.map((lane) => (
         <div class="lane" key={`${lane.kind} ${lane.name}`}>
-          <span class="name">{lane.kind === 'changes' ? w.changes : lane.name}</span>
+          <span class="name">{lane.kind === 'changes' || lane.kind === 'outages' ? w[lane.kind] : lane.name}</span>
           <Track lane={lane} view={view} span={span} />
         </div>
       ))}
@@ -86,13 +82,14 @@ function Track({ lane, view, span }: Shown & { readonly lane: Lane }) {
   const own = view.nodes.find(({ id }) => `${id}` === lane.name);
   const past = own ?? [...view.nodes].sort((a, b) => (a.since ?? span.to) - (b.since ?? span.to))[0];
   return (
-    // biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: keyboard users have the list below.
+    // biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: keyboard users have the cards.
     <span
       class="track"
       onClick={({ currentTarget, clientX }) => {
         const { left, width } = currentTarget.getBoundingClientRect();
-        const incident = barAt(lane.bars, span, (clientX - left) / width)?.incident;
-        if (incident) choose(nameOf(incident, view.nodes));
+        const { incident, outage } = barAt(lane.bars, span, (clientX - left) / width) ?? {};
+        if (outage) choose(nameOfOutage(outage));
+        else if (incident) choose(nameOf(incident, view.nodes));
       }}
     >
       {past && <Untold span={span} untold={untoldOf(past, span)} />}
@@ -101,6 +98,7 @@ function Track({ lane, view, span }: Shown & { readonly lane: Lane }) {
           key={`${bar.tone} ${bar.from} ${bar.incident?.kind}`}
           class={`piece ${bar.tone}`}
           style={boxOf(bar, span)}
+          {...(bar.outage && { title: headlineOf(bar.outage) })}
           {...(bar.incident && { title: sentence(bar.incident, words.value.sentences) })}
         />
       ))}
@@ -124,12 +122,12 @@ function Ticks({ span }: { readonly span: Span }) {
 }
 
 /** Marks the selection across all lanes. */
-function Marked({ view, span }: Shown) {
-  const { chosen } = shownPlace.value;
-  const incident = chosen && answerFor(view, chosen)?.incident;
+function Marked({ span }: { readonly span: Span }) {
+  const { answer, outage } = selection.value;
+  const marked = answer?.incident ?? outage;
   return (
     <div class="marked" aria-hidden="true">
-      {incident && <span style={boxOf(incident, span)} />}
+      {marked && <span style={boxOf(marked, span)} />}
     </div>
   );
 }
