@@ -36,11 +36,13 @@ interface Rule {
 const edge = ['actors/ports.ts', 'actors/facade.ts', 'actors/status.ts', 'actors/observation.ts', 'actors/protocol/'];
 /** The server modules whose types the dashboard may import. None of their code may reach the browser. */
 const shown = [
+  'http/auth/rights.ts',
   ...['actors/status.ts', 'actors/observation.ts', 'actors/protocol/'],
   ...['http/live/protocol.ts', 'http/incidents/view.ts'],
 ];
 /** Pure modules shared by the node and the dashboard, which must agree on the data that is sent. They import no server code. */
 const atBothEnds = [
+  'http/auth/covers.ts',
   ...['http/live/newest.ts', 'http/live/packedMessages.ts', 'http/live/packedTrace.ts'],
   ...['http/cluster/clusterSteps.ts', 'http/cluster/clusterView.ts'],
   ...['judge', 'leaderTerms', 'causes', 'waits', 'problems', 'changes', 'outages', 'words'].map(

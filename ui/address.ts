@@ -1,5 +1,6 @@
 /** Parses the URL fragment into a page and a place within that page. */
 import { computed, signal } from '@preact/signals';
+import { may, wantsSignIn } from './access.ts';
 
 export const routes = ['overview', 'incidents', 'network', 'cluster', 'trace', 'actors'] as const;
 export type Route = (typeof routes)[number];
@@ -11,9 +12,14 @@ const hashNow = (): string => moved[location.hash] ?? location.hash;
 const hash = signal(hashNow());
 addEventListener('hashchange', () => {
   hash.value = hashNow();
+  wantsSignIn.value = false;
 });
+/** The pages that the user may open. A token that is limited to prefixes cannot use the feed, which the other pages need. */
+export const openRoutes = computed(() => routes.filter((one) => may('read') || /^(messages|consumers)$/.test(one)));
 export const route = computed<Route>(() => {
   const name = hash.value.slice(1).split('/', 1)[0];
-  return routes.find((one) => one === name) ?? 'overview';
+  return openRoutes.value.find((one) => one === name) ?? openRoutes.value[0] ?? 'overview';
 });
-export const place = computed(() => hash.value.slice(1).split('/').slice(1).join('/'));
+export const place = computed(() =>
+  hash.value.startsWith(`#${route.value}/`) ? hash.value.slice(route.value.length + 2) : '',
+);

@@ -15,6 +15,11 @@ import { build } from 'esbuild';
 
 const here = dirname(fileURLToPath(import.meta.url));
 
+/** The charts have their own titles and legends, so the first page can do without uPlot's styles for those. */
+const unusedStyles = /\.u-(?:title|legend|inline|series)[^{}]*\{[^}]*\}|font-family:[^;]*;/g;
+const load = ({ path }) => ({ contents: readFileSync(path, 'utf8').replace(unusedStyles, ''), loader: 'css' });
+const leanCharts = { name: 'lean charts', setup: ({ onLoad }) => onLoad({ filter: /uPlot\.min\.css$/ }, load) };
+
 export async function buildPage(out) {
   rmSync(join(out, 'assets'), { recursive: true, force: true });
   mkdirSync(join(out, 'assets'), { recursive: true });
@@ -30,6 +35,7 @@ export async function buildPage(out) {
     jsx: 'automatic',
     jsxImportSource: 'preact',
     minify: true,
+    plugins: [leanCharts],
     legalComments: 'none',
     metafile: true,
     absWorkingDir: here,

@@ -1,13 +1,24 @@
 /** The header of every page: this node, the leader, the connection state, active faults, and the language and theme switches. */
-import type { ActiveFault } from '../http/live/protocol.ts';
-import { route, routes } from './address.ts';
+import { effect, signal } from '@preact/signals';
+import type { ComponentType } from 'preact';
+import { may, needsSignIn, tokenFor, wantsSignIn } from './access.ts';
+import { openRoutes, route } from './address.ts';
 import { roundOf, standingOf } from './cluster.ts';
 import type { Connection } from './feed.ts';
 import type { Formats } from './format.ts';
 import { leader, own, state } from './live.ts';
 import { chooseLanguage, chooseTheme, format, language, theme, themes, words } from './preferences.ts';
-import { roleWord } from './standing.tsx';
+import { faultWords, roleWord } from './standing.tsx';
 import { languages, type Words } from './words.ts';
+
+/** Only the dashboard of a node with tokens loads the controls for signing in and out. */
+const Account = signal<ComponentType | null>(null);
+effect(() => {
+  if (tokenFor.value === null || tokenFor.value === 'nothing') return;
+  void import('./account.tsx').then((loaded) => {
+    Account.value = loaded.Account;
+  });
+});
 
 const languageNames = { en: 'English', es: 'Español' } as const;
 
@@ -58,17 +69,6 @@ function Leader() {
   );
 }
 
-export function faultWords(fault: ActiveFault, nowMs: number, w: Words, f: Formats): string {
-  const peer = fault.peer === undefined ? '*' : String(fault.peer);
-  const what =
-    fault.what === 'cut'
-      ? w.faultCut(fault.node, peer)
-      : fault.what === 'pause'
-        ? w.faultPause(fault.node)
-        : w.faultKilled(fault.node);
-  return fault.healsAtWallMs === null ? what : `${what}, ${w.healsIn(f.span(fault.healsAtWallMs - nowMs))}`;
-}
-
 function Faults() {
   const w = words.value;
   const faults = state.faults.value;
@@ -117,8 +117,15 @@ export function Navigation() {
   const w = words.value;
   return (
     <nav aria-label={w.pages}>
-      {routes.map((one) => (
-        <a key={one} href={`#${one}`} {...(route.value === one && { 'aria-current': 'page' as const })}>
+      {openRoutes.value.map((one) => (
+        <a
+          key={one}
+          href={`#${one}`}
+          onClick={() => {
+            wantsSignIn.value = false;
+          }}
+          {...(route.value === one && { 'aria-current': 'page' as const })}
+        >
           {w[one]}
         </a>
       ))}
@@ -126,42 +133,50 @@ export function Navigation() {
   );
 }
 
-export function Header() {
+function Identity() {
   const w = words.value;
   const f = format.value;
   const hello = state.hello.value;
   const status = own.value?.view?.status;
   return (
+    <dl class="identity">
+      <div>
+        <dt>{w.node}</dt>
+        <dd>{hello?.node ?? '–'}</dd>
+      </div>
+      <div>
+        <dt>{w.leader}</dt>
+        <Leader />
+      </div>
+      <div>
+        <dt>{w.epoch}</dt>
+        <dd>{status ? f.count(roundOf(status.epoch)) : '–'}</dd>
+      </div>
+      <div>
+        <dt>{w.role}</dt>
+        <dd>{status ? roleWord(standingOf(status), w) : '–'}</dd>
+      </div>
+      <div class="lamport">
+        <dt>{w.lamport}</dt>
+        <dd>{status ? f.count(status.lamport) : '–'}</dd>
+      </div>
+    </dl>
+  );
+}
+
+/** A user who may not read the whole log has no feed, and so no connection state or facts about the node. */
+export function Header() {
+  return (
     <header class={state.connection.value.kind === 'live' ? '' : 'old'}>
       <div class="bar">
-        <h1>{w.title}</h1>
-        <ConnectionState />
+        <h1>{words.value.title}</h1>
+        {may('read') && <ConnectionState />}
         <Faults />
         <Switches />
+        {Account.value && <Account.value />}
       </div>
-      <dl class="identity">
-        <div>
-          <dt>{w.node}</dt>
-          <dd>{hello?.node ?? '–'}</dd>
-        </div>
-        <div>
-          <dt>{w.leader}</dt>
-          <Leader />
-        </div>
-        <div>
-          <dt>{w.epoch}</dt>
-          <dd>{status ? f.count(roundOf(status.epoch)) : '–'}</dd>
-        </div>
-        <div>
-          <dt>{w.role}</dt>
-          <dd>{status ? roleWord(standingOf(status), w) : '–'}</dd>
-        </div>
-        <div class="lamport">
-          <dt>{w.lamport}</dt>
-          <dd>{status ? f.count(status.lamport) : '–'}</dd>
-        </div>
-      </dl>
-      <Navigation />
+      {may('read') && <Identity />}
+      {!needsSignIn.value && <Navigation />}
     </header>
   );
 }

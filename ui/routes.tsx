@@ -1,12 +1,17 @@
 /** The pages. Each is loaded when it is first shown. */
-import { effect, signal } from '@preact/signals';
+import { computed, effect, signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
 import { useEffect } from 'preact/hooks';
+import { needsSignIn, wantsSignIn } from './access.ts';
 import { type Route, route } from './address.ts';
 import { words } from './preferences.ts';
 
+type Shown = Route | 'signIn';
+export const shown = computed<Shown>(() => (needsSignIn.value || wantsSignIn.value ? 'signIn' : route.value));
+
 type Load = () => Promise<ComponentType>;
-const loaders: Readonly<Record<Route, Load>> = {
+const loaders: Readonly<Record<Shown, Load>> = {
+  signIn: async () => (await import('./signIn.tsx')).SignIn,
   overview: async () => (await import('./overview/page.tsx')).OverviewPage,
   incidents: async () => (await import('./incidents/page.tsx')).IncidentsPage,
   trace: async () => (await import('./trace/page.tsx')).TracePage,
@@ -29,9 +34,9 @@ function styled(): Promise<unknown> {
 }
 
 type Loaded = { readonly page: ComponentType } | { readonly failed: true };
-const loaded = signal<Partial<Record<Route, Loaded>>>({});
+const loaded = signal<Partial<Record<Shown, Loaded>>>({});
 
-async function load(wanted: Route): Promise<void> {
+async function load(wanted: Shown): Promise<void> {
   let result: Loaded;
   try {
     const [page] = await Promise.all([loaders[wanted](), wanted === 'overview' ? null : styled()]);
@@ -44,7 +49,7 @@ async function load(wanted: Route): Promise<void> {
 
 // Start loading the page before the shell is rendered.
 effect(() => {
-  const wanted = route.value;
+  const wanted = shown.value;
   if (loaded.peek()[wanted] === undefined) void load(wanted);
 });
 
@@ -81,7 +86,7 @@ function Failed() {
 }
 
 export function CurrentPage() {
-  const wanted = route.value;
+  const wanted = shown.value;
   const found = loaded.value[wanted];
   const w = words.value;
   if (found === undefined) return <p class="loading">{w.loading}</p>;

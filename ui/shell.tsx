@@ -1,14 +1,12 @@
 /** The shell around every page: the header, warning banners, the page itself, and the ARIA live region. */
 import type { NodeId } from '../actors/protocol/epoch.ts';
-import { needsSignIn } from './access.ts';
-import { route } from './address.ts';
+import { may } from './access.ts';
 import { type Member, roundOf } from './cluster.ts';
 import { understoodVersion } from './feed.ts';
 import { Header } from './header.tsx';
 import { isLive, leaderlessMs, members, otherWord, split, spoken, state } from './live.ts';
 import { format, words } from './preferences.ts';
-import { CurrentPage } from './routes.tsx';
-import { SignIn } from './signIn.tsx';
+import { CurrentPage, shown } from './routes.tsx';
 
 function Split() {
   const opinions = split.value;
@@ -111,13 +109,13 @@ export function Shell() {
         {w.skip}
       </button>
       <Header />
-      <main id="main" tabIndex={-1} class={state.connection.value.kind === 'live' || needsSignIn.value ? '' : 'old'}>
-        <h2 class="unseen">{w[route.value]}</h2>
+      <main id="main" tabIndex={-1} class={state.connection.value.kind === 'live' || !may('read') ? '' : 'old'}>
+        <h2 class="unseen">{w[shown.value]}</h2>
         <Mismatch />
         <Old />
         <Split />
         <Problems />
-        {needsSignIn.value ? <SignIn /> : <CurrentPage />}
+        <CurrentPage />
       </main>
       <p class="unseen" role="status" aria-live="polite">
         {spoken.value}

@@ -1,5 +1,7 @@
-/** Shows a node's role or reachability as a word and a symbol, never by color alone. */
+/** Shows a node's role or reachability as a word and a symbol, never by color alone, and names injected faults. */
+import type { ActiveFault } from '../http/live/protocol.ts';
 import type { Standing } from './cluster.ts';
+import type { Formats } from './format.ts';
 import { words } from './preferences.ts';
 import type { Words } from './words.ts';
 
@@ -37,3 +39,14 @@ export const StandingMark = ({ standing }: { readonly standing: Standing }) => (
     <span aria-hidden="true">{markOf(standing)}</span> {roleWord(standing, words.value)}
   </span>
 );
+
+export function faultWords(fault: ActiveFault, nowMs: number, w: Words, f: Formats): string {
+  const peer = fault.peer === undefined ? '*' : String(fault.peer);
+  const what =
+    fault.what === 'cut'
+      ? w.faultCut(fault.node, peer)
+      : fault.what === 'pause'
+        ? w.faultPause(fault.node)
+        : w.faultKilled(fault.node);
+  return fault.healsAtWallMs === null ? what : `${what}, ${w.healsIn(f.span(fault.healsAtWallMs - nowMs))}`;
+}

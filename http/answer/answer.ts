@@ -7,6 +7,7 @@ import { isEventSource } from '../request/accept.ts';
 import { discardRest } from '../request/body.ts';
 import type { Refusal } from './errors.ts';
 import type { Exchange } from './exchange.ts';
+import { signInPageFor, signInPolicy } from './signInPage.ts';
 
 export const jsonType = 'application/json; charset=utf-8';
 export const textType = 'text/plain; charset=utf-8';
@@ -78,7 +79,16 @@ export function refuse(ctx: Exchange, refusal: Refusal, retrySafe = refusal.outc
   if (refusal.code === 'UPGRADE_REQUIRED')
     more.push('Connection', 'Upgrade', 'Upgrade', 'websocket', 'Sec-WebSocket-Version', '13');
   if (refusal.code === 'REQUEST_TIMEOUT') more.push('Connection', 'close');
+  const page = signInPageFor(ctx.req, refusal);
+  if (page !== undefined) return sendPage(ctx, refusal.status, page, more);
   send(ctx, refusal.status, jsonType, `${refusal.toJson(retrySafe)}\n`, more);
+}
+
+function sendPage(ctx: Exchange, status: number, page: string, more: readonly string[]): void {
+  ctx.respond = false;
+  const headers = ['Content-Type', 'text/html; charset=utf-8', 'Content-Security-Policy', signInPolicy];
+  ctx.res.writeHead(status, [...headers, 'X-Content-Type-Options', 'nosniff', 'Cache-Control', 'no-store', ...more]);
+  ctx.res.end(page);
 }
 
 /**

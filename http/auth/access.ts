@@ -13,7 +13,8 @@ import type { IncomingMessage } from 'node:http';
 import { Refusal } from '../answer/errors.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import { opensWrites } from '../connections/upgrades.ts';
-import { covers, type Grant, rights, type TokenFor } from './rights.ts';
+import { covers } from './covers.ts';
+import { type Caller, type Grant, rights, type TokenFor } from './rights.ts';
 
 /** One line of the token file. */
 export interface NamedToken {
@@ -21,11 +22,6 @@ export interface NamedToken {
   readonly may: readonly Grant[];
   /** SHA-256 of the token, as hex. */
   readonly digest: string;
-}
-
-export interface Caller {
-  readonly name: string;
-  readonly may: readonly Grant[];
 }
 
 export interface AccessOptions {
@@ -102,12 +98,11 @@ export class Access {
   }
 
   /** Returns undefined if the request may proceed. It needs one of the rights in `enough`; by default any valid token will do. */
-  refusalOf(req: IncomingMessage, enough?: readonly Grant[]): Refusal | undefined {
+  refusalOf(req: IncomingMessage, enough: readonly Grant[] = []): Refusal | undefined {
     if (!this.#asks(req)) return undefined;
     const caller = this.callerOf(req);
     if (caller === undefined) return new Refusal('TOKEN_REQUIRED');
-    if (enough === undefined || enough.some((right) => caller.may.some((held) => covers(held, right))))
-      return undefined;
+    if (enough.length === 0 || enough.some((right) => caller.may.some((held) => covers(held, right)))) return undefined;
     return new Refusal(
       'RIGHT_MISSING',
       `this needs ${enough.join(' or ')}; ${caller.name} only has ${caller.may.join(', ')}`,

@@ -13,17 +13,18 @@ export type Right = (typeof rights)[number];
 /** A right, which may be limited to the streams whose names begin with a prefix, as in `read:orders/`. */
 export type Grant = Right | `${'read' | 'write'}:${string}`;
 
-/** A call on a stream needs a grant with the stream's name, or with the whole prefix that it reads. Plain rights cover them all. */
-export const covers = (held: Grant, needed: Grant): boolean =>
-  held === needed || needed.startsWith(held.includes(':') ? held : `${held}:`);
+export interface Caller {
+  readonly name: string;
+  readonly may: readonly Grant[];
+}
 
 /** These routes show nodes and their state but no messages, so operators who may not read the log can use them too. */
 const aboutNodes = ['/cluster', '/incidents', '/leader', '/state', '/lamport_time', '/openapi.json', '/docs'];
 
 const needed: ReadonlyMap<string, readonly Right[]> = new Map<string, readonly Right[]>([
   ['GET /metrics', rights],
-  ['POST /session', rights],
-  ['POST /session/end', rights],
+  ['POST /session', []],
+  ['POST /session/end', []],
   ['POST /', ['write']],
   ['POST /messages', ['write']],
   ['GET /append', ['write']],
@@ -32,7 +33,7 @@ const needed: ReadonlyMap<string, readonly Right[]> = new Map<string, readonly R
 const toRead: readonly Right[] = ['read'];
 const toChange: readonly Right[] = ['admin'];
 
-/** Any one of the returned rights is enough. `route` is the path pattern as registered with the router. */
+/** Any one of the returned rights is enough; if there are none, any valid token is. `route` is the router's path pattern. */
 export function rightsFor(method: string, route: string): readonly Right[] {
   const asked = method === 'HEAD' ? 'GET' : method;
   return needed.get(`${asked} ${route}`) ?? (asked === 'GET' ? toRead : toChange);

@@ -339,7 +339,7 @@ Streams('a right with a prefix opens only those streams', async () => {
       ...['secrets', '*', 'invoices/1', 'orders'].map((name) => get(node, name, headers)),
       ...['/v1/streams', '/messages', '/cluster'].map((path) => node.call(path, { headers })),
       node.call('/', { body: '{"message":"x"}', headers }),
-      node.call('/session', { method: 'POST', headers }),
+      node.call('/metrics', { headers }),
       node.call('/v1/stream/orders/1', { method: 'DELETE', headers }),
       post(node, 'orders/1', '2', headers),
       transact(node, [invoice, { stream: 'orders/1', values: [2] }], headers),

@@ -136,7 +136,7 @@ export async function fakeFeed(hello: Hello | null = aHello()): Promise<FakeFeed
       return;
     }
     if (req.url === '/session') {
-      const said = { token_for: 'writes', signed_in: false };
+      const said = { token_for: feed.hello?.needsToken ? 'writes' : 'nothing', signed_in: !feed.hello?.needsToken };
       res.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(said));
       return;
     }

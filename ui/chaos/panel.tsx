@@ -5,12 +5,14 @@
 import { signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { checkSession, may } from '../access.ts';
+import { MissingRight } from '../account.tsx';
 import { basePath } from '../basePath.ts';
 import { isHeard, type Member, votes } from '../cluster.ts';
-import { faultWords } from '../header.tsx';
 import { knownLeader, members, state } from '../live.ts';
 import { words } from '../network/texts.ts';
 import { format } from '../preferences.ts';
+import { faultWords } from '../standing.tsx';
 import { paths } from './orders.ts';
 
 interface Question {
@@ -32,6 +34,7 @@ async function order({ path, body }: Pick<Question, 'path' | 'body'>): Promise<v
       body: JSON.stringify(body),
     });
     if (response.ok) return;
+    void checkSession(); // The token may have been withdrawn.
     const said = (await response.json().catch(() => ({}))) as { readonly error?: string; readonly detail?: string };
     failure.value = [said.error ?? `HTTP ${response.status}`, said.detail].filter(Boolean).join(': ');
   } catch (error) {
@@ -115,7 +118,12 @@ function Faults() {
       {state.faults.value.map((fault) => (
         <li key={fault.id}>
           <span class="warn">⚠ {faultWords(fault, nodeNow, w, f)}</span>{' '}
-          <button type="button" class="small" onClick={() => order({ path: paths.heal, body: { id: fault.id } })}>
+          <button
+            type="button"
+            class="small"
+            disabled={!may('admin')}
+            onClick={() => order({ path: paths.heal, body: { id: fault.id } })}
+          >
             {w.healThis}
           </button>
         </li>
@@ -170,7 +178,8 @@ function Offered({
         <h3 id="chaos">⚠ {w.chaos}</h3>
       </div>
       <p class="faint">{w.chaosIntro}</p>
-      <div class="orders">
+      <MissingRight grant="admin" />
+      <fieldset class="orders" disabled={!may('admin')}>
         <NodeSelect
           label={w.node}
           nodes={supervised ? nodes : [self]}
@@ -227,9 +236,9 @@ function Offered({
             {w.revive}
           </button>
         )}
-      </div>
+      </fieldset>
       {nodes.length > 1 && (
-        <div class="orders">
+        <fieldset class="orders" disabled={!may('admin')}>
           <NodeSelect
             label={`${n} ${w.and}`}
             nodes={nodes.filter((one) => one !== n)}
@@ -256,7 +265,7 @@ function Offered({
           <button type="button" onClick={ask({ ask: w.healAsk, will: [w.healWill], path: paths.heal, body: {} })}>
             {w.heal}
           </button>
-        </div>
+        </fieldset>
       )}
       <Faults />
       <div role="status">

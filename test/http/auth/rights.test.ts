@@ -105,6 +105,49 @@ Rights(
     { ...closed, apiToken: 'of-old' },
   ),
 );
+
+const billing = makeToken('billing', ['read:orders/']);
+Rights(
+  'let a token with a prefix sign in and out, and its cookie opens nothing else',
+  inWorld(
+    async ({ port }) => {
+      const begun = await call(port, '/session', {
+        method: 'POST',
+        headers: { Authorization: `Bearer ${billing.token}` },
+      });
+      const headers = { Cookie: String(begun.headers['set-cookie']).split(';')[0] ?? '' };
+      const others = ['GET /v1/streams', 'GET /v1/stream/secrets', 'GET /docs', 'GET /incidents'];
+      for (const asked of [...table.map(([one]) => one), ...others].filter(
+        (one) => !/session|health|dashboard|nothing/.test(one),
+      )) {
+        const [method = '', path = ''] = asked.split(' ');
+        assert.is((await call(port, path, { method, headers })).status, 403, asked);
+      }
+      assert.is((await call(port, '/session/end', { method: 'POST', headers })).status, 200);
+    },
+    { ...closed, tokens: tokensIn(billing.line) },
+  ),
+);
+
+Rights(
+  'are explained to a browser by a page that leads to the sign-in, and to programs in JSON',
+  inWorld(async ({ port }) => {
+    const browser = { Accept: 'text/html,*/*;q=0.8', 'Upgrade-Insecure-Requests': '1', 'Accept-Language': 'es-MX' };
+    for (const path of ['/docs', '/docs?lang=en', '/metrics', '/messages/1', '/v1/stream/a/b?offset=-1&x="<b>']) {
+      const { status, headers, body } = await call(port, path, { headers: browser });
+      assert.equal([status, headers['content-type']], [401, 'text/html; charset=utf-8'], path);
+      assert.match(String(body), path.endsWith('=en') ? 'Sign in' : 'Iniciar sesión');
+      const href = /<a href="([^"]*)">/.exec(String(body))?.[1]?.replaceAll('&amp;', '&') ?? '';
+      const link = new URL(href, `https://log.example/prefix${path}`);
+      assert.equal([link.pathname, link.searchParams.get('next')], ['/prefix/dashboard', path.slice(1)]);
+      assert.is((await call(port, path)).json.code, 'TOKEN_REQUIRED');
+    }
+    const java = { Accept: 'text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2' };
+    assert.is((await call(port, '/messages', { headers: java })).json.code, 'TOKEN_REQUIRED');
+    const lacking = await call(port, '/docs', { headers: { ...browser, ...bearer('write') } });
+    assert.equal([lacking.status, lacking.headers['content-type']], [403, 'text/html; charset=utf-8']);
+  }, closed),
+);
 Rights.run();
 
 const Ends = suite('revoking a token');

@@ -1,0 +1,74 @@
+/** The controls for signing in and out: in the header, and next to whatever the user may not do. */
+import { useSignal } from '@preact/signals';
+import type { Grant } from '../http/auth/rights.ts';
+import { checkSession, may, session, tokenFor, wantsSignIn } from './access.ts';
+import { basePath } from './basePath.ts';
+import { words, wordsOf } from './preferences.ts';
+import { dictionary } from './words.ts';
+
+const accountWords = dictionary(
+  {
+    signOut: 'Sign out',
+    stillSignedIn: 'Signing out failed. Try again.',
+    otherToken: 'Use another token',
+    needsRight: (right: string) => `This needs a token with the “${right}” right.`,
+    lacksRight: (name: string, right: string) => `The token ${name} lacks the “${right}” right.`,
+  },
+  {
+    signOut: 'Cerrar sesión',
+    stillSignedIn: 'No se pudo cerrar la sesión. Inténtalo de nuevo.',
+    otherToken: 'Usar otro token',
+    needsRight: (right: string) => `Hace falta un token con el permiso «${right}».`,
+    lacksRight: (name: string, right: string) => `El token ${name} no tiene el permiso «${right}».`,
+  },
+);
+
+/** Posts to a session route, and learns the result. Returns the status, or 0 if the node did not respond. */
+export async function changeSession(path: '/session' | '/session/end', token?: string): Promise<number> {
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+  const request = { method: 'POST', headers, signal: AbortSignal.timeout(10_000) };
+  const response = await fetch(basePath + path, request).catch(() => null);
+  if (response !== null) await checkSession();
+  return response?.status ?? 0;
+}
+
+function showSignIn(): void {
+  wantsSignIn.value = true;
+}
+
+export function Account() {
+  const w = wordsOf(accountWords);
+  const hasFailed = useSignal(false);
+  const signOut = async (): Promise<void> => {
+    await changeSession('/session/end');
+    hasFailed.value = session.value !== null;
+  };
+  if (session.value === null && tokenFor.value !== 'writes') return null;
+  return (
+    <div class="account">
+      {session.value && <b title={session.value.may.join(', ')}>{session.value.name}</b>}
+      <button type="button" onClick={session.value ? signOut : showSignIn}>
+        {session.value ? w.signOut : words.value.signIn}
+      </button>
+      {hasFailed.value && (
+        <span role="alert" class="bad">
+          ⚠ {w.stillSignedIn}
+        </span>
+      )}
+    </div>
+  );
+}
+
+/** Says why the controls that need `grant` are disabled, and offers to sign in. Shows nothing if the user has that right. */
+export function MissingRight({ grant }: { readonly grant: Grant }) {
+  const w = wordsOf(accountWords);
+  if (may(grant)) return null;
+  return (
+    <p class="warn">
+      {session.value ? w.lacksRight(session.value.name, grant) : w.needsRight(grant)}{' '}
+      <button type="button" onClick={showSignIn}>
+        {session.value ? w.otherToken : words.value.signIn}
+      </button>
+    </p>
+  );
+}
