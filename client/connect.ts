@@ -2,7 +2,7 @@
 import type { OpenSocket } from './appendSocket.ts';
 import { plainText } from './codec.ts';
 import type { Consume } from './consumer.ts';
-import type * as listings from './listings.ts';
+import type { listings } from './listings.ts';
 import { Nodes } from './nodes.ts';
 import type { Transport } from './request.ts';
 import { Client } from './session.ts';

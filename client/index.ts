@@ -1,7 +1,7 @@
 /** The whole client, for any runtime that has `fetch`. It has no dependencies. */
 import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
-import * as listings from './listings.ts';
+import { listings } from './listings.ts';
 import { serverTransport } from './request.ts';
 import { openWebSocket } from './webSocket.ts';
 import { randomName } from './writer.ts';

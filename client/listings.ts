@@ -22,17 +22,19 @@ function askLines<T>(source: StreamSource, path: string, options: CallOptions, .
   });
 }
 
-export function listStreams(source: StreamSource, options: ListOptions = {}): Promise<(ListedStream | ListedFolder)[]> {
+function listStreams(source: StreamSource, options: ListOptions = {}): Promise<(ListedStream | ListedFolder)[]> {
   const { prefix = '', after = '', limit = 1_000, delimiter } = options;
   const query = new URLSearchParams({ prefix, after, limit: `${limit}`, ...(delimiter && { delimiter }) });
   return askLines(source, `/v1/streams?${query}`, options, 'stream', 'folder');
 }
 
-export const listGroups = (source: StreamSource, options: CallOptions = {}): Promise<GroupSummary[]> =>
+const listGroups = (source: StreamSource, options: CallOptions = {}): Promise<GroupSummary[]> =>
   askLines(source, '/v1/groups', options, 'group');
 
-export async function describeGroup(source: StreamSource, name: string, options: CallOptions = {}) {
+async function describeGroup(source: StreamSource, name: string, options: CallOptions = {}) {
   const [group] = await askLines<GroupStatus>(source, groupPathOf(name), options, 'group');
   if (group?.group === name) return group;
   throw new LogError('UNREACHABLE', `the answer does not describe the group ${name}`);
 }
+
+export const listings = { listStreams, listGroups, describeGroup };

@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { type Connect, connectBy } from './connect.ts';
 import { consumeAs } from './consumer.ts';
-import * as listings from './listings.ts';
+import { listings } from './listings.ts';
 import { openSocket } from './nodeSocket.ts';
 import { serverTransport } from './request.ts';
 

@@ -2,7 +2,7 @@
 import type { OpenSocket } from '../../client/appendSocket.ts';
 import { type Connect, connectBy } from '../../client/connect.ts';
 import { consumeAs } from '../../client/consumer.ts';
-import * as listings from '../../client/listings.ts';
+import { listings } from '../../client/listings.ts';
 import { serverTransport } from '../../client/request.ts';
 
 export const connectWith = (openSocket: OpenSocket): Connect =>
