@@ -11,7 +11,7 @@
  */
 import type { Epoch, Lamport, NodeId } from './protocol/epoch.ts';
 import type { FrameKind } from './protocol/formats/frames.ts';
-import type { ArchiveProgress, PeerStatus, Role } from './status.ts';
+import type { ArchiveProgress, BlockedTrim, PeerStatus, Role } from './status.ts';
 
 export { maxOneOf, maxViewBytes, type Wanted } from './protocol/formats/watching.ts';
 
@@ -71,6 +71,8 @@ export interface StatusView {
   readonly log?: string | null;
   /** Only a node with `ARCHIVE_URL` has this. */
   readonly archive?: ArchiveProgress;
+  /** Only a leader that has given up a trim has this. */
+  readonly blockedTrim?: BlockedTrim;
 }
 export interface LinkView {
   readonly peer: NodeId;

@@ -333,6 +333,7 @@ export class StateReader {
         diskUsed,
         trouble: status.identityTrouble,
         ...(status.archive && { archive: status.archive }),
+        ...(status.blockedTrim && { blockedTrim: status.blockedTrim }),
         log: this.logId,
       },
       links: status.peers.slice(0, maxLinks).map(({ id, link, up, rttMs, lagEntries, lagMs }) => ({

@@ -139,6 +139,7 @@ const nodeView = record({
     diskUsed: orNull(number),
     trouble: orNull(text),
     archive: maybe(record({ lagSeconds: orNull(number), error: orNull(record({ kind: text, message: text })) })),
+    blockedTrim: maybe(record({ cause: oneOf('noRoom', 'smallLog'), streamId: whole })),
     log: maybe(orNull(text)),
   }),
   links: list(

@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
-import { aCluster, aHello, aMessage, builtPage, fakeFeed } from '../support/fakeFeed.ts';
+import { aCluster, aHello, aMessage, aView, builtPage, fakeFeed, seen } from '../support/fakeFeed.ts';
 
 const folder = builtPage();
 const page = readFileSync(join(folder, 'index.html'), 'utf8');
@@ -40,7 +40,7 @@ Built('needs at most 60 kB for its first page, compressed', () => {
   );
   const overview = assets.find((name) => {
     const source = readFileSync(join(folder, 'assets', name), 'utf8');
-    return name.endsWith('.js') && source.includes('OverviewPage') && source.includes('uPlot');
+    return name.endsWith('.js') && / as OverviewPage\b/.test(source);
   });
   assert.ok(overview);
   const chart = assets.find((name) => name.startsWith('uPlot')) as string;
@@ -108,6 +108,23 @@ opens('shows voters, learners and their progress, and the command that an operat
       feed.cluster = { ...aCluster, nodes: aCluster.nodes.slice(0, 3), rescue };
       await page.getByText('8001 cannot reach voter 8002. Start it with its original data folder.').waitFor();
       await page.getByText(/on 2027-01-15 .*: acknowledged messages from id 50,001 onward may be lost/).waitFor();
+      await page.getByText('There is no archive.').waitFor();
+      const archive = { timeline: 'a-b', firstId: 1, seconds: 90 * 86_400 };
+      feed.cluster = { ...aCluster, firstId: 2001, keep: { bytes: 125e9, seconds: 30 }, archive };
+      const uploads = { lagSeconds: 75, error: { kind: 'unavailable', message: 'no bucket' } } as const;
+      const status = { archive: uploads, blockedTrim: { cause: 'noRoom', streamId: 7 } } as const;
+      feed.tick({ views: [seen(aView(8001)), seen(aView(8003, { status }))] });
+      for (const text of [
+        'older than 30 sec or fall outside the newest 125 GB',
+        'begins at id 2,001. It takes up to 2 GB',
+        'Trimming is blocked',
+        'the leader is not uploading',
+        'The archive begins at id 1, and keeps at least the last 90 days.',
+        'a-b is 75 sec behind',
+        'The leader cannot upload: no bucket',
+        'ARCHIVE_URL is missing on 8001',
+      ])
+        await page.getByText(text).waitFor();
       feed.cluster = { ...aCluster, nodes: aCluster.nodes.map((node) => ({ ...node, isUp: node.id === 8001 })) };
       await page.getByText(/cannot reach a majority of the voters.*distributed-log rescue FOLDER/).waitFor();
       assert.equal(faults, []);

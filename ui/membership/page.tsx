@@ -6,8 +6,10 @@ import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterStep
 import { viewOf } from '../../http/cluster/clusterView.ts';
 import { members, own, state, useSubscription } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
-import { format, language, wordsOf, words as wordsOfAll } from '../preferences.ts';
+import { format, wordsOf, words as wordsOfAll } from '../preferences.ts';
+import { Table } from '../table.tsx';
 import { copiedShare, cutOffIn, votersOf } from './parts.ts';
+import { Retention } from './retention.tsx';
 import { clusterWords } from './words.ts';
 
 const everyMs = 500;
@@ -20,22 +22,25 @@ export function ClusterPage() {
   const cluster = state.cluster.value;
   if (self === undefined || cluster === null) return <p class="loading">{w.loading}</p>;
   return (
-    <section class="panel membership" aria-labelledby="membership">
-      <div class="panel-head">
-        <h3 id="membership">
-          {w.cluster} <span class="faint">{w.asSeenBy(self)}</span>
-        </h3>
-      </div>
-      {votersOf(cluster).length === 0 ? (
-        <p>{w.nobodyVotes(self)}</p>
-      ) : (
-        <>
-          <Members self={self} cluster={cluster} />
-          <Agreed self={self} cluster={cluster} />
-          <WhatWaits self={self} cluster={cluster} />
-        </>
-      )}
-    </section>
+    <>
+      <section class="panel membership" aria-labelledby="membership">
+        <div class="panel-head">
+          <h3 id="membership">
+            {w.cluster} <span class="faint">{w.asSeenBy(self)}</span>
+          </h3>
+        </div>
+        {votersOf(cluster).length === 0 ? (
+          <p>{w.nobodyVotes(self)}</p>
+        ) : (
+          <>
+            <Members self={self} cluster={cluster} />
+            <Agreed self={self} cluster={cluster} />
+            <WhatWaits self={self} cluster={cluster} />
+          </>
+        )}
+      </section>
+      {votersOf(cluster).length > 0 && <Retention {...cluster} />}
+    </>
   );
 }
 
@@ -46,49 +51,36 @@ interface Known {
 
 function Members({ self, cluster: { nodes } }: Known) {
   const w = words.value;
+  const { size } = format.value;
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must be reachable by keyboard.
-    <section class="sideways" tabIndex={0} aria-label={`${w.cluster}: ${w.role}`}>
-      <table>
-        <thead>
-          <tr>
-            {[w.node, w.role, w.release, w.heard, w.behind, w.space, w.address].map((name) => (
-              <th key={name} scope="col">
-                {name}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {nodes.map((node) => (
-            <tr key={`${node.id} ${node.disk}`} class={node.isUp ? '' : 'faint'}>
-              <th scope="row">
-                <NodeName node={node.id} />
-                {nodes.some(({ id, disk }) => id === node.id && disk !== node.disk) && (
-                  <small> {w.disk(node.disk.slice(0, 6))}</small>
-                )}
-              </th>
-              <td>
-                <Part {...node} />
-              </td>
-              <td>{node.release ?? <Unknown />}</td>
-              <td>
-                {node.isUp ? (
-                  <span class="good">● {node.id === self ? w.self : w.up}</span>
-                ) : (
-                  <span class="bad">✕ {w.notHeard(self)}</span>
-                )}
-              </td>
-              <td>
-                <Behind {...node} />
-              </td>
-              <td>{node.space ? w.logAndFree(size(node.space.log), size(node.space.free)) : <Unknown />}</td>
-              <td>{node.address ?? <Unknown />}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </section>
+    <Table label={`${w.cluster}: ${w.role}`} texts={[w.node, w.role, w.release, w.heard, w.behind, w.space, w.address]}>
+      {nodes.map((node) => (
+        <tr key={`${node.id} ${node.disk}`} class={node.isUp ? '' : 'faint'}>
+          <th scope="row">
+            <NodeName node={node.id} />
+            {nodes.some(({ id, disk }) => id === node.id && disk !== node.disk) && (
+              <small> {w.disk(node.disk.slice(0, 6))}</small>
+            )}
+          </th>
+          <td>
+            <Part {...node} />
+          </td>
+          <td>{node.release ?? <Unknown />}</td>
+          <td>
+            {node.isUp ? (
+              <span class="good">● {node.id === self ? w.self : w.up}</span>
+            ) : (
+              <span class="bad">✕ {w.notHeard(self)}</span>
+            )}
+          </td>
+          <td>
+            <Behind {...node} />
+          </td>
+          <td>{node.space ? w.logAndFree(size(node.space.log), size(node.space.free)) : <Unknown />}</td>
+          <td>{node.address ?? <Unknown />}</td>
+        </tr>
+      ))}
+    </Table>
   );
 }
 
@@ -120,12 +112,6 @@ function Behind({ id, role, missing, isUp }: ClusterNode) {
   );
 }
 
-const size = (bytes: number): string => {
-  const [unit, whole] = bytes < 1e9 ? (['megabyte', 1e6] as const) : (['gigabyte', 1e9] as const);
-  const shape = { style: 'unit', unit, maximumSignificantDigits: 2 } as const;
-  return new Intl.NumberFormat(language.value, shape).format(bytes / whole);
-};
-
 /** The length, in entries, of the longest log that the serving node knows about. */
 const longest = computed(() => {
   const self = state.hello.value?.node;
@@ -133,20 +119,13 @@ const longest = computed(() => {
   return (own.value?.view?.status.lastIndex ?? 0) + missing;
 });
 
-function Agreed({ self, cluster: { format: formats, firstId, keep, archive, isChanging, rescue, nodes } }: Known) {
+function Agreed({ self, cluster: { format: formats, isChanging, rescue, nodes } }: Known) {
   const w = words.value;
   const f = format.value;
   const moving = nodes.filter(({ role }) => role === 'joins' || role === 'leaves');
   return (
     <>
       <p>{w.format(formats.agreed, self, formats.known)}</p>
-      {firstId + keep.bytes + keep.seconds > 1 && (
-        <p>
-          {(archive ? w.disksBegin : w.begins)(f.count(firstId))}{' '}
-          {keep.bytes + keep.seconds > 0 && w.kept(daysIn(keep), gbIn(keep))}
-        </p>
-      )}
-      {archive && <p>{w.archived(f.count(archive.firstId), daysIn({ bytes: 0, seconds: archive.seconds }))}</p>}
       {rescue && (
         <p class="warn">
           ◔ {w.rescued(new Date(rescue.physicalSeconds * 1000).toISOString().slice(0, 10), f.count(rescue.firstId))}
@@ -158,11 +137,6 @@ function Agreed({ self, cluster: { format: formats, firstId, keep, archive, isCh
     </>
   );
 }
-
-const daysIn = ({ seconds }: ClusterStatus['keep']): string => limit(seconds / 86_400);
-const gbIn = ({ bytes }: ClusterStatus['keep']): string => limit(bytes / 1e9);
-/** Formats a retention limit. Returns an empty string if there is no limit. */
-const limit = (amount: number): string => (amount === 0 ? '' : String(Math.round(amount * 1000) / 1000));
 
 function WhatWaits({ self, cluster }: Known) {
   const w = words.value;

@@ -24,12 +24,30 @@ export const clusterWords = dictionary(
       `The cluster uses log format ${agreed}; node ${self} supports formats up to ${known}.`,
     rescued: (when: string, from: string) =>
       `This log was rescued on ${when} without a majority of its nodes: acknowledged messages from id ${from} onward may be lost.`,
-    begins: (firstId: string) => `The log begins with message ${firstId}.`,
-    disksBegin: (firstId: string) => `The disks hold the log from message ${firstId}.`,
-    archived: (firstId: string, days: string) =>
-      `The archive holds the log from message ${firstId}, and keeps ${days ? `at least the last ${days} days` : 'everything'}.`,
-    kept: (days: string, gb: string) =>
-      `Messages are removed once they ${[days && `are older than ${days} days`, gb && `fall outside the newest ${gb} GB`].filter(Boolean).join(' or ')}.`,
+    retention: 'Retention',
+    kept: (age: string, size: string) =>
+      age || size
+        ? `Messages leave the disks once they ${[age && `are older than ${age}`, size && `fall outside the newest ${size}`].filter(Boolean).join(' or ')}. Kept streams stay.`
+        : 'There is no limit, so messages stay on the disks until you trim them.',
+    begins: (firstId: string) => `The log on the disks begins at id ${firstId}.`,
+    takes: (size: string) => `It takes up to ${size} on each reachable node.`,
+    blocked: {
+      noRoom:
+        'Trimming is blocked: the disk has no room to copy the kept streams. Enlarge the disks or delete a kept stream.',
+      smallLog:
+        'Retention waits until the log is four times as large as the kept streams. To remove messages now, use trim.',
+      archive: 'Only archived messages can leave the disks, and the leader is not uploading.',
+    },
+    noLeaderReport: 'Without a report from a leader, it is unknown whether trimming and uploads work.',
+    toLimit: 'To set the limits',
+    archive: 'Archive',
+    noArchive: 'There is no archive. To copy the log to an object store, restart every node with ARCHIVE_URL.',
+    notBegun: 'A node has ARCHIVE_URL, but the log has no archive yet. All nodes need that setting.',
+    archived: (firstId: string, age: string) =>
+      `The archive begins at id ${firstId}, and keeps ${age ? `at least the last ${age}` : 'everything'}.`,
+    uploaded: (timeline: string, lag: string) => `Its timeline ${timeline} is ${lag ? `${lag} behind` : 'up to date'}.`,
+    uploadFailed: (error: string) => `The leader cannot upload: ${error}`,
+    withoutUrl: (nodes: string) => `ARCHIVE_URL is missing on ${nodes}. Set it as on the other nodes, and restart.`,
     changing: (who: string) => `A membership change is in progress${who === '' ? '' : `: ${who}`}.`,
     steps: english,
     cutOff: (node: number, self: number, others: string) =>
@@ -60,12 +78,31 @@ export const clusterWords = dictionary(
       `El clúster usa el formato de registro ${agreed}; el nodo ${self} admite hasta el ${known}.`,
     rescued: (when: string, from: string) =>
       `Este registro se rescató el ${when} sin una mayoría de sus nodos: pueden faltar mensajes confirmados a partir del id ${from}.`,
-    begins: (firstId: string) => `El registro empieza con el mensaje ${firstId}.`,
-    disksBegin: (firstId: string) => `Los discos guardan el registro desde el mensaje ${firstId}.`,
-    archived: (firstId: string, days: string) =>
-      `El archivo guarda el registro desde el mensaje ${firstId} y conserva ${days ? `al menos los últimos ${days} días` : 'todo'}.`,
-    kept: (days: string, gb: string) =>
-      `Los mensajes se eliminan cuando ${[days && `tienen más de ${days} días`, gb && `quedan fuera de los ${gb} GB más recientes`].filter(Boolean).join(' o ')}.`,
+    retention: 'Retención',
+    kept: (age: string, size: string) =>
+      age || size
+        ? `Los mensajes salen de los discos cuando ${[age && `tienen más de ${age}`, size && `quedan fuera de los ${size} más recientes`].filter(Boolean).join(' o ')}. Los flujos conservados permanecen.`
+        : 'No hay límite, así que los mensajes siguen en los discos hasta que los recortes.',
+    begins: (firstId: string) => `En los discos, el registro empieza en el id ${firstId}.`,
+    takes: (size: string) => `Ocupa hasta ${size} en cada nodo accesible.`,
+    blocked: {
+      noRoom:
+        'El recorte está bloqueado: no hay espacio para copiar los flujos conservados. Amplía los discos o borra uno de esos flujos.',
+      smallLog:
+        'La retención espera a que el registro ocupe cuatro veces más que los flujos conservados. Para eliminar mensajes ya, usa trim.',
+      archive: 'Solo los mensajes archivados pueden salir de los discos, y el líder no los está subiendo.',
+    },
+    noLeaderReport: 'Sin noticias de un líder, no se sabe si el recorte y las subidas funcionan.',
+    toLimit: 'Para fijar los límites',
+    archive: 'Archivo',
+    noArchive: 'No hay archivo. Para copiar el registro a un almacén de objetos, reinicia cada nodo con ARCHIVE_URL.',
+    notBegun: 'Un nodo tiene ARCHIVE_URL, pero el registro aún no tiene archivo. Todos los nodos necesitan ese ajuste.',
+    archived: (firstId: string, age: string) =>
+      `El archivo empieza en el id ${firstId} y conserva ${age ? `el historial durante al menos ${age}` : 'todo'}.`,
+    uploaded: (timeline: string, lag: string) =>
+      `Su línea temporal ${timeline} ${lag ? `lleva ${lag} de retraso` : 'está al día'}.`,
+    uploadFailed: (error: string) => `El líder no puede subir datos: ${error}`,
+    withoutUrl: (nodes: string) => `Falta ARCHIVE_URL en ${nodes}. Defínela como en los demás nodos y reinicia.`,
     changing: (who: string) => `Hay un cambio de miembros en curso${who === '' ? '' : `: ${who}`}.`,
     steps: {
       upgrade: (format: number) =>
