@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import type { Grant } from '../http/auth/rights.ts';
 import { checkSession, may, session, tokenFor, wantsSignIn } from './access.ts';
 import { basePath } from './basePath.ts';
+import './live.ts'; // This keeps the shell in one chunk, which compresses better.
 import { words, wordsOf } from './preferences.ts';
 import { dictionary } from './words.ts';
 

@@ -2,7 +2,7 @@
 import { computed, signal } from '@preact/signals';
 import { may, wantsSignIn } from './access.ts';
 
-export const routes = ['overview', 'incidents', 'network', 'cluster', 'trace', 'actors'] as const;
+export const routes = ['overview', 'consumers', 'incidents', 'network', 'cluster', 'trace', 'actors'] as const;
 export type Route = (typeof routes)[number];
 
 /** Redirects for links from earlier releases. */

@@ -5,7 +5,10 @@ import { basePath } from './basePath.ts';
 
 export const log: Log<string> = connect(`${location.origin}${basePath}`, {
   fetch: async (url, options) => {
-    const response = await fetch(url, options);
+    const asked = new URL(String(url));
+    // Looking at a stream is not using it, so it does not restart the stream's time to live.
+    if (asked.searchParams.has('envelope')) asked.searchParams.set('touch', 'false');
+    const response = await fetch(asked, options);
     // The token may have been withdrawn, or its rights may have changed.
     if (response.status === 401 || response.status === 403) void checkSession();
     return response;

@@ -123,14 +123,16 @@ export class PointRing {
   }
 }
 
+export type Timed = Pick<Point, 'wallMs'>;
+
 /** Converts points to chart columns. Missing seconds become a gap, so that no line is drawn across them. */
-export function columnsOf(
-  points: readonly Point[],
-  values: readonly ((point: Point) => number | null)[],
+export function columnsOf<P extends Timed>(
+  points: readonly P[],
+  values: readonly ((point: P) => number | null)[],
 ): (number | null)[][] {
   const gapMs = 3000;
   const columns: (number | null)[][] = [[], ...values.map(() => [])];
-  let before: Point | undefined;
+  let before: P | undefined;
   for (const point of points) {
     if (before !== undefined && point.wallMs - before.wallMs > gapMs) {
       columns[0]?.push(before.wallMs / 1000 + 1);

@@ -16,6 +16,7 @@ const loaders: Readonly<Record<Shown, Load>> = {
   incidents: async () => (await import('./incidents/page.tsx')).IncidentsPage,
   trace: async () => (await import('./trace/page.tsx')).TracePage,
   actors: async () => (await import('./actors/page.tsx')).ActorsPage,
+  consumers: async () => (await import('./consumers/page.tsx')).ConsumersPage,
   network: async () => (await import('./network/page.tsx')).NetworkPage,
   cluster: async () => (await import('./membership/page.tsx')).ClusterPage,
 };

@@ -5,6 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LogError } from '../../client/index.ts';
 import { backlogAfter, messageOf } from '../../ui/backlog.ts';
+import { consumerWords } from '../../ui/consumers/words.ts';
 import { formats } from '../../ui/format.ts';
 import { clusterWords } from '../../ui/membership/words.ts';
 import { networkWords } from '../../ui/network/words.ts';
@@ -17,9 +18,12 @@ import { aMessage } from '../support/fakeFeed.ts';
 const Words = suite('translations');
 
 Words('have the same keys in both languages, and none is empty', () => {
-  for (const { en, es } of [words, networkWords, messageWords, clusterWords])
+  for (const { en, es } of [words, networkWords, messageWords, clusterWords, consumerWords])
     assert.equal(Object.keys(en).sort(), Object.keys(es).sort());
-  for (const dictionary of [words, networkWords, messageWords, clusterWords].flatMap(({ en, es }) => [en, es])) {
+  for (const dictionary of [words, networkWords, messageWords, clusterWords, consumerWords].flatMap(({ en, es }) => [
+    en,
+    es,
+  ])) {
     for (const [key, text] of Object.entries(dictionary)) assert.ok(typeof text === 'function' || text !== '', key);
   }
 });

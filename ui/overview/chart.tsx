@@ -9,21 +9,21 @@ import { useEffect, useRef } from 'preact/hooks';
 import type uPlot from 'uplot';
 import type { Formats } from '../format.ts';
 import { coloursVersion, format, language, words } from '../preferences.ts';
-import { columnsOf, type Point } from '../rings.ts';
+import { columnsOf, type Point, type Timed } from '../rings.ts';
 
-export interface Line {
-  readonly word: 'messagesPerSecond' | 'averageMs' | 'p95Ms';
+export interface Line<P = Point> {
+  readonly word: 'messagesPerSecond' | 'averageMs' | 'p95Ms' | 'lag';
   /** The name of a CSS custom property. */
   readonly colour: string;
   readonly dash?: number[];
   /** Returns null if the point has no value. */
-  readonly value: (point: Point) => number | null;
+  readonly value: (point: P) => number | null;
 }
-interface ChartProps {
+interface ChartProps<P> {
   readonly id: string;
   readonly title: string;
-  readonly lines: readonly Line[];
-  readonly points: readonly Point[];
+  readonly lines: readonly Line<P>[];
+  readonly points: readonly P[];
   readonly say: (value: number) => string;
   readonly choice?: ComponentChildren;
   /** A note that is shown if values are missing. */
@@ -35,7 +35,7 @@ const tableRows = 30;
 const colourOf = (name: string): string => getComputedStyle(document.documentElement).getPropertyValue(name);
 
 function optionsOf(
-  lines: readonly Line[],
+  lines: readonly Line<never>[],
   width: number,
   f: Formats,
   onCursor: (index: number | null) => void,
@@ -72,11 +72,11 @@ function optionsOf(
   };
 }
 
-function Canvas({
+function Canvas<P extends Timed>({
   lines,
   points,
   onCursor,
-}: Pick<ChartProps, 'lines' | 'points'> & { readonly onCursor: (index: number | null) => void }) {
+}: Pick<ChartProps<P>, 'lines' | 'points'> & { readonly onCursor: (index: number | null) => void }) {
   const place = useRef<HTMLDivElement>(null);
   const chart = useRef<uPlot>(undefined);
   const data = columnsOf(
@@ -116,7 +116,12 @@ function Canvas({
   return <div class="canvas" ref={place} />;
 }
 
-function ChartTable({ title, lines, points, say }: Pick<ChartProps, 'title' | 'lines' | 'points' | 'say'>) {
+function ChartTable<P extends Timed>({
+  title,
+  lines,
+  points,
+  say,
+}: Pick<ChartProps<P>, 'title' | 'lines' | 'points' | 'say'>) {
   const w = words.value;
   const step = Math.max(1, Math.ceil(points.length / tableRows));
   const rows = points.filter((_, i) => (points.length - 1 - i) % step === 0).reverse();
@@ -151,9 +156,9 @@ function ChartTable({ title, lines, points, say }: Pick<ChartProps, 'title' | 'l
   );
 }
 
-const sayOr = (say: ChartProps['say'], value: number | null): string => (value === null ? '–' : say(value));
+const sayOr = (say: (value: number) => string, value: number | null): string => (value === null ? '–' : say(value));
 
-export function Chart({ id, title, lines, points, say, choice, gaps }: ChartProps) {
+export function Chart<P extends Timed>({ id, title, lines, points, say, choice, gaps }: ChartProps<P>) {
   const w = words.value;
   const asTable = useSignal(false);
   const pointed = useSignal<number | null>(null);

@@ -1,0 +1,134 @@
+/** The Consumers page in a browser, against a real node. Set DASHBOARD_PICTURES=<folder> to save screenshots. */
+import { createHash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Page } from 'playwright-core';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
+import { see } from '../support/dashboardPage.ts';
+import { longTimeouts, type RealNode, withCluster } from '../support/realCluster.ts';
+
+const Consumers = suite('the Consumers page');
+const test = hasBrowser() ? Consumers : Consumers.skip;
+
+const owner = 's3cret-of-the-owner';
+const limited = 's3cret-of-the-billing-team';
+const markup = '<img src=x onerror="document.title=1">';
+
+function callsTo(node: RealNode) {
+  const headers = { Authorization: `Bearer ${owner}`, 'Content-Type': 'application/json' };
+  const call = async (method: string, path: string, body: unknown) => {
+    const answer = await node.call(path, { method, headers, body: JSON.stringify(body) });
+    assert.ok(answer.status < 300, `${path}: ${answer.body}`);
+    return answer.body.length > 0 ? answer.json : {};
+  };
+  const claim = (group: string, worker: string) => call('POST', `/v1/groups/${group}/claim`, { worker, max: 1 });
+  const fail = async (group: string, error: string) =>
+    call('POST', `/v1/groups/${group}/fail`, { receipt: (await claim(group, 'w')).receipt, error });
+  return { call, claim, fail };
+}
+
+/** Gives `billing` a dead letter, a back-off, and a lease on a stream that is not among the 20 with the most lag. */
+async function addGroups(node: RealNode): Promise<void> {
+  const { call, claim, fail } = callsTo(node);
+  const append = (stream: string, values: readonly number[]) => call('PUT', `/v1/stream/${stream}`, values);
+  await call('PUT', '/v1/groups/secret', { streams: 'payroll' });
+  await call('PUT', '/v1/groups/billing', { streams: 'orders/*', tries: 2, backoff_ms: 0, lease_ms: 600_000 });
+  await append('orders/poison', [1]);
+  for (const error of ['first', markup]) await fail('billing', error);
+  await append('orders/declined', [1, 2, 3]);
+  await call('PUT', '/v1/groups/billing', { streams: 'orders/*', backoff_ms: 600_000 });
+  await fail('billing', 'card declined');
+  await append('orders/small', [1]);
+  await claim('billing', 'worker-7');
+  const appends = Array.from({ length: 25 }, (_, i) => ({ stream: `orders/${i}`, values: Array(50 + i).fill(0) }));
+  await call('POST', '/v1/append', { appends });
+  await call('POST', '/v1/stream/dead/billing', [{ stream: 'orders/old', lost: 1200 }, { stream: [] }]);
+}
+
+const rowsIn = async (page: Page, title: string): Promise<string[]> => {
+  const rows = page.getByRole('region', { name: `${title}: table` }).locator('tbody tr');
+  await rows.first().waitFor();
+  return (await rows.allInnerTexts()).map((row) => row.replace(/\s+/g, ' ').trim());
+};
+
+async function judge(page: Page, label: string): Promise<void> {
+  const folder = process.env.DASHBOARD_PICTURES;
+  if (folder) await page.screenshot({ path: join(folder, `consumers-${label}.png`), fullPage: true });
+  assert.equal([await accessibilityViolations(page), await clippedTexts(page)], [[], []], label);
+  assert.ok(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'), label);
+}
+
+test('shows groups, leases, back-offs and dead letters, as far as the token allows, and outlasts an outage', () =>
+  withCluster({ nodes: 1, env: { ...longTimeouts, API_TOKEN: owner } }, async (cluster) => {
+    const node = cluster.node(1);
+    node.env.TOKENS_FILE = join(cluster.folder, 'tokens');
+    writeFileSync(
+      node.env.TOKENS_FILE,
+      `team read:orders/ sha256:${createHash('sha256').update(limited).digest('hex')}`,
+    );
+    node.start();
+    await cluster.ready();
+    await inBrowser(async (browser) => {
+      const open = async (token: string, place: string, options = {}): Promise<Page> => {
+        const { page } = await visitOf(browser, `http://127.0.0.1:${node.port}/dashboard${place}`, options);
+        await page.getByLabel('Token').fill(token);
+        await page.getByLabel('Token').press('Enter');
+        return page;
+      };
+      const page = await open(owner, '?lang=en#consumers');
+      const reads: string[] = [];
+      page.on('request', (request) => request.url().includes('/v1/stream/') && reads.push(request.url()));
+      await see(page, 'distributed-log read --group audit');
+      await judge(page, 'empty');
+
+      await addGroups(node);
+      await see(page, '1,554');
+      await page.getByRole('row', { name: /^billing.* 3$/ }).waitFor();
+      assert.equal(await rowsIn(page, 'Consumer groups'), ['billing orders/* 1,554 1 1 3', 'secret payroll 0 0 0 0']);
+      await judge(page, 'list');
+      await page.getByRole('link', { name: 'billing' }).press('Enter');
+      const behind = await rowsIn(page, 'Streams furthest behind');
+      assert.equal([behind.length, behind[0]], [20, 'orders/24 74 0']);
+      assert.equal(await rowsIn(page, 'Leases'), ['orders/small worker-7 1 0']);
+      assert.equal(await rowsIn(page, 'Backing off'), ['orders/declined card declined 3 1']);
+      assert.equal(await rowsIn(page, 'Dead letters'), [
+        'This message is not a dead letter. Open',
+        'orders/old Messages that were removed before the group acknowledged them: 1,200 Open',
+        `orders/poison failed 2 times ${markup} Open`,
+      ]);
+      const link = await page.getByRole('link', { name: 'orders/poison' }).getAttribute('href');
+      assert.match(String(link), /^#messages\/stream\/orders\/poison\?offset=\d{16}_\d{16}$/);
+      await judge(page, 'group');
+      assert.equal(
+        reads.map((url) => new URL(url).searchParams.getAll('touch')),
+        [['false']],
+        'dead letters are read once, without restarting a TTL',
+      );
+
+      await page.getByRole('link', { name: 'Cluster' }).click();
+      await see(page, 'There is no limit, so messages stay');
+      await page.goBack();
+      await page.getByRole('button', { name: 'As a table' }).click();
+      assert.is(await page.locator('.twin td.number').last().innerText(), '–', 'the history began before the group');
+
+      await cluster.kill(1);
+      await see(page, /cannot be read right now; retrying\. What you see is from/);
+      node.start();
+      await page.getByText(/cannot be read right now/).waitFor({ state: 'detached' });
+      await page.goto(`${page.url()}-2`);
+      await see(page, 'There is no group “billing-2”.');
+
+      const phone = await open(limited, '?lang=es#consumers', { width: 390, colorScheme: 'dark' });
+      await phone.getByRole('link', { name: 'billing' }).waitFor();
+      assert.is(await phone.locator('.consumers tbody tr').count(), 1);
+      await judge(phone, 'list-limited');
+      await phone.getByRole('link', { name: 'billing' }).click();
+      await see(phone, 'Necesita el permiso read:dead/billing.');
+      await see(phone, 'worker-7');
+      await judge(phone, 'group-limited');
+    });
+  }));
+
+Consumers.run();
