@@ -16,7 +16,7 @@ import type { Edge } from './edge.ts';
 import { hasBody } from './request/body.ts';
 import { objectIn } from './request/objectBody.ts';
 
-type Needs = Pick<Edge, 'node' | 'log' | 'access' | 'kill' | 'chaos' | 'limits' | 'bodyRoom'>;
+type Needs = Pick<Edge, 'incidentHistory' | 'node' | 'log' | 'access' | 'kill' | 'chaos' | 'limits' | 'bodyRoom'>;
 
 const bodyBytesMax = 1024;
 
@@ -38,10 +38,16 @@ async function giveOrder(edge: Needs, ctx: Context, what: ChaosOrder['what']): P
   log.write('warn', 'chaos_ordered', `chaos request: ${what}`, { ...order });
   const { what: _, ...asked } = order;
   ctx.state.asked = JSON.stringify(asked);
-  if (what === 'kill') writeAuditLog(edge, ctx, 'begun');
+  if (what === 'kill') await auditKill(edge, ctx);
   const why = chaos ? await chaos.order(order) : 'this node can only kill itself';
   if (why === undefined) sendJson(ctx, 200, { active: chaos?.active() ?? [] });
   else refuse(ctx, new Refusal('CHAOS_REFUSED', why));
+}
+
+/** A call that may kill this process is recorded beforehand. */
+function auditKill(edge: Needs, ctx: Context): Promise<void> {
+  writeAuditLog(edge, ctx, 'begun');
+  return edge.incidentHistory.flush();
 }
 
 type Ordered = (edge: Needs, ctx: Context) => Promise<void>;
@@ -54,7 +60,7 @@ export const heal: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'heal');
 export async function killNode(edge: Needs, ctx: Context): Promise<void> {
   if (hasBody(ctx.req)) return giveOrder(edge, ctx, 'kill');
   if (!isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
-  writeAuditLog(edge, ctx, 'begun');
+  await auditKill(edge, ctx);
   edge.kill?.(); // This only returns in tests.
   sendJson(ctx, 200, { killed: true });
 }

@@ -70,7 +70,7 @@ export interface HttpOptions extends AccessOptions {
   readonly inspect?: Inspect;
   /** The peers that recently failed the handshake because their secret differs. /health reports them. */
   readonly wrongSecretWith?: () => readonly number[];
-  /** The node's incident history. The default is kept in memory only, and is not fed by log lines. */
+  /** The node's incident history. The default is kept in memory only, and sees only the audit log. */
   readonly incidentHistory?: IncidentHistory;
   readonly dashboardFolder?: string;
   readonly limits?: Partial<HttpLimits>;
@@ -102,7 +102,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   const longReads = new LongReads(longTurns);
   const edge: Edge = {
     node: options.node,
-    log: options.log,
+    log: incidentHistory.listening(options.log),
     limits,
     metrics: new HttpMetrics(),
     eventLoop: new EventLoop(),

@@ -1,6 +1,8 @@
 /** A request and its response, as an interface that both Koa and the fast paths implement. */
+
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../../actors/facade.ts';
+import type { LogFields } from '../../actors/ports.ts';
 import type { Refusal } from './errors.ts';
 
 declare module 'koa' {
@@ -29,7 +31,7 @@ export interface Exchange {
   /** False if the response bypasses Koa. */
   respond?: boolean | undefined;
   /** What the log and the metrics should record, where that differs from the response. */
-  readonly state: { refusal?: Refusal; status?: number; tail?: boolean; asked?: string };
+  readonly state: { refusal?: Refusal; status?: number; tail?: boolean; asked?: string; result?: LogFields };
   logId(): string | null;
 }
 

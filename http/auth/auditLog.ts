@@ -29,6 +29,7 @@ export function writeAuditLog(
     ...(forwarded !== undefined && { forwarded_for: String(forwarded).slice(0, maxForwardedLength) }),
     what,
     outcome,
+    ...state.result,
   });
 }
 

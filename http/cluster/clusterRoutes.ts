@@ -41,9 +41,11 @@ export async function patchCluster(edge: Needs, ctx: Context): Promise<void> {
   log.write('info', 'cluster_change_asked', 'received a request to change the cluster', { change: ctx.state.asked });
   const tooOld = leaderTooOld(viewOf(node.cluster()));
   if (tooOld !== null) return refuse(ctx, new Refusal('CLUSTER_REFUSED', tooOld));
+  const before = node.cluster().revision;
   const outcome = await node.order({ revision, change });
-  if (outcome.kind === 'done') sendJson(ctx, 200, { revision: outcome.revision });
-  else refuse(ctx, refusalIn(outcome));
+  if (outcome.kind !== 'done') return refuse(ctx, refusalIn(outcome));
+  ctx.state.result = { revision: outcome.revision, changed: outcome.revision !== before };
+  sendJson(ctx, 200, { revision: outcome.revision });
 }
 
 const accepted =

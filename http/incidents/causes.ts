@@ -1,38 +1,24 @@
 /**
  * Finds out why the cluster had no leader for a while. Pure, so it runs on nodes and in browsers.
  *
- * The lost leader's own history is the best evidence. While that node is unreachable, we only have what its peers saw. They
- * cannot distinguish a dead process from a dead network, so this file does not try to.
+ * The evidence is weighed in a fixed order:
+ *
+ *   1. too few voters were running    2. the leader was not running    3. the leader's own reason for stepping down
+ *   4. its peers were not running     5. a history is missing          6. its links failed
+ *
+ * Peers cannot distinguish a dead process from a dead network, so without a node's own history we only say that it was not heard.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { isHeard, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
-import type { Cause, NodePast, PastEvent } from './view.ts';
+import { covers, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
+import { cutsBetween, cutsOf, isAccountedFor, lengthOf, linkFailures, slackMs, sum, withoutMajority } from './reach.ts';
+import type { Absence, Cause, NodePast, PastEvent } from './view.ts';
 
-/** Tolerance for clock differences and the heartbeat interval. */
-export const slackMs = 300;
 /** A stopping leader first transfers leadership. A stop request explains a loss of leadership for at most this long. */
 const stoppingMs = 10_000;
-/** An election takes less than this, so a longer gap may mean that too few voters were up. */
-const longMs = 3000;
+/** A shorter pause cannot make a node miss enough heartbeats to lose a connection or its leadership. */
+const harmlessMs = 150;
 
 export const unknown: Cause = { kind: 'unknown' };
-
-/** The periods in which the node had no connection to `peer`. A period that is still open ends at `until`. */
-export function cutsOf({ events, id }: NodePast, peer: NodeId, until: number): readonly Span[] {
-  if (id === peer) return [];
-  const cuts: Span[] = [];
-  let since: number | null = null;
-  for (const { kind, peer: of, at, ms = 0 } of events) {
-    const isBack = kind === 'link_up' && of === peer;
-    // A restart resets what the node had recorded about its links.
-    if (since !== null && (isBack || kind === 'started')) {
-      cuts.push({ from: since, to: at });
-      since = null;
-    } else if (kind === 'link_down' && of === peer) since ??= at - ms;
-  }
-  if (since !== null && since < until) cuts.push({ from: since, to: until });
-  return cuts;
-}
 
 const within = ({ at, until, ms = 0 }: PastEvent): Span => ({ from: at, to: Math.max(until ?? at, at + ms) });
 export const lasting = (node: NodePast, kind: PastEvent['kind'], during: Span): PastEvent | undefined =>
@@ -42,33 +28,64 @@ export const lasting = (node: NodePast, kind: PastEvent['kind'], during: Span): 
 
 /** Why the leader `lost` stopped leading at `during.from`, and why there was no leader until `during.to`. */
 export function leaderlessCause(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, during: Span): Cause {
-  const cause = whyLost(nodes, lost, next, during);
-  if (during.to - during.from < longMs) return cause;
-  const voters = votersAt(nodes, during.from);
-  const middle = (during.from + during.to) / 2;
-  const away = voters.filter((id) => isAway(nodes, id, { from: middle, to: middle }));
-  return away.length > 1 && 2 * away.length > voters.length ? { kind: 'no_majority', away } : cause;
+  const { cause, ms } = tooFewRunning(nodes, during);
+  return ms > slackMs && 2 * ms >= lengthOf(during) ? cause : whyLost(nodes, lost, next, during);
 }
 
-/**
- * Whether the node was down, according to its own history. Without that history, a majority must have answered and none of them
- * may have been connected to it: a minority could itself be the side that is cut off.
- */
-export function isAway(nodes: readonly NodePast[], id: NodeId, during: Span): boolean {
-  const own = pastOf(nodes, id);
-  const isIn = (span: Span): boolean => span.from <= during.from && span.to >= during.to;
-  if (isHeard(own)) return own.absences.some(isIn);
-  const others = nodes.filter((node) => node.id !== id && isHeard(node));
-  return (
-    2 * others.length > nodes.length && others.every((node) => cutsOf(node, id, Number.POSITIVE_INFINITY).some(isIn))
-  );
+/** For how much of the period at least half of the voters were down, and which ones. */
+export function tooFewRunning(
+  nodes: readonly NodePast[],
+  during: Span,
+): { readonly cause: Cause; readonly ms: number } {
+  const voters = votersAt(nodes, during.from);
+  const parts = withoutMajority(nodes, during).filter(({ down }) => 2 * down.length >= voters.length);
+  const [longest] = parts.sort((a, b) => lengthOf(b) - lengthOf(a));
+  return { cause: longest ? noMajority(nodes, longest.down, longest) : unknown, ms: sum(parts.map(lengthOf)) };
+}
+
+function noMajority(nodes: readonly NodePast[], away: readonly NodeId[], during: Span): Cause {
+  const [state, ...others] = away.map((id) => absenceOf(pastOf(nodes, id), during)?.kind);
+  return { kind: 'no_majority', away, ...(state && others.every((other) => other === state) && { state }) };
+}
+
+/** The node's longest absence in the period. */
+const absenceOf = (node: NodePast | undefined, during: Span): Absence | undefined =>
+  node?.absences
+    .filter((one) => overlap(one, during) > 0 && (one.kind !== 'paused' || lengthOf(one) >= harmlessMs))
+    .sort((a, b) => lengthOf(b) - lengthOf(a))[0];
+
+/** Why a running node could not reach the other voters. If they were lost one after another, the last loss is the cause. */
+export function whyIsolated(nodes: readonly NodePast[], node: NodePast, during: Span): Cause {
+  const voters = votersAt(nodes, during.from);
+  const isDuring = (span: Span): boolean => overlap(span, during) >= 0;
+  const losses = nodes
+    .filter(({ id }) => id !== node.id && voters.includes(id))
+    .flatMap((peer) => {
+      const failure = linkFailures(nodes, node, peer).find(isDuring);
+      const absence = absenceOf(peer, during);
+      const cut = cutsBetween(node, peer).find(isDuring);
+      if (absence && !(failure && failure.from < absence.from)) return { id: peer.id, why: 'down', ...absence };
+      if (failure) return { id: peer.id, why: 'link', ...failure };
+      return cut && !isAccountedFor(nodes, peer, cut) ? { id: peer.id, why: 'unknown', ...cut } : [];
+    });
+  const last = Math.max(...losses.map(({ from }) => from));
+  const isLast = (why: string): boolean => losses.some((one) => one.why === why && one.from >= last - slackMs);
+  const lostBy = (why: string): readonly NodeId[] => losses.filter((one) => one.why === why).map(({ id }) => id);
+  if (isLast('down') && 2 * losses.length >= voters.length) return noMajority(nodes, lostBy('down'), during);
+  if (isLast('unknown')) return unheard(lostBy('unknown'), [node.id]);
+  return isLast('link') ? { kind: 'cut_off', node: node.id, peers: lostBy('link') } : unknown;
+}
+
+export function unheard(nodes: readonly NodeId[], by: readonly NodeId[]): Cause {
+  const [node] = nodes;
+  return node === undefined ? unknown : { kind: 'not_heard', node, by, ...(nodes.length > 1 && { nodes }) };
 }
 
 function whyLost(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, during: Span): Cause {
   const around = { from: during.from - slackMs, to: Math.min(during.to, during.from + slackMs) };
   const own = pastOf(nodes, lost);
-  if (!isHeard(own)) return notHeard(nodes, lost, around);
-  const absence = own.absences.find((one) => overlap(one, around) > 0 && one.to > during.from);
+  if (!covers(own, during.from)) return notHeard(nodes, lost, around);
+  const absence = absenceOf(own, { from: during.from, to: around.to });
   const left = own.events.find(
     ({ kind, at }) =>
       (kind === 'steps_down' || kind === 'lost_leader') && at >= around.from && at <= during.to + slackMs,
@@ -82,13 +99,7 @@ function whyLost(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, 
   if (left?.why === 'handed_over') return whyHandedOver(nodes, own, next, during);
   const slow = lasting(own, 'disk_slow', { from: during.from - 2000, to: during.to });
   if (left?.why === 'stuck' && slow) return { kind: 'disk_slow', node: lost, ms: slow.ms ?? 0 };
-  const others = nodes.filter(({ id }) => id !== lost);
-  const cutFrom = others.filter(
-    (other) =>
-      cutsOf(own, other.id, during.to).some((cut) => overlap(cut, around) >= 0) ||
-      (isHeard(other) && cutsOf(other, lost, during.to).some((cut) => overlap(cut, around) >= 0)),
-  );
-  return cutFrom.length > 0 ? { kind: 'cut_off', node: lost, peers: cutFrom.map(({ id }) => id) } : unknown;
+  return whyIsolated(nodes, own, around);
 }
 
 function whyHandedOver(nodes: readonly NodePast[], own: NodePast, next: NodeId | null, during: Span): Cause {
@@ -109,7 +120,7 @@ function notHeard(nodes: readonly NodePast[], lost: NodeId, around: Span): Cause
         ({ kind, leader, at, ms = 0 }) =>
           kind === 'lost_leader' && leader === lost && overlap({ from: at - ms, to: at }, around) >= 0,
       ) ||
-        cutsOf(node, lost, Number.POSITIVE_INFINITY).some((cut) => overlap(cut, around) >= 0)),
+        cutsOf(node, lost).some((cut) => overlap(cut, around) >= 0)),
   );
   return by.length > 0 ? { kind: 'not_heard', node: lost, by: by.map(({ id }) => id) } : unknown;
 }

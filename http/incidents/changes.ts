@@ -1,40 +1,98 @@
-/** Finds what operators did to the cluster: membership changes, upgrades, trims and archive settings. Pure, so browsers run it too. */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { unknown } from './causes.ts';
-import type { Incident, IncidentDetails, NodePast } from './view.ts';
-
 /**
- * Lists each change once, although every node records it. A node that was down or is new records changes late, so a cluster-wide
- * change counts only if at least half of the nodes report it.
+ * Lists the administrative changes, each once. Pure, so browsers run it too.
+ *
+ * There are two sources. Every node records a change when it learns of it, which is late if the node was down or is new, and may
+ * happen again after a restart. The node that received the call also records its line of the audit log. A change and its call
+ * have the same revision.
  */
-export function changesIn(heard: readonly NodePast[]): readonly Incident[] {
-  const changes = new Map<string, Incident>();
-  const add = (at: number, id: NodeId, matter: IncidentDetails, name = JSON.stringify(matter)): void => {
-    const known = changes.get(name);
-    const seen_by = [...new Set([...(known?.seen_by ?? []), id])].sort((a, b) => a - b);
-    const from = Math.min(known?.from ?? at, at);
-    changes.set(name, { ...matter, from, to: from, goes_on: false, cause: unknown, seen_by });
-  };
-  for (const { id, events } of heard) {
-    // The voters and the release at the start of the history are not changes.
-    let [hadVoters, hadRelease]: (string | undefined)[] = [];
-    for (const { kind, at, voters, format, first_id, seconds, release } of events) {
-      if (kind === 'format' && format) add(at, id, { kind: 'format_agreed', format });
-      if (kind === 'trimmed' && first_id) add(at, id, { kind: 'trimmed', first_id });
-      if (kind === 'archive_on' || kind === 'archive_off') add(at, id, { kind });
-      if (kind === 'archive_limited' && seconds !== undefined) add(at, id, { kind, seconds });
-      if (kind === 'voters' && voters) {
-        const change = { kind: 'voters_changed', voters } as const;
-        if (hadVoters && hadVoters !== `${voters}`) add(at, id, change, `${hadVoters} > ${voters}`);
-        hadVoters = `${voters}`;
-      }
-      if (kind === 'started' && release) {
-        const upgrade = { kind: 'upgraded', node: id, release } as const;
-        if (hadRelease && hadRelease !== release) add(at, id, upgrade, `${id} ${at}`);
-        hadRelease = release;
-      }
-    }
+import { unknown } from './causes.ts';
+import type { Incident, IncidentDetails, NodePast, PastEvent } from './view.ts';
+
+/** The nodes that are running and up to date all learn of a change within this time. */
+const spreadMs = 5000;
+
+type Sighting = PastEvent & { readonly node: NodePast };
+interface Change {
+  first: Sighting;
+  readonly details: IncidentDetails;
+  readonly seenBy: Set<number>;
+}
+
+function detailsOf({ kind, at, node, voters, format, first_id, bytes, seconds }: Sighting): IncidentDetails | null {
+  if (kind === 'format' && format) return { kind: 'format_agreed', format };
+  if (kind === 'trimmed' && first_id) return { kind, first_id };
+  if (kind === 'archive_on' || kind === 'archive_off') return { kind };
+  if (kind === 'archive_limited' && seconds !== undefined) return { kind, seconds };
+  if (kind === 'retention_set' && bytes !== undefined && seconds !== undefined) return { kind, bytes, seconds };
+  if (kind !== 'voters' || !voters) return null;
+  // A node also records the voters when it starts, and that is not a change.
+  const isStart = node.events.some((event) => event.kind === 'started' && Math.abs(event.at - at) <= 5);
+  return isStart ? null : { kind: 'voters_changed', voters };
+}
+
+/** The setting that an event is about. */
+export const settingOf = ({ kind }: PastEvent): string => (kind === 'archive_off' ? 'archive_on' : kind);
+
+function committedIn(all: readonly Sighting[]): readonly Change[] {
+  const changes: Change[] = [];
+  for (const one of all) {
+    const details = detailsOf(one);
+    if (!details) continue;
+    const { at, revision } = one;
+    // Automatic changes have no revision, and neither have the records of older releases. They are recognized by their value.
+    const last = changes.findLast(
+      ({ first }) => settingOf(first) === settingOf(one) && (first.revision ?? 0) <= (revision ?? Infinity),
+    );
+    const isSame = last && JSON.stringify(last.details) === JSON.stringify(details);
+    if (isSame && (last.first.revision ?? revision) === (revision ?? last.first.revision)) {
+      if (at - last.first.at > spreadMs) continue;
+      last.seenBy.add(one.node.id);
+      if (revision !== undefined) last.first = { ...last.first, revision };
+    } else if (!isOld(one, all)) changes.push({ first: one, details, seenBy: new Set([one.node.id]) });
   }
-  const isTold = ({ kind, seen_by }: Incident): boolean => kind === 'upgraded' || 2 * seen_by.length >= heard.length;
-  return [...changes.values()].filter(isTold);
+  return changes;
+}
+
+/** Whether this revision, or a later one, was known well before. */
+const isOld = ({ at, revision = Infinity }: Sighting, all: readonly Sighting[]): boolean =>
+  all.some((other) => (other.revision ?? -1) >= revision && other.at < at - spreadMs);
+
+export function changesIn(heard: readonly NodePast[]): readonly Incident[] {
+  const all = heard.flatMap((node) => node.events.map((event) => ({ ...event, node }))).sort((a, b) => a.at - b.at);
+  const committed = committedIn(all).filter(({ first: { at, format }, seenBy }, i, changes) => {
+    // Format 2 is the first of two steps of an upgrade.
+    const isStep = format === 2 && changes.slice(i + 1).some(({ first }) => first.format && first.at - at <= spreadMs);
+    // What few nodes saw is what they found when they caught up.
+    return !isStep && 2 * seenBy.size >= heard.length;
+  });
+  const calls = all.filter((one) => one.kind === 'admin_call');
+  const changes = committed.map(({ first, details, seenBy }): Incident => {
+    const { call } = calls.find(({ revision }) => revision !== undefined && revision === first.revision) ?? {};
+    const automatic = first.automatic || first.kind === 'archive_on';
+    const origin = call === undefined ? automatic && { automatic } : { call };
+    return { ...happened(details, first.at, [...seenBy]), to: first.until ?? first.at, ...origin };
+  });
+  const isListed = ({ revision }: Sighting): boolean =>
+    revision !== undefined && committed.some(({ first }) => first.revision === revision);
+  const others = calls.flatMap((one) => {
+    const { at, node, call = '', outcome } = one;
+    // A call that may kill its node is logged before it begins. If the node survives, a second line gives the outcome.
+    const isFatal = node.absences.some(({ kind, from }) => kind === 'died' && Math.abs(from - at) <= 1000);
+    if (isListed(one) || (outcome === 'begun' && !isFatal)) return [];
+    return happened({ kind: 'admin_call', node: node.id, call, is_certain: outcome !== 'unknown' }, at, [node.id]);
+  });
+  return [...changes, ...others, ...heard.flatMap(upgradesOf)];
+}
+
+function upgradesOf({ id, events }: NodePast): readonly Incident[] {
+  const starts = events.filter(({ kind, release }) => kind === 'started' && release);
+  return starts
+    .slice(1)
+    .flatMap(({ at, release = '' }, i) =>
+      release === starts[i]?.release ? [] : happened({ kind: 'upgraded', node: id, release }, at, [id]),
+    );
+}
+
+function happened(details: IncidentDetails, at: number, seenBy: number[]): Incident {
+  return { ...details, from: at, to: at, goes_on: false, cause: unknown, seen_by: seenBy.sort((a, b) => a - b) };
 }

@@ -2,6 +2,7 @@
  * A node's bounded list of events. Pure. Repeated reports of a lasting condition are merged into one event, and the events that
  * describe the current state (such as who leads) never expire.
  */
+import { settingOf } from './changes.ts';
 import type { UntimedEvent } from './logTap.ts';
 import { keptMs } from './slices.ts';
 import type { PastEvent } from './view.ts';
@@ -20,7 +21,11 @@ const lasts: Readonly<Record<string, number>> = {
 };
 
 /** The piece of state that an event describes, if any. The newest event with the same key gives the current value. */
-function stateKeyOf({ kind, peer }: PastEvent): string | null {
+function stateKeyOf(event: PastEvent): string | null {
+  const { kind, peer, revision } = event;
+  // The newest change of each setting is needed to recognize a node that records it again, or late.
+  if (revision !== undefined) return `${settingOf(event)} by request`;
+  if (kind === 'format' || kind === 'trimmed' || kind.startsWith('archive_')) return settingOf(event);
   if (kind === 'leads' || kind === 'follows') return 'leader';
   if (kind === 'link_up' || kind === 'link_down') return `link ${peer}`;
   if (kind === 'disk_full' || kind === 'disk_has_room') return 'room';
@@ -48,7 +53,7 @@ export class EventList {
 
   /** Returns the stored event. For a lasting condition, that may be an earlier event that has been extended. */
   add(at: number, observed: UntimedEvent): PastEvent {
-    const within = lasts[observed.kind];
+    const within = observed.revision === undefined ? lasts[observed.kind] : undefined;
     const ms = observed.ms ?? 0;
     if (within !== undefined) {
       const place = this.#events.findLastIndex(
@@ -91,9 +96,12 @@ export class EventList {
     if (count > 0) this.#events = [...stateEvents(this.#events.slice(0, count)), ...this.#events.slice(count)];
   }
 
-  shown(from: number, to: number): readonly PastEvent[] {
+  /** The result is complete from `since` on. */
+  shown(from: number, to: number): { readonly since: number; readonly events: readonly PastEvent[] } {
     const before = this.#events.filter(({ at, until = at }) => until < from);
     const within = this.#events.filter(({ at, until = at }) => until >= from && at <= to);
-    return [...stateEvents([...before, ...within.slice(0, -maxShown)]), ...within.slice(-maxShown)];
+    const omitted = within.slice(0, -maxShown);
+    const events = [...stateEvents([...before, ...omitted]), ...within.slice(-maxShown)];
+    return { since: Math.max(this.wholeSince, omitted.at(-1)?.at ?? 0), events };
   }
 }

@@ -5,7 +5,7 @@
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { KeptSlice } from './slices.ts';
 import type { Tally } from './tally.ts';
-import type { Absence, PastEvent } from './view.ts';
+import type { Absence, Delay, PastEvent } from './view.ts';
 
 export const historyVersion = 1;
 
@@ -13,6 +13,7 @@ export type Entry = { readonly from: number; readonly until: number } & (
   | { readonly kind: 'event'; readonly event: PastEvent }
   | { readonly kind: 'slice'; readonly slice: KeptSlice }
   | { readonly kind: 'absence'; readonly absence: Absence }
+  | { readonly kind: 'delay'; readonly delay: Delay }
   /** A liveness marker: the node was running at this time. */
   | { readonly kind: 'sign' }
 );
@@ -45,6 +46,8 @@ function fieldsOf(entry: Entry): readonly unknown[] {
     }
     case 'absence':
       return ['a', entry.absence];
+    case 'delay':
+      return ['d', entry.delay];
     case 'sign':
       return ['t', entry.from];
   }
@@ -80,9 +83,9 @@ function entryIn(fields: unknown): Entry | null {
   if (kind === 'e' && isNumber(at) && isNumber(until))
     return { kind: 'event', from: at, until, event: first as PastEvent };
   const { from, to } = first as Partial<Absence>;
-  return kind === 'a' && isNumber(from) && isNumber(to)
-    ? { kind: 'absence', from, until: to, absence: first as Absence }
-    : null;
+  if (!isNumber(from) || !isNumber(to)) return null;
+  if (kind === 'd') return { kind: 'delay', from, until: to, delay: first as Delay };
+  return kind === 'a' ? { kind: 'absence', from, until: to, absence: first as Absence } : null;
 }
 
 function unpacked(fields: unknown): Tally | null {

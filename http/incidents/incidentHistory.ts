@@ -8,15 +8,18 @@
  * - The history is only for diagnosis. Nothing waits for it, and an error in its file never affects the node.
  * - Everything is bounded. Events and slices are limited in number, and the file is compacted when it has grown.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogFields, LogLines } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { pauseMs } from '../metrics/eventLoop.ts';
 import { ClientWaits } from './clientWaits.ts';
+import { delayIn, usualIn } from './delays.ts';
 import { EventList } from './eventList.ts';
 import { type Entry, entriesIn, headerOf, lineOf } from './historyFormat.ts';
 import { eventOfLogLine, LogTap, type UntimedEvent } from './logTap.ts';
 import { aged, isQuiet, type KeptSlice, keptMs, shownOf } from './slices.ts';
-import type { Absence, NodePast } from './view.ts';
+import type { Absence, Calls, Delay, NodePast } from './view.ts';
+import { fewSlices, isUnusual, tickMs } from './waits.ts';
 
 /** The file that stores the history. No call waits for the disk to finish a write. */
 export interface HistoryFile {
@@ -25,6 +28,8 @@ export interface HistoryFile {
   append(text: string): void;
   /** Replaces the whole file. */
   replace(text: string): void;
+  /** Resolves when all pending writes have finished. */
+  close?(): Promise<void>;
   /** True if a write failed, so the whole file has to be written again. */
   readonly hasLost: boolean;
 }
@@ -37,15 +42,26 @@ export interface IncidentHistoryOptions {
   readonly now?: () => number;
 }
 
-export type KeptPast = Pick<NodePast, 'events' | 'slices' | 'absences'> & { readonly since: number };
-export type Calls = 'writes' | 'reads';
+export type KeptPast = Pick<NodePast, 'events' | 'slices' | 'absences' | 'delays'> & { readonly since: number };
 
-const tickMs = 1000;
+/** Events, absences and delays are also reported this far outside the requested period: twice the longest lull in an outage. */
+export const contextMs = 80_000;
 /** How often an idle node writes a liveness marker to the file. */
 const livenessMarkerMs = 10_000;
+const maxFlushMs = 200;
 const ageMs = 60_000;
-const maxAbsences = 1000;
+/** The limit for absences, and for delays. Beyond it, the least important ones are dropped. */
+const maxSpans = 1000;
 const minCompactionBytes = 512 * 1024;
+
+const entryOf = (delay: Delay): Entry => ({ kind: 'delay', from: delay.from, until: delay.to, delay });
+
+/** Drops the spans that are too old, and the lightest ones if there are too many. Of equal ones, the newest are kept. */
+function worstOf<T extends Absence | Delay>(spans: readonly T[], now: number, weightOf: (span: T) => number): T[] {
+  const recent = spans.filter(({ to }) => now - to < keptMs);
+  const kept = new Set([...recent].sort((a, b) => weightOf(a) - weightOf(b)).slice(-maxSpans));
+  return recent.filter((span) => kept.has(span));
+}
 
 export class IncidentHistory {
   readonly waits = { writes: new ClientWaits(), reads: new ClientWaits() } as const;
@@ -54,6 +70,7 @@ export class IncidentHistory {
   readonly #events = new EventList();
   #slices: KeptSlice[] = [];
   #absences: Absence[] = [];
+  #delays: Delay[] = [];
   readonly #since: number;
   /** When and how the previous run ended. Cleared once the node serves requests. */
   #away: Absence | null = null;
@@ -75,6 +92,8 @@ export class IncidentHistory {
     const text = options.file?.read() ?? null;
     const entries = text === null ? [] : entriesIn(text);
     for (const entry of entries) this.#take(entry);
+    // The files of older releases have no delays.
+    if (this.#delays.length === 0) this.#findDelays(this.#slices);
     const last = this.#events.all.findLast(({ kind }) => kind === 'stopping' || kind === 'started');
     const lastAt = entries.reduce((latest, { until }) => Math.max(latest, until), 0);
     if (lastAt > 0 && lastAt < now) {
@@ -101,6 +120,11 @@ export class IncidentHistory {
   stopping(): void {
     this.#keep({ kind: 'stopping' });
     this.#save();
+  }
+  /** Saves the history before the process kills itself. It does not wait long for a slow disk. */
+  async flush(): Promise<void> {
+    this.#save();
+    await Promise.race([this.#options.file?.close?.(), sleep(maxFlushMs)]);
   }
   stop(): void {
     clearInterval(this.#timer);
@@ -130,6 +154,7 @@ export class IncidentHistory {
     if (!isQuiet(slice) && slice.ms > 0) {
       this.#slices.push(slice);
       this.#unsaved.push({ kind: 'slice', from: slice.from, until: now, slice });
+      this.#findDelays([slice]);
     }
     if (now - this.#agedAt >= ageMs) {
       if (this.#options.file?.hasLost) this.#rewrite();
@@ -141,12 +166,37 @@ export class IncidentHistory {
   past(from: number, to: number): KeptPast {
     const now = this.#now();
     const away = this.#away ? [{ ...this.#away, to: now }] : [];
+    const { since, events } = this.#events.shown(from - contextMs, to + contextMs);
+    const isNear = (span: Absence | Delay): boolean => span.to >= from - contextMs && span.from <= to + contextMs;
     return {
-      since: Math.max(this.#since, this.#events.wholeSince),
-      events: this.#events.shown(from, to),
+      since: Math.max(this.#since, since),
+      events,
       slices: shownOf(this.#slices, from, to),
-      absences: [...this.#absences, ...away].filter((absence) => absence.to >= from && absence.from <= to),
+      absences: [...this.#absences, ...away].filter(isNear),
+      delays: this.#delays.filter(isNear),
     };
+  }
+
+  #findDelays(slices: readonly KeptSlice[]): void {
+    for (const calls of ['writes', 'reads'] as const) {
+      const slow = slices.filter(({ [calls]: { failed, maxMs } }) => isUnusual({ failed, max_ms: maxMs }, 0));
+      const usualMs = slow.length > 0 ? usualIn(this.#slices, calls) : 0;
+      for (const slice of slow) {
+        const delay = delayIn(slice, calls, usualMs, this.#lastDelay(calls));
+        if (delay.is_usual && this.#slices.length > fewSlices) continue;
+        this.#putDelay(delay);
+        this.#unsaved.push(entryOf(delay));
+      }
+    }
+  }
+  #lastDelay(calls: Calls): Delay | undefined {
+    return this.#delays.findLast((delay) => delay.calls === calls);
+  }
+  /** A delay that has grown replaces its earlier version. */
+  #putDelay(delay: Delay): void {
+    const last = this.#lastDelay(delay.calls);
+    if (last?.from === delay.from) this.#delays.splice(this.#delays.lastIndexOf(last), 1);
+    this.#delays.push(delay);
   }
 
   /** A slow disk or link may really have been a pause of this process. That is only known a moment later, so we decide here. */
@@ -202,13 +252,15 @@ export class IncidentHistory {
     if (entry.kind === 'event') this.#events.put(entry.event);
     if (entry.kind === 'slice') this.#slices.push(entry.slice);
     if (entry.kind === 'absence') this.#absences.push(entry.absence);
+    if (entry.kind === 'delay') this.#putDelay(entry.delay);
   }
 
   #age(now: number): void {
     this.#agedAt = now;
     this.#events.age(now);
     this.#slices = aged(this.#slices, now);
-    this.#absences = this.#absences.filter(({ to }) => now - to < keptMs).slice(-maxAbsences);
+    this.#absences = worstOf(this.#absences, now, ({ kind, from, to }) => (kind === 'paused' ? to - from : keptMs));
+    this.#delays = worstOf(this.#delays, now, ({ max_ms, failed }) => max_ms + (failed > 0 ? tickMs : 0));
   }
 
   #save(): void {
@@ -236,6 +288,7 @@ export class IncidentHistory {
       ),
       ...this.#slices.map((slice): Entry => ({ kind: 'slice', from: slice.from, until: slice.from, slice })),
       ...this.#absences.map((absence): Entry => ({ kind: 'absence', from: absence.from, until: absence.to, absence })),
+      ...this.#delays.map(entryOf),
       { kind: 'sign', from: livedAt, until: livedAt },
     ];
     const text = headerOf(nodeId) + entries.map(lineOf).join('');

@@ -4,37 +4,42 @@
  *
  *   nodes --leaderTerms.ts--> leader terms --causes.ts--> why there was no leader --waits.ts--> why clients waited
  *
- * We never claim anything that an unreachable node could disprove when it returns. A cause without evidence is `unknown`.
+ * We never claim anything that an unreachable node could disprove when it returns. A cause without evidence is `unknown`. We
+ * judge everything that the histories hold and select the requested period last, so that the period cannot affect an explanation.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { leaderlessCause, unknown } from './causes.ts';
 import { changesIn } from './changes.ts';
 import { isHeard, leaderTermsIn, overlap, pastOf, type Span } from './leaderTerms.ts';
-import { byTime, outagesIn } from './outages.ts';
+import { byTime, hullOf, outagesIn } from './outages.ts';
 import { problemsIn } from './problems.ts';
+import { lengthOf, reconciled, sum, withoutMajority } from './reach.ts';
 import type { Cause, Incident, IncidentsView, Judgement, LeaderTerm, NodePast, Slice } from './view.ts';
-import { type Calls, type Known, waitsAt, whyWaited } from './waits.ts';
+import { type Calls, delayOf, type Known, waitsAt, whyWaited } from './waits.ts';
 
 type Vacancy = Extract<Incident, { kind: 'no_leader' }>;
 
-export function judge(nodes: readonly NodePast[], from: number, until: number): Judgement {
-  const leaders = leaderTermsIn(nodes, from, until);
-  const vacancies = leaders.flatMap((term, i) => vacancyIn(nodes, leaders, term, i, until));
-  const known: Known = { nodes, leaders, vacancies };
+export function judge(histories: readonly NodePast[], from: number, until: number): Judgement {
+  const nodes = reconciled(histories);
   const heard = nodes.filter(isHeard);
+  const end = Math.max(until, ...heard.map((node) => node.until ?? until));
+  const leaders = leaderTermsIn(nodes, end);
+  const vacancies = leaders.flatMap((term, i) => vacancyIn(nodes, leaders, term, i, end));
+  const known: Known = { nodes, leaders, vacancies };
   const incidents = [
     ...vacancies,
-    ...problemsIn(nodes, until),
-    ...heard.flatMap((node) => [...waitsAt(known, node, 'writes', until), ...waitsAt(known, node, 'reads', until)]),
+    ...problemsIn(nodes, end),
+    ...heard.flatMap((node) => [...waitsAt(known, node, 'writes', end), ...waitsAt(known, node, 'reads', end)]),
   ];
-  const isAsked = (one: Span): boolean => one.to >= from && one.from <= until;
-  const asked = incidents.filter((one) => isAsked(one) && isSignificant(one, incidents)).sort(byTime);
-  const changes = changesIn(heard).filter(isAsked);
+  const significant = incidents.filter((one) => isSignificant(one, incidents)).sort(byTime);
+  const isAsked = (one: Span): boolean => overlap(one, { from, to: until }) >= 0;
   return {
     known_until: until,
-    leaders,
-    incidents: [...asked, ...changes].sort(byTime),
-    outages: outagesIn(nodes, asked),
+    leaders: leaders
+      .map((term) => ({ ...term, from: Math.max(from, term.from), to: Math.min(until, term.to) }))
+      .filter((term) => term.to > term.from),
+    incidents: [...significant, ...changesIn(heard)].filter(isAsked).sort(byTime),
+    outages: outagesIn(nodes, significant).filter(({ details }) => isAsked(hullOf(details))),
   };
 }
 
@@ -53,7 +58,12 @@ function isSignificant(incident: Incident, all: readonly Incident[]): boolean {
   switch (incident.kind) {
     case 'node_paused':
       return (
-        incident.to - incident.from >= minIncidentMs || explains((one) => one.kind === 'paused' && one.node === node)
+        incident.to - incident.from >= minIncidentMs ||
+        explains(
+          (one) =>
+            (one.kind === 'paused' && one.node === node) ||
+            (one.kind === 'no_majority' && one.away.includes(incident.node)),
+        )
       );
     case 'disk_slow':
       return incident.max_ms >= minIncidentMs || explains((one) => one.kind === 'disk_slow' && one.node === node);
@@ -81,11 +91,16 @@ export function explain(
   at: number,
   calls: Calls = 'writes',
 ): { readonly slice: Slice; readonly cause: Cause } | null {
-  const past = pastOf(view.nodes, node);
+  const nodes = reconciled(view.nodes);
+  const past = pastOf(nodes, node);
   const slice = past?.slices.find(({ from, ms }) => from <= at && at < from + ms);
   if (!past || !slice || slice[calls].max_ms === null) return null;
   const vacancies = view.incidents.filter((one) => one.kind === 'no_leader');
-  return { slice, cause: whyWaited({ ...view, vacancies }, past, slice, calls) };
+  // A slice may be much longer than the delay in it. Explaining the delay gives the same cause at every resolution.
+  const whole = delayOf(slice, calls);
+  const delays = past.delays?.filter((delay) => delay.calls === calls && overlap(delay, whole) > 0) ?? [];
+  const [worst = whole] = delays.sort((a, b) => b.max_ms - a.max_ms);
+  return { slice, cause: whyWaited({ nodes, leaders: view.leaders, vacancies }, past, worst) };
 }
 
 function vacancyIn(
@@ -99,6 +114,7 @@ function vacancyIn(
   const lost = leaders[place - 1]?.leader ?? lostBefore(nodes, from);
   const next = leaders[place + 1]?.leader ?? null;
   const noticed = noticedAt(nodes, lost, { from, to });
+  const no_majority_ms = Math.round(sum(withoutMajority(nodes, { from: noticed ?? from, to }).map(lengthOf)));
   return [
     {
       kind: 'no_leader',
@@ -108,7 +124,8 @@ function vacancyIn(
       lost,
       next,
       unnoticed_ms: noticed === null ? null : Math.round(noticed - from),
-      election_ms: noticed === null || next === null ? null : Math.round(to - noticed),
+      ...(no_majority_ms > 0 && { no_majority_ms }),
+      election_ms: noticed === null || next === null ? null : Math.round(to - noticed) - no_majority_ms,
       cause: lost === null ? unknown : leaderlessCause(nodes, lost, next, { from, to }),
       seen_by: nodes.filter((node) => node.id !== lost && isHeard(node)).map(({ id }) => id),
     },

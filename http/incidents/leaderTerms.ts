@@ -23,6 +23,9 @@ export const pastOf = (nodes: readonly NodePast[], id: NodeId | null): NodePast 
   nodes.find((node) => node.id === id);
 export const isHeard = (node: NodePast | undefined): node is NodePast & { readonly heard: 'itself' | 'answered' } =>
   node?.heard === 'itself' || node?.heard === 'answered';
+/** Whether the node's history reaches back to this time. */
+export const covers = (node: NodePast | undefined, at: number): node is NodePast & { readonly since: number } =>
+  isHeard(node) && node.since !== null && node.since <= at;
 
 /** The voters at a given time. If no node has recorded them, all nodes count as voters. */
 export function votersAt(nodes: readonly NodePast[], at: number): readonly NodeId[] {
@@ -59,22 +62,23 @@ function termStartsIn(nodes: readonly NodePast[]): readonly TermStart[] {
   return [...rises.values(), ...followed.values()].sort((a, b) => a.epoch - b.epoch);
 }
 
-/** The periods in which this node heard the leader of the epoch. */
-function hearingOf({ events, absences }: NodePast, epoch: Epoch, until: number): readonly Span[] {
+/** The periods in which this node heard the leader of the epoch, which gave up or was replaced at `endsAt`. */
+function hearingOf({ events, absences }: NodePast, epoch: Epoch, endsAt: number, until: number): readonly Span[] {
   const spans: Span[] = [];
   let since: number | null = null;
   const end = (at: number): void => {
     if (since !== null) spans.push({ from: since, to: Math.max(since, at) });
     since = null;
   };
+  // A node that resumes reads the heartbeats that were waiting for it, so its own events may not show that it missed any.
   const away = absences
-    .filter(({ kind }) => kind !== 'paused')
+    .filter(({ kind, from, to }) => kind !== 'paused' || (from + noticedMs < endsAt && endsAt <= to + clocksMs))
     .map(({ from }) => ({ at: from, kind: 'away', epoch, ms: 0 }) as const);
   for (const { at, kind, epoch: of, ms = 0 } of [...events, ...away].sort((a, b) => a.at - b.at)) {
     if (kind === 'follows' || kind === 'leads') {
       if (of === epoch) since ??= at;
       else end(at);
-    } else if (kind === 'away' || (kind === 'lost_leader' && of === epoch)) end(at - ms);
+    } else if (kind === 'away' || kind === 'started' || (kind === 'lost_leader' && of === epoch)) end(at - ms);
   }
   end(until);
   return spans;
@@ -85,12 +89,10 @@ const ownEnd = (own: NodePast | undefined, epoch: Epoch): number =>
   own?.events.find(({ kind, epoch: of }) => of === epoch && (kind === 'steps_down' || kind === 'lost_leader'))?.at ??
   Number.POSITIVE_INFINITY;
 
-export function leaderTermsIn(nodes: readonly NodePast[], from: number, until: number): readonly LeaderTerm[] {
+export function leaderTermsIn(nodes: readonly NodePast[], until: number): readonly LeaderTerm[] {
   const rises = termStartsIn(nodes);
   const terms = rises.flatMap((rise, i) => piecesOf(nodes, rise, Math.min(rises[i + 1]?.at ?? until, until)));
-  return joined(terms)
-    .filter(({ from: begins, to }) => to > from && begins < until)
-    .map((term) => ({ ...term, from: Math.max(from, term.from), to: Math.min(until, term.to) }));
+  return joined(terms);
 }
 
 /**
@@ -107,7 +109,7 @@ function piecesOf(nodes: readonly NodePast[], { epoch, leader, at }: TermStart, 
     .map((id) => pastOf(nodes, id))
     .map((node) => ({
       since: isHeard(node) ? (node.since ?? Number.POSITIVE_INFINITY) : Number.POSITIVE_INFINITY,
-      spans: isHeard(node) ? hearingOf(node, epoch, next) : [],
+      spans: isHeard(node) ? hearingOf(node, epoch, Math.min(endsAt, next), next) : [],
     }));
   const edges = [
     endsAt,

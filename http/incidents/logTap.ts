@@ -41,6 +41,7 @@ const kinds: Readonly<Record<string, EventKind>> = {
   archive_on: 'archive_on',
   archive_off: 'archive_off',
   archive_limited: 'archive_limited',
+  retention_set: 'retention_set',
   log_damaged: 'damaged',
   log_healed: 'healed',
   log_lost: 'log_lost',
@@ -51,13 +52,14 @@ const whole = (value: unknown): number | undefined => (typeof value === 'number'
 
 /** The event that a log line describes, or null if the history does not record such lines. */
 export function eventOfLogLine(self: NodeId, event: string, fields: LogFields = {}): UntimedEvent | null {
+  if (event === 'deed') return callOf(fields);
   const kind = kinds[event];
   if (kind === undefined) return null;
   const leader = whole(fields.leader ?? fields.lost);
   const why = whys[String(fields.why)];
   const ms = whole(fields.ms ?? fields.unheard_ms);
   const [epoch, peer, first_id, format] = [fields.epoch, fields.peer, fields.first_id, fields.format].map(whole);
-  const seconds = whole(fields.seconds);
+  const [seconds, bytes, revision] = [fields.seconds, fields.bytes, fields.revision].map(whole);
   const voters = Array.isArray(fields.voters) ? (fields.voters as NodeId[]) : undefined;
   return {
     kind: kind === 'follows' && leader === self ? 'leads' : kind,
@@ -70,7 +72,17 @@ export function eventOfLogLine(self: NodeId, event: string, fields: LogFields = 
     ...(first_id !== undefined && { first_id }),
     ...(format !== undefined && { format }),
     ...(kind === 'archive_limited' && seconds !== undefined && { seconds }),
+    ...(kind === 'retention_set' && { bytes: bytes ?? 0, seconds: seconds ?? 0 }),
+    ...(revision !== undefined && { revision }),
+    ...(kind === 'trimmed' && revision === undefined && { automatic: true }),
   };
+}
+
+/** A line of the audit log (auth/auditLog.ts). The caller is left out, because more people may read incidents than that log. */
+function callOf({ what, outcome: said, revision, changed }: LogFields): UntimedEvent | null {
+  const outcome = `${said}`.startsWith('OUTCOME_UNKNOWN') ? 'unknown' : said;
+  if (changed === false || (outcome !== 'done' && outcome !== 'begun' && outcome !== 'unknown')) return null;
+  return { kind: 'admin_call', call: `${what}`, outcome, ...(typeof revision === 'number' && { revision }) };
 }
 
 export class LogTap implements LogLines {

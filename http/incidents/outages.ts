@@ -5,12 +5,13 @@
  * calls. An outage consists of symptoms that overlap, and of the faults that caused them.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { slackMs } from './causes.ts';
-import { isHeard, overlap, type Span } from './leaderTerms.ts';
+import { unheard, unknown } from './causes.ts';
+import { covers, overlap, type Span } from './leaderTerms.ts';
+import { slackMs, sum } from './reach.ts';
 import type { Cause, Harm, Incident, NodePast, Outage } from './view.ts';
 
 /** A preferred leader that has returned gets its leadership back within this time. That transfer belongs to the same outage. */
-const handBackMs = 15_000;
+const handBackMs = 40_000;
 /** Only a fault that began this close to the loss of the majority belongs to it. An earlier fault is an outage of its own. */
 const togetherMs = 3000;
 /** An outage is major if a call failed, or if clients were held up for this long. */
@@ -20,7 +21,6 @@ const isWait = (one: Incident): one is Extract<Incident, { failed: number }> =>
   one.kind === 'writes' || one.kind === 'reads';
 const isSymptom = (one: Incident): boolean => one.kind === 'no_leader' || isWait(one);
 const lengthOf = (one: Incident): number => ('max_ms' in one ? one.max_ms : one.to - one.from);
-const sum = (all: readonly number[]): number => all.reduce((total, one) => total + one, 0);
 export const hullOf = (spans: readonly Span[]): Span => ({
   from: Math.min(...spans.map(({ from }) => from)),
   to: Math.max(...spans.map(({ to }) => to)),
@@ -40,6 +40,7 @@ function rootOf(one: Incident): Cause {
 function culpritsOf(cause: Cause): readonly NodeId[] {
   if (cause.kind === 'no_majority') return cause.away;
   if (cause.kind === 'disk_full') return cause.nodes;
+  if (cause.kind === 'not_heard') return cause.nodes ?? [cause.node];
   if (cause.kind === 'cut_off') return [cause.node, ...cause.peers];
   if (cause.kind === 'link_slow') return [cause.node, cause.peer];
   if (cause.kind === 'handed_over') return [cause.to];
@@ -64,16 +65,13 @@ function belongTogether(a: Incident, b: Incident): boolean {
 function recoveredFrom(one: Incident, all: readonly Incident[]): Incident | undefined {
   const { cause } = one;
   if (cause.kind !== 'handed_over') return undefined;
-  const faults = all.filter(
-    (fault) =>
-      !isSymptom(fault) &&
-      fault.to <= one.to &&
-      one.from - fault.to <= handBackMs &&
-      culpritsOf(rootOf(fault)).includes(cause.to),
-  );
+  const faults = all.filter((fault) => !isSymptom(fault) && fault.to <= one.to && one.from - fault.to <= handBackMs);
   // The fault that cost it the leadership comes before any brief stall that followed.
   const ousted = all.findLast((gap) => gap.kind === 'no_leader' && gap.lost === cause.to && gap.from < one.from);
-  return faults.findLast((fault) => ousted && overlap(fault, ousted) >= -slackMs) ?? faults.at(-1);
+  return (
+    faults.findLast((fault) => ousted && belongTogether(fault, ousted)) ??
+    faults.findLast((fault) => culpritsOf(rootOf(fault)).includes(cause.to))
+  );
 }
 
 /** `incidents` are sorted by time, and include no administrative changes. */
@@ -110,7 +108,7 @@ function outageOf(nodes: readonly NodePast[], details: readonly Incident[]): Out
     severity: harm.failed > 0 || heldUpMs(harm) >= majorMs ? 'major' : 'minor',
     cause: causeOf(details),
     harm,
-    missing: nodes.filter((node) => !isHeard(node) || (node.since ?? 0) > span.from).map(({ id }) => id),
+    missing: nodes.filter((node) => !covers(node, span.from)).map(({ id }) => id),
     details,
   };
 }
@@ -127,7 +125,13 @@ function causeOf(details: readonly Incident[]): Cause {
     const rank = isRecovery ? 2 : one.kind === 'no_leader' && isKnown ? 0 : 1;
     return { cause, rank, ms: lengthOf(one) / (isKnown ? 1 : 2) };
   });
-  return ranked.sort((a, b) => a.rank - b.rank || b.ms - a.ms)[0]?.cause ?? { kind: 'unknown' };
+  const cause = ranked.sort((a, b) => a.rank - b.rank || b.ms - a.ms)[0]?.cause ?? unknown;
+  if (cause.kind !== 'not_heard') return cause;
+  const silent = ranked.flatMap((one) => (one.cause.kind === 'not_heard' ? culpritsOf(one.cause) : []));
+  return unheard(
+    [...new Set(silent)].sort((a, b) => a - b),
+    cause.by,
+  );
 }
 
 const heldUpMs = (harm: Harm): number => Math.max(harm.leaderless_ms, harm.longest_wait_ms);

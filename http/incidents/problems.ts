@@ -1,13 +1,11 @@
 /** Finds problems with nodes, links and disks, and reports each once. Pure, so it runs on nodes and in browsers. */
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { cutsOf, isAway, slackMs, unknown } from './causes.ts';
-import { isHeard, overlap, type Span } from './leaderTerms.ts';
+import { unknown } from './causes.ts';
+import { isHeard } from './leaderTerms.ts';
+import { cutsOf, linkFailures } from './reach.ts';
 import type { Incident, NodePast } from './view.ts';
 
 /** Slow responses within this time of each other count as one incident. */
 const mergeWindowMs = 2000;
-/** A connection that is restored within this time is not an incident. */
-const shortMs = 100;
 
 export function problemsIn(nodes: readonly NodePast[], until: number): readonly Incident[] {
   const heard = nodes.filter(isHeard);
@@ -24,59 +22,31 @@ function absencesOf(nodes: readonly NodePast[], node: NodePast, until: number): 
   if (!isHeard(node)) {
     const others = nodes.filter((other) => other.id !== id && isHeard(other));
     const cuts = others.flatMap((other) => cutsOf(other, id, until).filter(({ to }) => to >= until));
-    if (cuts.length < others.length || !isAway(nodes, id, { from: until, to: until })) return [];
+    if (cuts.length === 0 || cuts.length < others.length) return [];
     const by = others.map((other) => other.id);
     const cause = { kind: 'not_heard', node: id, by } as const;
     const from = Math.max(...cuts.map((cut) => cut.from));
     return [{ kind: 'node_away', node: id, from, to: until, goes_on: true, cause, seen_by: by }];
   }
   return node.absences.map(({ from, to, kind }): Incident => {
-    const lasts = { node: id, from: kind === 'died' ? diedAt(nodes, id, from, to) : from, to, goes_on: false };
+    const lasts = { node: id, from, to, goes_on: false };
     const seen = { seen_by: [id] };
     if (kind === 'paused') return { kind: 'node_paused', ...lasts, ...seen, cause: unknown };
     return { kind: 'node_away', ...lasts, ...seen, cause: { kind, node: id } };
   });
 }
 
-/** A node may have died well after its last history entry. Its peers saw more exactly when their connections to it ended. */
-function diedAt(nodes: readonly NodePast[], id: NodeId, from: number, to: number): number {
-  const seen = nodes.flatMap((other) =>
-    other.events.filter(({ kind, peer, at }) => kind === 'link_down' && peer === id && at >= from && at <= to),
-  );
-  return seen.length === 0 ? from : Math.max(from, Math.min(...seen.map(({ at, ms = 0 }) => at - ms)));
-}
-
-/** Finds links that were down while both nodes were running. */
 function lostLinks(nodes: readonly NodePast[], until: number): readonly Incident[] {
-  return pairsOf(nodes).flatMap(([a, b]) => {
-    const cuts = [...(isHeard(a) ? cutsOf(a, b.id, until) : []), ...(isHeard(b) ? cutsOf(b, a.id, until) : [])];
-    return merged(cuts, slackMs).flatMap((cut): Incident[] => {
-      // A node may not have been running before its history starts.
-      const isUnknown = (node: NodePast): boolean =>
-        isHeard(node) ? (node.since ?? 0) > cut.from : isAway(nodes, node.id, { from: cut.to, to: cut.to });
-      const awayMs = [...a.absences, ...b.absences].reduce((sum, one) => sum + Math.max(0, overlap(one, cut)), 0);
-      const ms = cut.to - cut.from;
-      if (ms < shortMs || awayMs > ms / 2 || isUnknown(a) || isUnknown(b)) return [];
+  return pairsOf(nodes).flatMap(([a, b]) =>
+    linkFailures(nodes, a, b, until).map((cut): Incident => {
       const seen_by = [a, b].filter(isHeard).map(({ id }) => id);
-      const goes_on = cut.to >= until;
-      return [{ kind: 'link_lost', node: a.id, peer: b.id, ...cut, goes_on, cause: unknown, seen_by }];
-    });
-  });
+      return { kind: 'link_lost', node: a.id, peer: b.id, ...cut, goes_on: cut.to >= until, cause: unknown, seen_by };
+    }),
+  );
 }
 
 const pairsOf = (nodes: readonly NodePast[]): (readonly [NodePast, NodePast])[] =>
   nodes.flatMap((a) => nodes.filter((b) => b.id > a.id).map((b) => [a, b] as const));
-
-function merged(spans: readonly Span[], apartMs: number): readonly Span[] {
-  const all: Span[] = [];
-  for (const span of [...spans].sort((a, b) => a.from - b.from)) {
-    const last = all.at(-1);
-    if (last && span.from - last.to <= apartMs)
-      all[all.length - 1] = { from: last.from, to: Math.max(last.to, span.to) };
-    else all.push(span);
-  }
-  return all;
-}
 
 function slowDisks({ id, events }: NodePast, until: number): readonly Incident[] {
   return events

@@ -7,6 +7,7 @@ import type { PastOfPeer } from '../../actors/facade.ts';
 import type { Past } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { IncidentHistory, KeptPast } from './incidentHistory.ts';
+import type { Span } from './leaderTerms.ts';
 import type { NodePast } from './view.ts';
 
 /** The limit that `actors/` puts on a response (watching.ts). */
@@ -41,7 +42,10 @@ function pack(past: KeptPast, done: (bytes: Buffer) => void): void {
   deflateRaw(JSON.stringify(past), (error, bytes) => {
     if (error) done(nothing);
     else if (bytes.length <= maxPackedBytes) done(bytes);
-    else pack({ ...past, events: newerHalf(past.events), slices: newerHalf(past.slices) }, done);
+    else {
+      const events = newerHalf(past.events);
+      pack({ ...past, since: events[0]?.at ?? past.since, events, slices: newerHalf(past.slices) }, done);
+    }
   });
 }
 const newerHalf = <T>(list: readonly T[]): readonly T[] => list.slice(Math.ceil(list.length / 2));
@@ -65,7 +69,10 @@ export async function pastIn(told: PastOfPeer): Promise<NodePast> {
   );
   if (!past) return unheard(peer, 'too_old');
   const { aheadMs, withinMs } = told;
-  const here = (at: number): number => Math.round(at - aheadMs);
+  // An offset within the margin of error is noise. Applying it would give the same event a different time in every response.
+  const offsetMs = Math.abs(aheadMs) > withinMs + 1 ? aheadMs : 0;
+  const here = (at: number): number => Math.round(at - offsetMs);
+  const moved = <T extends Span>(span: T): T => ({ ...span, from: here(span.from), to: here(span.to) });
   return {
     id: peer,
     heard: 'answered',
@@ -77,7 +84,8 @@ export async function pastIn(told: PastOfPeer): Promise<NodePast> {
       ...(event.until !== undefined && { until: here(event.until) }),
     })),
     slices: past.slices.map((slice) => ({ ...slice, from: here(slice.from) })),
-    absences: past.absences.map(({ from, to, ...absence }) => ({ ...absence, from: here(from), to: here(to) })),
+    absences: past.absences.map(moved),
+    ...(past.delays && { delays: past.delays.map(moved) }),
   };
 }
 
@@ -105,17 +113,20 @@ function keptIn(text: string): KeptPast | null {
       isTime(past.since) &&
       isList(
         past.events,
-        ({ at, kind, until, ms, epoch, leader, peer, voters }) =>
+        ({ at, kind, until, ms, epoch, leader, peer, revision, voters }) =>
           isTime(at) &&
           typeof kind === 'string' &&
-          [until, ms, epoch, leader, peer].every(isMaybeTime) &&
+          [until, ms, epoch, leader, peer, revision].every(isMaybeTime) &&
           isVoters(voters),
       ) &&
       isList(
         past.slices,
         ({ from, ms, writes, reads }) => isTime(from) && isTime(ms) && isWaits(writes) && isWaits(reads),
       ) &&
-      isList(past.absences, ({ from, to, kind }) => isTime(from) && isTime(to) && typeof kind === 'string');
+      isList(past.absences, ({ from, to, kind }) => isTime(from) && isTime(to) && typeof kind === 'string') &&
+      isList(past.delays ?? [], (one) =>
+        [one.from, one.to, one.max_ms, one.failed, one.waited, one.waiting].every(isTime),
+      );
     return isPast ? (past as unknown as KeptPast) : null;
   } catch {
     return null;

@@ -4,7 +4,10 @@ import { refuse, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { parametersOf } from '../request/query.ts';
+import { contextMs } from './incidentHistory.ts';
 import { judge } from './judge.ts';
+import { isHeard, pastOf, type Span } from './leaderTerms.ts';
+import { hullOf } from './outages.ts';
 import { historyRequest, pastIn } from './recalled.ts';
 import { spanIn } from './span.ts';
 import type { IncidentsView, NodePast } from './view.ts';
@@ -14,26 +17,54 @@ type Needs = Pick<Edge, 'node' | 'incidentHistory'>;
 /** Noticing a silent leader (PROTOCOL §5, TS) and reporting it takes this long, plus `roundTrips` round trips. */
 const noticedMs = 350;
 const roundTrips = 3;
+/** Each round at least doubles the period, so this many cover the whole history. */
+const maxRounds = 16;
 
 export async function getIncidents(edge: Needs, ctx: Context): Promise<void> {
   const query = parametersOf(ctx.req.url ?? '', ['from', 'to', 'since']);
   if (query instanceof Refusal) return refuse(ctx, query);
   const span = spanIn(query, Date.now());
   if (span instanceof Refusal) return refuse(ctx, span);
-  sendJson(ctx, 200, await incidentsIn(edge, span.from, span.to));
+  const { nodeId, peers } = edge.node.status();
+  const farthestMs = Math.max(0, ...peers.map(({ rttMs }) => rttMs ?? 0));
+  const known = Date.now() - noticedMs - Math.ceil(roundTrips * farthestMs);
+  sendJson(ctx, 200, { node: nodeId, ...(await investigate((period) => historiesOf(edge, period), span, known)) });
 }
 
-async function incidentsIn({ node, incidentHistory }: Needs, from: number, to: number): Promise<IncidentsView> {
+async function historiesOf({ node, incidentHistory }: Needs, { from, to }: Span): Promise<readonly NodePast[]> {
   const told = await node.recall(historyRequest(from, to, Date.now()));
-  const { nodeId, peers } = node.status();
   const own: NodePast = {
-    id: nodeId,
+    id: node.status().nodeId,
     heard: 'itself',
     clock: { ahead_ms: 0, within_ms: 0 },
     ...incidentHistory.past(from, to),
   };
-  const nodes = [own, ...(await Promise.all(told.map(pastIn)))].sort((a, b) => a.id - b.id);
-  const farthestMs = Math.max(0, ...peers.map(({ rttMs }) => rttMs ?? 0));
-  const until = Math.min(to, Date.now() - noticedMs - Math.ceil(roundTrips * farthestMs));
-  return { node: nodeId, from, to, nodes, ...judge(nodes, from, Math.max(from, until)) };
+  return [own, ...(await Promise.all(told.map(pastIn)))].sort((a, b) => a.id - b.id);
+}
+
+/**
+ * Judges the requested period, of which nothing after `known` is certain yet. If an outage reaches beyond the histories that were
+ * collected, it collects them again for a longer period.
+ */
+export async function investigate(
+  collect: (period: Span) => Promise<readonly NodePast[]>,
+  asked: Span,
+  known: number,
+): Promise<Omit<IncidentsView, 'node'>> {
+  const first = await collect(asked);
+  let [period, histories] = [asked, first];
+  for (let round = 1; ; round++) {
+    // Older releases, which record no delays, report nothing beyond the period.
+    const hasContext = histories.every((one) => !isHeard(one) || one.delays);
+    const until = Math.min(known, period.to + (hasContext ? contextMs : 0));
+    const nodes = histories.map((one) =>
+      isHeard(one) ? { ...one, slices: pastOf(first, one.id)?.slices ?? [], until } : one,
+    );
+    const judgement = judge(nodes, asked.from, Math.max(asked.from, Math.min(asked.to, known)));
+    const { from, to } = hullOf([period, ...judgement.outages.map(({ details }) => hullOf(details))]);
+    const [earlier, later] = [period.from - from, to - period.to].map((ms) => (ms > contextMs / 2 ? to - from : 0));
+    if ((!earlier && !later) || round === maxRounds) return { ...asked, nodes, ...judgement };
+    period = { from: from - (earlier ?? 0), to: to + (later ?? 0) };
+    histories = await collect(period);
+  }
 }

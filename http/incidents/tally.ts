@@ -65,6 +65,9 @@ export function added(tallies: readonly Tally[]): Tally {
 }
 
 const totalOf = (counts: Counts): number => counts.reduce((sum, count, i) => sum + (i % 2 === 1 ? count : 0), 0);
+/** The number of requests in the buckets above the one for `ms`. */
+export const slowerThan = (ms: number, counts: Counts): number =>
+  counts.reduce((sum, count, i) => sum + (i % 2 === 1 && (counts[i - 1] ?? 0) > bucketOf(ms) ? count : 0), 0);
 const tenths = (ms: number): number => Math.round(ms * 10) / 10;
 
 export function waitsOf(tally: Tally): Waits {

@@ -35,6 +35,25 @@ export interface NodePast {
   readonly slices: readonly Slice[];
   /** Sorted by time. The node records these itself, so an absence appears only after it has returned. */
   readonly absences: readonly Absence[];
+  /** Absent if its release does not record them; the slices are then used instead. */
+  readonly delays?: readonly Delay[];
+  /** Events, absences and delays reach beyond the requested period, so that outages are judged whole. This is where they end. */
+  readonly until?: number;
+}
+
+export type Calls = 'writes' | 'reads';
+/** A period in which calls at one node failed or took more than 100 ms. */
+export interface Delay {
+  readonly calls: Calls;
+  readonly from: number;
+  readonly to: number;
+  readonly max_ms: number;
+  readonly failed: number;
+  /** The number of slow calls, and how many of them were still waiting at `to`. */
+  readonly waited?: number;
+  readonly waiting: number;
+  /** The node's calls usually take this long, so it is an incident only if something explains it. */
+  readonly is_usual: boolean;
 }
 
 /** A period in which a node did not run. */
@@ -87,6 +106,12 @@ export interface PastEvent {
   readonly format?: number;
   readonly seconds?: number;
   readonly release?: string;
+  readonly bytes?: number;
+  /** Identifies a requested change of the cluster, in the change's event and in the call's. */
+  readonly revision?: number;
+  readonly automatic?: boolean;
+  readonly call?: string;
+  readonly outcome?: 'done' | 'begun' | 'unknown';
 }
 export type EventKind =
   | 'started' // release
@@ -107,10 +132,12 @@ export type EventKind =
   | 'disk_has_room'
   | 'voters' // voters
   | 'format' // format: the log format that the cluster agreed on
-  | 'trimmed' // first_id, until: consecutive trims count as one
+  | 'trimmed' // first_id, automatic, until: consecutive automatic trims count as one
   | 'archive_on'
   | 'archive_off'
   | 'archive_limited' // seconds: how long the archive keeps messages, or 0 for no limit
+  | 'retention_set' // bytes, seconds
+  | 'admin_call' // call, outcome: a line of the audit log, unless the call was refused or changed nothing
   | 'damaged'
   | 'healed'
   | 'log_lost';
@@ -175,12 +202,15 @@ export interface LeaderTerm {
 
 export interface Lasting {
   readonly from: number;
-  /** For an ongoing incident, this is `known_until`. */
+  /** For an ongoing incident, this is how far it is known. */
   readonly to: number;
   readonly goes_on: boolean;
   readonly cause: Cause;
   /** The nodes that observed it, sorted by id. */
   readonly seen_by: readonly NodeId[];
+  /** For an administrative change: the call that asked for it, as in the audit log, or that the cluster made it by itself. */
+  readonly call?: string;
+  readonly automatic?: boolean;
 }
 export type Incident = Lasting & IncidentDetails;
 export type IncidentDetails =
@@ -189,8 +219,9 @@ export type IncidentDetails =
       /** The leaders before and after the gap. */
       readonly lost: NodeId | null;
       readonly next: NodeId | null;
-      /** The two parts of the gap: until the loss was noticed, and from then until the next leader. Null if unknown. */
+      /** The parts of the gap: until the loss was noticed, waiting for a majority (absent if 0), and the rest. Null if unknown. */
       readonly unnoticed_ms: number | null;
+      readonly no_majority_ms?: number;
       readonly election_ms: number | null;
     }
   /** Clients of `node` waited longer than usual, or were refused. */
@@ -217,6 +248,10 @@ export type IncidentDetails =
   | { readonly kind: 'archive_on' | 'archive_off' }
   /** The archive's retention limit was changed. 0 means no limit. */
   | { readonly kind: 'archive_limited'; readonly seconds: number }
+  /** The retention limits were changed. 0 means no limit. */
+  | { readonly kind: 'retention_set'; readonly bytes: number; readonly seconds: number }
+  /** Any other call in the audit log of `node`. Unless it is certain, it may or may not have taken effect. */
+  | { readonly kind: 'admin_call'; readonly node: NodeId; readonly call: string; readonly is_certain: boolean }
   /** Messages before this id were removed from the disks. */
   | { readonly kind: 'trimmed'; readonly first_id: number };
 
@@ -229,15 +264,23 @@ export type Cause =
   | { readonly kind: 'stopped'; readonly node: NodeId }
   /** The node's process was paused for `ms`. */
   | { readonly kind: 'paused'; readonly node: NodeId; readonly ms: number }
-  /** The node was running, but had no connection to `peers`. */
+  /** The node had no connection to `peers`, although it and they were running. */
   | { readonly kind: 'cut_off'; readonly node: NodeId; readonly peers: readonly NodeId[] }
-  /** The nodes in `by` stopped hearing it. It is not known yet whether its process, its machine or the network failed. */
-  | { readonly kind: 'not_heard'; readonly node: NodeId; readonly by: readonly NodeId[] }
+  /**
+   * The nodes in `by` stopped hearing it. Without its history, it is not known whether its process, its machine or the network
+   * failed. If that applies to several nodes, `nodes` lists them all.
+   */
+  | {
+      readonly kind: 'not_heard';
+      readonly node: NodeId;
+      readonly by: readonly NodeId[];
+      readonly nodes?: readonly NodeId[];
+    }
   | { readonly kind: 'link_slow'; readonly node: NodeId; readonly peer: NodeId; readonly ms: number }
   | { readonly kind: 'disk_slow'; readonly node: NodeId; readonly ms: number }
   | { readonly kind: 'disk_full'; readonly nodes: readonly NodeId[] }
-  /** The nodes in `away` were down, which left too few to elect a leader. */
-  | { readonly kind: 'no_majority'; readonly away: readonly NodeId[] }
+  /** The nodes in `away` were down, which left too few to elect a leader. `state` says why, if it is the same for all. */
+  | { readonly kind: 'no_majority'; readonly away: readonly NodeId[]; readonly state?: Absence['kind'] }
   /** The leader transferred leadership to the preferred node. */
   | { readonly kind: 'handed_over'; readonly node: NodeId; readonly to: NodeId }
   /** The leader continued in a higher epoch. */

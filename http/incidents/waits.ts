@@ -5,26 +5,29 @@
  * If the known reasons together explain less than half of the wait, the cause is unknown.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { cutsOf, lasting, unknown } from './causes.ts';
+import { lasting, tooFewRunning, unknown, whyIsolated } from './causes.ts';
 import { overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
-import type { Cause, Incident, LeaderTerm, NodePast, Slice, Waits } from './view.ts';
+import { cutsOf, linkFailures } from './reach.ts';
+import type { Calls, Cause, Delay, Incident, LeaderTerm, NodePast, Slice, Waits } from './view.ts';
 
-export type Calls = 'writes' | 'reads';
+export type { Calls };
 
 /** A wait of up to `longMs` is never an incident. A wait above `tooLongMs` always is. */
-const longMs = 100;
+export const longMs = 100;
 const tooLongMs = 1000;
 const timesUsual = 3;
 /** A history this short may consist of a single incident, so a long wait with a known cause counts even if it looks usual. */
-const fewSlices = 300;
+export const fewSlices = 300;
 const enough = 0.5;
 /** A write waits for the disk writes ahead of it as well as for its own. */
 const writesInTurn = 3;
 const stoppingMs = 3000;
+/** How often a node records its latencies. */
+export const tickMs = 1000;
 
 /** The causes that make a node refuse requests at once instead of holding them. */
 const refuses: ReadonlySet<Cause['kind']> = new Set<Cause['kind']>([
-  ...(['started', 'stopped', 'disk_full', 'no_leader', 'cut_off'] as const),
+  ...(['started', 'stopped', 'disk_full', 'no_leader', 'cut_off', 'no_majority', 'not_heard'] as const),
 ]);
 
 interface Reason {
@@ -34,11 +37,11 @@ interface Reason {
 }
 
 /** The node's usual p99, or 0 without requests. It is the lower quartile, so that a long incident does not pass for usual. */
-function usualOf(slices: readonly Slice[], calls: Calls): number {
-  const all = slices.flatMap((slice) => slice[calls].p99_ms ?? []).sort((a, b) => a - b);
+export function usualOf(waits: readonly Waits[]): number {
+  const all = waits.flatMap(({ p99_ms }) => p99_ms ?? []).sort((a, b) => a - b);
   return all[Math.floor(all.length / 4)] ?? 0;
 }
-const isUnusual = ({ max_ms, failed }: Waits, usualMs: number): boolean =>
+export const isUnusual = ({ max_ms, failed }: Pick<Waits, 'max_ms' | 'failed'>, usualMs: number): boolean =>
   failed > 0 || (max_ms ?? 0) > Math.max(longMs, Math.min(tooLongMs, timesUsual * usualMs));
 
 /** The nodes' histories, and the conclusions drawn from them so far. */
@@ -48,10 +51,8 @@ export interface Known {
   readonly vacancies: readonly Extract<Incident, { kind: 'no_leader' }>[];
 }
 
-export function whyWaited(known: Known, node: NodePast, slice: Slice, calls: Calls): Cause {
-  const { max_ms, failed } = slice[calls];
-  const longestMs = max_ms ?? 0;
-  const during = { from: slice.from - longestMs, to: slice.from + slice.ms };
+export function whyWaited(known: Known, node: NodePast, { from, to, max_ms: longestMs, failed }: Delay): Cause {
+  const during = { from: from - longestMs, to };
   const isRefused = failed > 0 && longestMs < longMs;
   const reasons = reasonsFor(known, node, during).filter(({ cause }) => !isRefused || refuses.has(cause.kind));
   const best = reasons.sort((a, b) => b.explainsMs - a.explainsMs)[0];
@@ -88,28 +89,28 @@ function reasonsFor({ nodes, leaders, vacancies }: Known, node: NodePast, during
     if (time.to > time.from && term.leader !== null)
       for (const { cause, explainsMs } of underLeader(nodes, node, term.leader, time)) add(cause, explainsMs);
   }
-  const { peers, ms } = isolationOf(nodes, node, during);
-  add({ kind: 'cut_off', node: node.id, peers }, ms);
+  // The reason for a period without a leader has already been weighed against all the evidence.
+  const alone = isolationOf(nodes, node, during);
+  if (alone && !vacancies.some((gap) => 2 * overlap(gap, alone) > alone.to - alone.from)) {
+    const cause = whyIsolated(nodes, node, alone);
+    if (cause.kind !== 'unknown') add(cause, alone.to - alone.from);
+  }
   const full = nodes.filter((one) => isFull(one, during)).map(({ id }) => id);
   if (full.length > 0) add({ kind: 'disk_full', nodes: full }, during.to - during.from);
   return reasons;
 }
 
-/** A node that is cut off from most other voters has no leader, even if they have one. */
-function isolationOf(
-  nodes: readonly NodePast[],
-  node: NodePast,
-  during: Span,
-): { readonly peers: readonly NodeId[]; readonly ms: number } {
+/** When the node could not reach most other voters. It then has no leader, even if they have one. */
+function isolationOf(nodes: readonly NodePast[], node: NodePast, during: Span): Span | null {
   const voters = votersAt(nodes, during.from).filter((id) => id !== node.id);
   const cuts = voters.flatMap((id) => {
     const [longest] = [...cutsOf(node, id, during.to)].sort((a, b) => overlap(b, during) - overlap(a, during));
-    return longest && overlap(longest, during) > 0 ? [{ id, ...longest }] : [];
+    return longest && overlap(longest, during) > 0 ? [longest] : [];
   });
   // The cuts must overlap. One cut after another is just a rolling restart.
   const from = Math.max(during.from, ...cuts.map((cut) => cut.from));
   const to = Math.min(during.to, ...cuts.map((cut) => cut.to));
-  return { peers: cuts.map(({ id }) => id), ms: 2 * cuts.length > voters.length ? to - from : 0 };
+  return 2 * cuts.length > voters.length && to > from ? { from, to } : null;
 }
 
 /** A stop explains nothing once the node has started again. */
@@ -124,9 +125,11 @@ const metLeader = ({ events }: NodePast, startedAt: number): number =>
 function underLeader(nodes: readonly NodePast[], node: NodePast, leader: NodeId, time: Span): Reason[] {
   const reasons: Reason[] = [];
   const leading = pastOf(nodes, leader);
-  for (const cut of cutsOf(node, leader, time.to)) {
-    const isCut = ({ id }: NodePast): boolean =>
-      cutsOf(node, id, time.to).some((other) => overlap(other, cut) > (cut.to - cut.from) / 2);
+  const { cause, ms: explainsMs } = tooFewRunning(nodes, time);
+  reasons.push({ cause, explainsMs });
+  for (const cut of leading ? linkFailures(nodes, node, leading, time.to) : []) {
+    const isCut = (peer: NodePast): boolean =>
+      linkFailures(nodes, node, peer, time.to).some((other) => overlap(other, cut) > (cut.to - cut.from) / 2);
     const peers = nodes.filter(isCut).map(({ id }) => id);
     reasons.push({ cause: { kind: 'cut_off', node: node.id, peers }, explainsMs: overlap(cut, time) });
   }
@@ -181,29 +184,47 @@ function isFull({ events }: NodePast, during: Span): boolean {
   );
 }
 
-/** The periods in which a node's clients waited longer than usual. Consecutive slices with the same cause are merged. */
+export function delayOf({ from, ms, ...slice }: Slice, calls: Calls, usualMs = 0): Delay {
+  const { max_ms, failed, waiting } = slice[calls];
+  return {
+    calls,
+    from,
+    to: from + ms,
+    max_ms: max_ms ?? 0,
+    failed,
+    waiting,
+    is_usual: !isUnusual(slice[calls], usualMs),
+  };
+}
+
+function delaysOf({ delays, slices }: NodePast, calls: Calls): readonly Delay[] {
+  if (delays) return delays.filter((delay) => delay.calls === calls);
+  const usualMs = usualOf(slices.map((slice) => slice[calls]));
+  const slow = slices.filter((slice) => isUnusual(slice[calls], slices.length <= fewSlices ? 0 : usualMs));
+  return slow.map((slice) => delayOf(slice, calls, usualMs));
+}
+
+/** The periods in which a node's clients waited longer than usual. Consecutive delays with the same cause are merged. */
 export function waitsAt(known: Known, node: NodePast, calls: Calls, until: number): readonly Incident[] {
-  const usualMs = usualOf(node.slices, calls);
-  const leastMs = node.slices.length <= fewSlices ? 0 : usualMs;
   const found: Incident[] = [];
-  for (const slice of node.slices) {
-    if (slice.from >= until || !isUnusual(slice[calls], leastMs)) continue;
-    const to = Math.min(until, slice.from + slice.ms);
-    const { max_ms, failed } = slice[calls];
-    const cause = whyWaited(known, node, slice, calls);
-    if (cause.kind === 'unknown' && !isUnusual(slice[calls], usualMs)) continue;
+  for (const delay of delaysOf(node, calls)) {
+    if (delay.from >= until) continue;
+    const { max_ms, failed, waited } = delay;
+    const cause = whyWaited(known, node, delay);
+    if (cause.kind === 'unknown' && delay.is_usual) continue;
     const last = found.at(-1);
-    const isMore = last?.kind === calls && slice.from - last.to <= slice.ms && isSame(last.cause, cause);
+    const isMore = last?.kind === calls && delay.from - last.to <= tickMs && isSame(last.cause, cause);
     const before = isMore ? last : null;
     if (before) found.pop();
     found.push({
       kind: calls,
       node: node.id,
-      from: before?.from ?? slice.from,
-      to,
-      goes_on: (to === until || (slice === node.slices.at(-1) && until - to < slice.ms)) && slice[calls].waiting > 0,
-      max_ms: Math.max(before?.max_ms ?? 0, max_ms ?? 0),
+      from: before?.from ?? delay.from,
+      to: Math.min(until, delay.to),
+      goes_on: until - delay.to < tickMs && delay.waiting > 0,
+      max_ms: Math.max(before?.max_ms ?? 0, max_ms),
       failed: (before?.failed ?? 0) + failed,
+      ...(waited !== undefined && { waited: (before?.waited ?? 0) + waited }),
       cause: before && sizeOf(before.cause) > sizeOf(cause) ? before.cause : cause,
       seen_by: [node.id],
     });

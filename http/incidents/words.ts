@@ -28,19 +28,27 @@ export const period = (seconds: number, comma = '.'): string =>
   seconds % 86_400 === 0 ? `${seconds / 86_400} d` : duration(seconds * 1000, comma);
 const lasted = ({ from, to, goes_on }: Incident): string => `${duration(to - from)}${goes_on ? ' so far' : ''}`;
 
+/** The parts of a period without a leader, in brackets. `names` are for detection, the wait for a majority, and the election. */
+export function partsOf(gap: OfKind<Incident, 'no_leader'>, names: readonly string[], comma = '.'): string {
+  const parts = [gap.unnoticed_ms, gap.no_majority_ms, gap.election_ms].flatMap((ms, i) =>
+    ms ? `${duration(ms, comma)} ${names[i]}` : [],
+  );
+  return parts.length > 1 || gap.no_majority_ms ? ` (${parts.join(', ')})` : '';
+}
+/** The retention limits that are set, such as `50 GB` and `7 d`. */
+export const limitsOf = ({ bytes, seconds }: OfKind<Incident, 'retention_set'>, comma = '.'): readonly string[] => [
+  ...(bytes > 0 ? [`${Number((bytes / 1e9).toFixed(2))} GB`.replace('.', comma)] : []),
+  ...(seconds > 0 ? [period(seconds, comma)] : []),
+];
+const states = { paused: 'stalled', died: 'crashed or been killed', stopped: 'been shut down' } as const;
+
 export const english: Words = {
   what: {
-    no_leader: (one) => {
-      const { unnoticed_ms: unnoticed, election_ms: election } = one;
-      const parts =
-        unnoticed === null || election === null || unnoticed < 1
-          ? ''
-          : ` (${duration(unnoticed)} to detect, ${duration(election)} to elect)`;
-      return `no leader for ${lasted(one)}${parts}`;
-    },
+    no_leader: (one) => `no leader for ${lasted(one)}${partsOf(one, ['to detect', 'without a majority', 'to elect'])}`,
     writes: (one) => `writes at ${one.node} ${waited(one)}`,
     reads: (one) => `linearizable reads at ${one.node} ${waited(one)}`,
-    node_away: (one) => `${one.node} was unavailable for ${lasted(one)}`,
+    node_away: (one) =>
+      `${one.node} ${one.cause.kind === 'not_heard' ? 'did not respond' : 'was unavailable'} for ${lasted(one)}`,
     node_paused: (one) => `${one.node} stalled for ${lasted(one)}`,
     disk_full: (one) => `the disk on ${one.node} was full for ${lasted(one)}`,
     disk_slow: (one) => `disk writes on ${one.node} took up to ${duration(one.max_ms)}`,
@@ -49,7 +57,11 @@ export const english: Words = {
     voters_changed: ({ voters }) => `the voters are now ${nodes(voters)}`,
     upgraded: ({ node, release }) => `${node} now runs release ${release}`,
     format_agreed: ({ format }) => `the log now uses format ${format}`,
-    trimmed: ({ first_id }) => `messages before ${first_id} were removed from the disks`,
+    trimmed: ({ first_id, automatic }) =>
+      `messages before ${first_id} were removed from the disks${automatic ? ' by retention' : ''}`,
+    retention_set: (one) => `retention was set to ${limitsOf(one).join(' or ') || 'keep everything'}`,
+    admin_call: ({ node, call, is_certain }) =>
+      `${node} ${is_certain ? 'carried out' : 'may have carried out'} ${call}`,
     archive_on: () => 'the archive was turned on',
     archive_off: () => 'the archive was turned off',
     archive_limited: ({ seconds }) => `the archive now keeps ${seconds > 0 ? period(seconds) : 'everything'}`,
@@ -60,11 +72,13 @@ export const english: Words = {
     stopped: ({ node }) => `${node} was shut down`,
     paused: ({ node, ms }) => `${node} stalled for ${duration(ms)}`,
     cut_off: ({ node, peers }) => `${node} was cut off from ${nodes(peers)}`,
-    not_heard: ({ node, by }) => `${node} is unreachable from ${nodes(by)}; the reason is unknown until it is back`,
+    not_heard: ({ node, nodes: all, by }) =>
+      `${all ? `${nodes(all)} were` : `${node} was`} unreachable from ${nodes(by)}; the reason is unknown without ${all ? 'their' : 'its'} history`,
     link_slow: ({ node, peer, ms }) => `round trips between ${node} and ${peer} took up to ${duration(ms)}`,
     disk_slow: ({ node, ms }) => `disk writes on ${node} took up to ${duration(ms)}`,
     disk_full: ({ nodes: full }) => `the disk on ${nodes(full)} was full`,
-    no_majority: ({ away }) => `there was no majority without ${nodes(away)}`,
+    no_majority: ({ away, state }) =>
+      `there was no majority without ${nodes(away)}${state ? `, which had ${states[state]}` : ''}`,
     handed_over: ({ node, to }) => `${node} transferred leadership to ${to}, the preferred leader`,
     renewed: ({ node }) => `${node} renewed its leadership in a higher epoch`,
     voters_changed: ({ voters }) => `the voters changed to ${nodes(voters)}`,
@@ -80,7 +94,7 @@ const waited = ({ max_ms, failed, goes_on }: Extract<Incident, { failed: number 
 /** These incidents are plain facts, so their sentence mentions a cause only if one is known. */
 const facts: ReadonlySet<Incident['kind']> = new Set<Incident['kind']>([
   ...(['node_paused', 'disk_full', 'disk_slow', 'link_slow', 'link_lost'] as const),
-  ...(['voters_changed', 'upgraded', 'format_agreed', 'trimmed'] as const),
+  ...(['voters_changed', 'upgraded', 'format_agreed', 'trimmed', 'retention_set', 'admin_call'] as const),
   ...(['archive_on', 'archive_off', 'archive_limited'] as const),
 ]);
 

@@ -1,7 +1,9 @@
 /** `distributed-log incidents`: what happened, and why. */
+import { judge } from '../../http/incidents/judge.ts';
+import { byHarm } from '../../http/incidents/outages.ts';
 import { lengthIn, momentAccepted, momentIn, spanAccepted } from '../../http/incidents/span.ts';
-import type { IncidentsView, NodePast } from '../../http/incidents/view.ts';
-import { duration, sentence } from '../../http/incidents/words.ts';
+import type { IncidentsView, NodePast, Outage } from '../../http/incidents/view.ts';
+import { causeWords, duration, sentence } from '../../http/incidents/words.ts';
 import type { Arguments } from '../arguments.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { Ending } from './ending.ts';
@@ -16,18 +18,19 @@ export const incidents = clientCommand({
   word: 'incidents',
   summary: 'explain slowdowns and periods without a leader',
   usage: '[--since 3h]',
-  help: `Shows the incident history of all reachable nodes. Times are in this machine's time zone.
+  help: `Shows the outages, worst first, and the administrative changes. Times are in this machine's time zone.
 
   --since LENGTH        how far to look back: ${spanAccepted} (default: 1h)
   --from, --to TIME     a time range instead: ${momentAccepted}
+  --details             list the events of each outage
   --json                print the response of GET /incidents`,
-  flags: [],
+  flags: ['details'],
   values: ['since', 'from', 'to'],
   plan: (given) => {
     const query = queryOf(given);
     return async ({ target, isJson, out }) => {
       const view = await ask(target, query);
-      await out.say(isJson ? `${JSON.stringify(view)}\n` : tableOf(view));
+      await out.say(isJson ? `${JSON.stringify(view)}\n` : tableOf(view, given.has('details')));
       await out.flush();
     };
   },
@@ -71,8 +74,19 @@ async function ask({ urls, auth, timeoutMs }: CommandContext['target'], query: s
   throw failure === undefined ? withoutLeader(nodes) : new Ending('failed', failure);
 }
 
-function tableOf({ incidents: found, leaders, nodes, from, to, known_until }: IncidentsView): string {
-  const rows = found.map((one) => [timeOf(one.from), sentence(one)]);
+function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: boolean): string {
+  // Like the dashboard, we judge the histories ourselves, because the node may run an older release.
+  const { incidents: found, outages, leaders } = judge(nodes, from, known_until);
+  const grouped = new Set(outages.flatMap(({ details }) => details));
+  const rows = [
+    ...[...outages]
+      .sort(byHarm)
+      .flatMap((outage) => [
+        [timeOf(outage.from), outage.severity, summaryOf(outage)],
+        ...(hasDetails ? outage.details.map((one) => [timeOf(one.from), '', `  ${sentence(one)}`]) : []),
+      ]),
+    ...found.filter((one) => !grouped.has(one)).map((one) => [timeOf(one.from), 'change', sentence(one)]),
+  ];
   const led = new Map<number, number>();
   for (const { leader, ...term } of leaders)
     if (leader !== null) led.set(leader, (led.get(leader) ?? 0) + term.to - term.from);
@@ -85,6 +99,16 @@ function tableOf({ incidents: found, leaders, nodes, from, to, known_until }: In
     shares === '' ? '' : `Leaders: ${shares}.\n`,
     ...silent.map((line) => `${line}\n`),
   ].join('');
+}
+
+function summaryOf({ from, to, goes_on, cause, harm }: Outage): string {
+  const facts = [
+    `${goes_on ? 'ongoing for' : 'lasted'} ${duration(to - from)}`,
+    harm.leaderless_ms > 0 && `no leader for ${duration(harm.leaderless_ms)}`,
+    harm.longest_wait_ms > 0 && `clients waited up to ${duration(harm.longest_wait_ms)}`,
+    harm.failed > 0 && `${harm.failed} ${harm.failed === 1 ? 'call' : 'calls'} failed`,
+  ];
+  return `${causeWords(cause)} (${facts.filter(Boolean).join(', ')})`;
 }
 
 /** Explains which part of a node's history is missing from the answer. */

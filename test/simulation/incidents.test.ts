@@ -1,115 +1,19 @@
 /** Tests the incident history of three simulated nodes. It must be accurate to a heartbeat, and never wrong during an outage. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { LogLines } from '../../actors/ports.ts';
-import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { type HistoryFile, IncidentHistory } from '../../http/incidents/incidentHistory.ts';
-import { judge } from '../../http/incidents/judge.ts';
-import type { Incident, Judgement, NodePast } from '../../http/incidents/view.ts';
-import { Scenario } from '../support/scenario.ts';
-import type { LogLine } from '../support/simulatedCluster.ts';
+import { changesIn } from '../../http/incidents/changes.ts';
+import type { Span } from '../../http/incidents/leaderTerms.ts';
+import { investigate } from '../../http/incidents/route.ts';
+import type { Cause, Incident, Judgement, Outage } from '../../http/incidents/view.ts';
+import { sentence } from '../../http/incidents/words.ts';
+import { heartbeatMs, RecordedCluster } from '../support/recordedCluster.ts';
+import { SeededRandom } from '../support/seededRandom.ts';
+import { seeds } from '../support/seeds.ts';
 
 const Incidents = suite('incidents of a simulated cluster');
 
-/** How long it takes until a silent leader can be detected. */
-const noticedMs = 350;
-const heartbeatMs = 50;
-
-class MemoryHistoryFile implements HistoryFile {
-  readonly hasLost = false;
-  text: string | null = null;
-  read(): string | null {
-    return this.text;
-  }
-  append(text: string): void {
-    this.text += text;
-  }
-  replace(text: string): void {
-    this.text = text;
-  }
-}
-
-class RecordedCluster {
-  readonly scenario: Scenario;
-  readonly #histories = new Map<NodeId, IncidentHistory>();
-  readonly #papers = new Map<NodeId, MemoryHistoryFile>();
-  readonly #lines = new Map<NodeId, LogLines>();
-  /** The intermediate reports, made while the scenario was running. */
-  readonly #said: Judgement[] = [];
-  #at = 1;
-  readonly begunAt: number;
-
-  constructor() {
-    for (const id of [1, 2, 3]) this.#open(id);
-    const line = ({ at, node, level, event, message, fields }: LogLine): void => {
-      this.#at = at;
-      this.#lines.get(node)?.write(level as 'info', event, message, fields);
-    };
-    this.scenario = Scenario.up({ watch: { line } });
-    this.run(1000);
-    this.begunAt = this.#at;
-    this.run(500, 1, 2, 3);
-  }
-  get now(): number {
-    return this.#at;
-  }
-  #open(id: NodeId): void {
-    const paper = this.#papers.get(id) ?? new MemoryHistoryFile();
-    this.#papers.set(id, paper);
-    const history = new IncidentHistory({ nodeId: id, release: '0.6.0', file: paper, now: () => this.#at });
-    this.#histories.set(id, history);
-    this.#lines.set(id, history.listening({ write: () => {} }));
-  }
-
-  /** Runs the cluster and makes a report at every heartbeat. `heard` lists the nodes whose history is reachable. */
-  run(ms: number, ...heard: readonly NodeId[]): void {
-    for (let left = ms; left > 0; left -= heartbeatMs) {
-      this.scenario.run(Math.min(left, heartbeatMs));
-      this.#at = this.scenario.now;
-      for (const id of heard) if (this.scenario.cluster.isUp(id)) this.#histories.get(id)?.tick();
-      if (heard.length > 0) this.#said.push(this.judge(...heard));
-    }
-  }
-  freeze(id: NodeId, ms: number, ...heard: readonly NodeId[]): void {
-    const { cluster } = this.scenario;
-    const since = this.now;
-    cluster.pause(id);
-    this.run(ms, ...heard);
-    this.#histories.get(id)?.paused(this.now - since);
-    cluster.resume(id);
-  }
-  restart(id: NodeId): void {
-    this.#open(id);
-    this.scenario.cluster.start(id);
-  }
-
-  judge(...heard: readonly NodeId[]): Judgement {
-    const from = this.begunAt;
-    const nodes = [...this.#histories].map(([id, history]): NodePast => {
-      if (!heard.includes(id))
-        return { id, heard: 'unreachable', clock: null, since: null, events: [], slices: [], absences: [] };
-      return { id, heard: 'answered', clock: { ahead_ms: 0, within_ms: 0 }, ...history.past(from, this.now) };
-    });
-    return judge(nodes, from, Math.max(from, this.now - noticedMs));
-  }
-
-  /** Lists the moments for which an intermediate report contradicts the final one, with a tolerance of one heartbeat. */
-  contradictions(): readonly string[] {
-    const truth = this.judge(1, 2, 3);
-    const leaderAt = ({ leaders }: Judgement, at: number): NodeId | null | undefined =>
-      leaders.find(({ from, to }) => from <= at && at < to)?.leader;
-    const near = (at: number): Set<NodeId | null | undefined> =>
-      new Set([-heartbeatMs, 0, heartbeatMs].map((ms) => leaderAt(truth, at + ms)));
-    return this.#said.flatMap((said) =>
-      Array.from({ length: Math.floor((said.known_until - this.begunAt) / 20) }, (_, i) => this.begunAt + i * 20)
-        .filter((at) => leaderAt(said, at) !== undefined && !near(at).has(leaderAt(said, at)))
-        .map((at) => `of ${at} at ${said.known_until}: ${leaderAt(said, at)}, not ${leaderAt(truth, at)}`),
-    );
-  }
-}
-
 const isNear = (a: number, b: number): boolean => Math.abs(a - b) <= heartbeatMs;
-function vacancyIn({ incidents }: Judgement): Extract<Incident, { kind: 'no_leader' }> {
+function vacancyIn({ incidents }: Pick<Judgement, 'incidents'>): Extract<Incident, { kind: 'no_leader' }> {
   const [vacancy] = incidents.filter((one) => one.kind === 'no_leader');
   if (!vacancy) throw new Error(`nobody says that nobody led: ${JSON.stringify(incidents)}`);
   return vacancy;
@@ -172,7 +76,11 @@ Incidents('a leader survives losing one follower, but not both', () => {
     town.judge(3).leaders.some(({ leader, to }) => leader === null || to > at + 300),
     'it cannot know',
   );
-  assert.equal(new Set(town.judge(3).incidents.map(({ kind }) => kind)), new Set(['link_lost']));
+  assert.equal(
+    town.judge(3).incidents.map(({ cause }) => cause),
+    [1, 2].map((node) => ({ kind: 'not_heard', node, by: [3] })),
+    'it cannot know whether its peers are running either',
+  );
   cluster.network.heal();
   town.run(8000, 1, 2, 3);
   const vacancy = vacancyIn(town.judge(1, 2, 3));
@@ -190,6 +98,145 @@ Incidents('a shutdown transfers leadership, and shows as a short gap', () => {
   const vacancy = vacancyIn(town.judge(1, 2));
   assert.ok(vacancy.to - vacancy.from < 100);
   assert.equal(town.contradictions(), []);
+});
+
+// ------------------------------------------------------------------------------------- outages with a known cause
+
+/** Each fault strikes while 3 leads, lasts for `ms`, and returns its true cause. */
+const faults: Readonly<Record<string, (town: RecordedCluster, ms: number) => Cause>> = {
+  'the leader is killed': (town, ms) => {
+    town.kill([3], ms);
+    return { kind: 'died', node: 3 };
+  },
+  'a follower is down for minutes': (town) => {
+    town.kill([1], 200_000);
+    return { kind: 'died', node: 1 };
+  },
+  'both followers are killed': (town, ms) => {
+    town.kill([1, 2], ms);
+    return { kind: 'no_majority', away: [1, 2], state: 'died' };
+  },
+  'all nodes are killed': (town, ms) => {
+    town.kill([1, 2, 3], ms);
+    return { kind: 'no_majority', away: [1, 2, 3], state: 'died' };
+  },
+  'the leader is paused': (town, ms) => {
+    town.pause([3], ms);
+    return { kind: 'paused', node: 3, ms };
+  },
+  'a follower is paused': (town, ms) => {
+    town.pause([2], ms);
+    return { kind: 'paused', node: 2, ms };
+  },
+  'both followers are paused': (town, ms) => {
+    town.pause([1, 2], ms);
+    return { kind: 'no_majority', away: [1, 2], state: 'paused' };
+  },
+  'a link is cut': (town, ms) => {
+    town.scenario.cluster.network.cut(1, 3);
+    town.work(ms);
+    town.scenario.cluster.network.heal();
+    return { kind: 'cut_off', node: 1, peers: [3] };
+  },
+  'the leader is cut off': (town, ms) => {
+    town.scenario.cluster.network.isolate(3);
+    town.work(ms);
+    town.scenario.cluster.network.heal();
+    return { kind: 'cut_off', node: 3, peers: [1, 2] };
+  },
+};
+
+for (const seed of seeds(2))
+  Incidents(
+    `each fault is one outage with its true cause, however and whenever it is asked for (seed ${seed})`,
+    async () => {
+      const random = new SeededRandom(seed);
+      const town = new RecordedCluster();
+      const truths = random.shuffle(Object.entries(faults)).map(([name, strike]) => {
+        town.work(2000);
+        const from = town.now;
+        const cause = strike(town, 1000 * (2 + random.int(6)));
+        const to = town.now;
+        do town.work(4000);
+        while (town.scenario.cluster.leader !== 3);
+        return { name, from, to, cause };
+      });
+      const end = town.now;
+      const ask = async (period: Span): Promise<readonly Outage[]> =>
+        (await investigate(async (span) => random.shuffle(town.pasts(span)), period, town.now)).outages;
+      const outages = await ask({ from: town.begunAt, to: end });
+      const story = outages
+        .map(({ details }) => details.map((one) => `${one.from} ${sentence(one)}`).join('\n'))
+        .join('\n\n');
+      assert.equal(
+        outages.map(({ cause }) => cause),
+        truths.map(({ cause }) => cause),
+        story,
+      );
+      for (const [i, { name, from, to, cause }] of truths.entries()) {
+        const { details, harm, severity, ...outage } = outages[i] as Outage;
+        assert.ok(
+          Math.abs(outage.from - from) <= 2 * heartbeatMs && outage.to >= to,
+          `${name}: ${outage.from}, not ${from}`,
+        );
+        if (cause.kind !== 'cut_off')
+          assert.not.match(details.map((one) => sentence(one)).join(), /cut off|disconnected|round trips/, name);
+        if (cause.kind !== 'no_majority') continue;
+        const { unnoticed_ms, no_majority_ms = 0, election_ms } = vacancyIn({ incidents: details });
+        assert.ok(
+          (unnoticed_ms ?? 0) + no_majority_ms >= to - from - 2 * heartbeatMs && (election_ms ?? 0) < 500,
+          story,
+        );
+        assert.equal([severity, harm.leaderless_ms >= to - from - heartbeatMs], ['major', true], name);
+      }
+      // The slices get coarser as they age, and in longer periods.
+      for (const laterMs of [0, 20 * 60_000, 24 * 3_600_000]) {
+        town.age(laterMs);
+        assert.equal(await ask({ from: town.begunAt, to: town.now }), outages);
+        for (const outage of outages) {
+          const at = Math.round(random.between(outage.from, outage.to));
+          const [before = 0, after = 0] = [0, 0].map(() => random.pick([1, 1000, 100_000, 3_600_000]));
+          const found = await ask({ from: Math.max(town.begunAt, at - before), to: Math.min(town.now, at + after) });
+          const [first = outage] = found;
+          const place = outages.findIndex(({ from }) => from === first.from);
+          assert.equal(found, outages.slice(place, place + found.length));
+          assert.ok(found.some(({ from }) => from === outage.from));
+        }
+      }
+    },
+  );
+
+Incidents('each change is listed once with its call, although nodes catch up and restart', () => {
+  const town = new RecordedCluster();
+  const week = { keep: { bytes: 0, seconds: 7 * 86_400 } };
+  const changes = [week, { first_id: 3 }, { first_id: 5 }, { keep: { bytes: 0, seconds: 0 } }, week];
+  town.work(2000);
+  town.scenario.cluster.kill(1);
+  const from = town.now;
+  for (const change of changes) town.order(change);
+  town.work(8000);
+  town.restart(1);
+  town.work(2000);
+  town.kill([1, 2, 3], 1000);
+  town.work(90_000);
+  const late = town.now;
+  town.scenario.cluster.kill(2);
+  town.scenario.cluster.wipe(2);
+  town.restart(2);
+  town.work(5000);
+  const listed = (since: number): readonly Incident[] =>
+    changesIn(town.pasts({ from: since, to: town.now })).filter((one) => one.from >= since);
+  assert.equal(
+    listed(from).map((one) => [sentence(one), one.call]),
+    [
+      'retention was set to 7 d',
+      'messages before 3 were removed from the disks',
+      'messages before 5 were removed from the disks',
+      'retention was set to keep everything',
+      'retention was set to 7 d',
+    ].map((words, i) => [words, JSON.stringify(changes[i])]),
+  );
+  assert.equal(listed(late), []);
 });
 
 Incidents.run();

@@ -140,7 +140,7 @@ async function comingsAndGoings(story: OutageRecorder): Promise<void> {
       await pageSays(overview, 'header', /Leader\s*★ 2/);
       await story.follow();
       await pageSays(incidents, '.told', /3 did not answer/);
-      await pageSays(incidents, '.happened', /3 is unreachable from .*\s+.* ongoing for .* no leader for/);
+      await pageSays(incidents, '.happened', /3 was unreachable from .*\s+.* ongoing for .* no leader for/);
       await picture(incidents, 'killed meanwhile');
       cluster.start(3);
       await cluster.leads(3);

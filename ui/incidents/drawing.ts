@@ -137,7 +137,7 @@ export function lanesOf({ nodes, leaders, incidents, outages }: IncidentsView): 
   ];
 }
 export const isChange = (one: Incident): boolean =>
-  one.kind === 'upgraded' || !(one.kind === 'no_leader' || 'node' in one);
+  one.kind === 'upgraded' || one.kind === 'admin_call' || !(one.kind === 'no_leader' || 'node' in one);
 export const isCall = (kind: string): kind is Calls => kind === 'writes' || kind === 'reads';
 
 /** Keeps only one of the bars that would be drawn in the same place, since a week may have ten thousand. */

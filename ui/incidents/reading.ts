@@ -73,9 +73,12 @@ const event = record({
   at: number,
   kind: text,
   ...Object.fromEntries(
-    ['epoch', 'leader', 'peer', 'ms', 'until', 'first_id', 'format', 'seconds'].map((name) => [name, maybe(number)]),
+    ['epoch', 'leader', 'peer', 'ms', 'until', 'first_id', 'format', 'seconds', 'bytes', 'revision'].map((name) => [
+      name,
+      maybe(number),
+    ]),
   ),
-  ...Object.fromEntries(['why', 'release'].map((name) => [name, maybe(text)])),
+  ...Object.fromEntries(['why', 'release', 'call', 'outcome'].map((name) => [name, maybe(text)])),
   voters: maybe(list(number)),
 } satisfies Partial<Record<keyof PastEvent, Shape>>);
 const waits = record({
@@ -95,6 +98,20 @@ const past = {
   events: list(event),
   slices: list(slice),
   absences: list(record({ from: number, to: number, kind: text })),
+  delays: maybe(
+    list(
+      record({
+        calls: text,
+        from: number,
+        to: number,
+        max_ms: number,
+        failed: number,
+        waited: number,
+        waiting: number,
+      }),
+    ),
+  ),
+  until: maybe(number),
 } satisfies Record<keyof NodePast, Shape>;
 const head = { node: number, from: number, to: number, known_until: number } as const;
 

@@ -1,7 +1,7 @@
 /** The texts of the incidents page. The English sentences about incidents come from http/incidents/words.ts. Pure. */
 
 import type { Incident } from '../../http/incidents/view.ts';
-import { duration, english, period, type Words } from '../../http/incidents/words.ts';
+import { duration, english, limitsOf, partsOf, period, type Words } from '../../http/incidents/words.ts';
 import { formats } from '../format.ts';
 import { dictionary } from '../words.ts';
 
@@ -12,19 +12,16 @@ const lasted = ({ from, to, goes_on }: Incident): string => `${time(to - from)}$
 const waited = ({ max_ms, failed, goes_on }: Extract<Incident, { failed: number }>): string =>
   `tardaron hasta ${time(max_ms)}${goes_on ? ' por ahora' : ''}${failed > 0 ? `, y ${failed} fallaron` : ''}`;
 
+const states = { paused: 'un bloqueo', died: 'una caída', stopped: 'una parada ordenada' } as const;
+
 const spanish: Words = {
   what: {
-    no_leader: (one) => {
-      const { unnoticed_ms: unnoticed, election_ms: election } = one;
-      const parts =
-        unnoticed === null || election === null || unnoticed < 1
-          ? ''
-          : ` (${time(unnoticed)} de detección y ${time(election)} de elección)`;
-      return `no hubo líder durante ${lasted(one)}${parts}`;
-    },
+    no_leader: (one) =>
+      `no hubo líder durante ${lasted(one)}${partsOf(one, ['de detección', 'sin mayoría', 'de elección'], ',')}`,
     writes: (one) => `las escrituras en ${one.node} ${waited(one)}`,
     reads: (one) => `las lecturas linealizables en ${one.node} ${waited(one)}`,
-    node_away: (one) => `${one.node} no estuvo disponible durante ${lasted(one)}`,
+    node_away: (one) =>
+      `${one.node} ${one.cause.kind === 'not_heard' ? 'no respondió' : 'no estuvo disponible'} durante ${lasted(one)}`,
     node_paused: (one) => `${one.node} se quedó bloqueado durante ${lasted(one)}`,
     disk_full: (one) => `el disco de ${one.node} estuvo lleno durante ${lasted(one)}`,
     disk_slow: (one) => `el disco de ${one.node} tardó hasta ${time(one.max_ms)} en una escritura`,
@@ -33,22 +30,28 @@ const spanish: Words = {
     voters_changed: ({ voters }) => `los votantes son ahora ${list(voters)}`,
     upgraded: ({ node, release }) => `${node} pasó a la versión ${release}`,
     format_agreed: ({ format }) => `el registro pasó al formato ${format}`,
-    trimmed: ({ first_id }) => `se eliminaron de los discos los mensajes anteriores al ${first_id}`,
+    trimmed: ({ first_id, automatic }) =>
+      `${automatic ? 'la retención eliminó' : 'se eliminaron'} de los discos los mensajes anteriores al ${first_id}`,
+    retention_set: (one) =>
+      `la retención ${one.bytes + one.seconds > 0 ? `se fijó en ${limitsOf(one, ',').join(' o ')}` : 'se desactivó'}`,
+    admin_call: ({ node, call, is_certain }) =>
+      is_certain ? `${node} ejecutó ${call}` : `puede que ${node} haya ejecutado ${call}`,
     archive_on: () => 'se activó el archivo',
     archive_off: () => 'se desactivó el archivo',
     archive_limited: ({ seconds }) => `el archivo conserva ahora ${seconds > 0 ? period(seconds, ',') : 'todo'}`,
   },
   why: {
     unknown: () => 'se desconoce la causa',
-    died: ({ node }) => `${node} se cayó o fue terminado`,
+    died: ({ node }) => `${node} se cayó o se forzó su cierre`,
     stopped: ({ node }) => `${node} se detuvo de forma ordenada`,
     paused: ({ node, ms }) => `${node} se quedó bloqueado durante ${time(ms)}`,
     cut_off: ({ node, peers }) => `${node} perdió la conexión con ${list(peers)}`,
-    not_heard: ({ node, by }) => `${node} está inaccesible desde ${list(by)}; la causa se sabrá cuando vuelva`,
+    not_heard: ({ node, nodes = [node], by }) =>
+      `no se pudo contactar con ${list(nodes)} desde ${list(by)}; sin su historial no se sabe por qué`,
     link_slow: ({ node, peer, ms }) => `las respuestas entre ${node} y ${peer} tardaron hasta ${time(ms)}`,
     disk_slow: ({ node, ms }) => `el disco de ${node} tardó hasta ${time(ms)} en una escritura`,
     disk_full: ({ nodes }) => `el disco de ${list(nodes)} estaba lleno`,
-    no_majority: ({ away }) => `no había mayoría sin ${list(away)}`,
+    no_majority: ({ away, state }) => `no había mayoría sin ${list(away)}${state ? `, debido a ${states[state]}` : ''}`,
     handed_over: ({ node, to }) => `${node} transfirió el liderazgo a ${to}, el líder preferido`,
     renewed: ({ node }) => `${node} renovó su liderazgo en una época posterior`,
     voters_changed: ({ voters }) => `los votantes pasaron a ser ${list(voters)}`,

@@ -33,6 +33,8 @@ const eventKinds = oneOf<EventKind>({
   archive_on: true,
   archive_off: true,
   archive_limited: true,
+  retention_set: true,
+  admin_call: true,
   damaged: true,
   healed: true,
   log_lost: true,
@@ -64,6 +66,8 @@ const incidentKinds = oneOf<Incident['kind']>({
   archive_on: true,
   archive_off: true,
   archive_limited: true,
+  retention_set: true,
+  admin_call: true,
 });
 const causeKinds = oneOf<Cause['kind']>({
   unknown: true,
@@ -90,6 +94,8 @@ const time: Schema = { type: 'number', description: "Milliseconds since 1970, on
 const ms: Schema = { type: 'number', description: 'Milliseconds.' };
 const msOrNull: Schema = { ...ms, type: ['number', 'null'] };
 const count: Schema = { type: 'integer', minimum: 0 };
+const flag: Schema = { type: 'boolean' };
+const call: Schema = { type: 'string', description: 'The call, as in the audit log.' };
 const epoch: Schema = { type: ['integer', 'null'] };
 const listOf = (items: Schema): Schema => ({ type: 'array', items });
 
@@ -152,7 +158,8 @@ export const incidentSchemas = {
       lost: { ...idOrNull, description: 'The previous leader.' },
       next: { ...idOrNull, description: 'The next leader.' },
       unnoticed_ms: { ...msOrNull, description: 'The time until a node noticed.' },
-      election_ms: { ...msOrNull, description: 'The time from then until the next leader took over.' },
+      no_majority_ms: { ...ms, description: 'The time after that in which no majority was running and connected.' },
+      election_ms: { ...msOrNull, description: 'The rest of the time until the next leader took over.' },
       max_ms: { ...ms, description: 'The longest wait, write or round trip.' },
       failed: { ...count, description: 'The number of failed requests.' },
       waited: { ...count, description: 'The number of requests that took more than 100 ms.' },
@@ -160,49 +167,66 @@ export const incidentSchemas = {
       release: { type: 'string' },
       format: count,
       first_id: count,
-      seconds: { ...count, description: "The archive's retention limit, or 0 for none." },
+      seconds: { ...count, description: 'A retention limit, or 0 for none.' },
+      ...{ bytes: count, call, is_certain: flag, automatic: flag },
     },
   ),
   Cause: object(
     'The kind of cause and its details. The kind is `unknown` if no node can explain the incident.',
     { kind: causeKinds },
     {
-      ...{ node: id, peer: id, to: id, ms, because: ref('Cause') },
+      ...{ node: id, peer: id, to: id, ms, because: ref('Cause'), state: absenceKinds },
       ...{ peers: ids, by: ids, nodes: ids, away: ids, voters: ids },
     },
   ),
-  NodePast: object('The history that one node recorded.', {
-    id,
-    heard,
-    clock: {
-      anyOf: [
-        object("How far the node's clock is ahead, and the margin of error.", { ahead_ms: ms, within_ms: ms }),
-        { type: 'null' },
-      ],
-    },
-    since: { ...msOrNull, description: 'When its history starts.' },
-    events: listOf(
-      object(
-        'An event that the node observed.',
-        { at: time, kind: eventKinds },
-        {
-          ...{ until: time, epoch, leader: id, peer: id, why: whys, ms, voters: ids },
-          ...{ first_id: count, format: count, seconds: count, release: { type: 'string' } },
-        },
+  NodePast: object(
+    'The history that one node recorded.',
+    {
+      id,
+      heard,
+      clock: {
+        anyOf: [
+          object("How far the node's clock is ahead, and the margin of error.", { ahead_ms: ms, within_ms: ms }),
+          { type: 'null' },
+        ],
+      },
+      since: { ...msOrNull, description: 'When its history starts.' },
+      events: listOf(
+        object(
+          'An event that the node observed.',
+          { at: time, kind: eventKinds },
+          {
+            ...{ until: time, epoch, leader: id, peer: id, why: whys, ms, voters: ids },
+            ...{ first_id: count, format: count, seconds: count, release: { type: 'string' } },
+            ...{ bytes: count, revision: count, automatic: flag, call, outcome: { type: 'string' } },
+          },
+        ),
       ),
-    ),
-    slices: listOf(
-      object('Client latencies during the `ms` milliseconds that start at `from`.', {
-        from: time,
-        ms,
-        writes: ref('Waits'),
-        reads: ref('Waits'),
-      }),
-    ),
-    absences: listOf(
-      object('A period in which the node was not running.', { from: time, to: time, kind: absenceKinds }),
-    ),
-  }),
+      slices: listOf(
+        object('Client latencies during the `ms` milliseconds that start at `from`.', {
+          from: time,
+          ms,
+          writes: ref('Waits'),
+          reads: ref('Waits'),
+        }),
+      ),
+      absences: listOf(
+        object('A period in which the node was not running.', { from: time, to: time, kind: absenceKinds }),
+      ),
+    },
+    {
+      until: {
+        ...time,
+        description: 'Where its events, absences and delays end. They reach beyond the requested range.',
+      },
+      delays: listOf(
+        object('A period in which requests failed or took more than 100 ms.', {
+          ...{ calls: { type: 'string', enum: ['writes', 'reads'] }, from: time, to: time, max_ms: ms },
+          ...{ failed: count, waited: count, waiting: count, is_usual: flag },
+        }),
+      ),
+    },
+  ),
   Waits: object('Covers the requests that finished in this period, and those still waiting at its end.', {
     done: count,
     failed: count,

@@ -104,6 +104,21 @@ Kept('skips torn lines, and sets aside a file that is not its own', () =>
   }),
 );
 
+Kept('finds the delays in a file of release 0.7.1, and keeps them as they are', () =>
+  inFolder(async (folder) => {
+    const clock = { at: 1_000_000 };
+    const slices = [900, 901].map((second) => `["s",${second}000,1000,[2,1,1500,[20,1,56,2],[]],[0,0,0,[],[]]]\n`);
+    writeFileSync(join(folder, 'diary'), headerOf(8001) + slices.join(''));
+    const delay = { calls: 'writes', from: 900_000, to: 902_000, max_ms: 1500, failed: 2, waited: 4 };
+    for (const laterMs of [0, 4 * hourMs, hourMs]) {
+      clock.at += laterMs;
+      const { history, file } = aLife(folder, clock);
+      assert.equal(all(history, clock.at).delays, [{ ...delay, waiting: 0, is_usual: false }]);
+      await file.close();
+    }
+  }),
+);
+
 Kept('blocks nothing if it cannot be written, and logs that once', async () => {
   const clock = { at: 1_000_000 };
   const { history, file, log, says } = aLife('/dev/null/nowhere', clock);

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import type { PastOfPeer } from '../../../actors/facade.ts';
 import { IncidentHistory } from '../../../http/incidents/incidentHistory.ts';
 import type { IncidentsView, NodePast } from '../../../http/incidents/view.ts';
+import { sentence } from '../../../http/incidents/words.ts';
 import { call } from '../../support/httpCall.ts';
 import { inWorld } from '../../support/httpWorld.ts';
 import { requestError } from '../../support/memoryFacade.ts';
@@ -111,6 +112,38 @@ Route(
     },
     { apiToken: 'sesame', tokenFor: 'all' },
   ),
+);
+
+Route(
+  'lists the calls in the audit log, except those that were refused or changed nothing',
+  inWorld(async ({ port, node }) => {
+    const patch = (next_id: number) => call(port, '/cluster', { method: 'PATCH', body: JSON.stringify({ next_id }) });
+    await patch(10);
+    node.clusterPatch = { revision: 7 };
+    await patch(20);
+    node.orderOutcome = { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'because' };
+    await patch(30);
+    node.orderOutcome = { kind: 'unknown' };
+    await patch(40);
+    const listed = await until('the last call', async () => {
+      const sentences = (await asked(port)).incidents.map((one) => sentence(one));
+      return sentences.at(-1)?.includes('40') ? sentences : undefined;
+    });
+    assert.equal(listed, [
+      '8001 carried out PATCH /cluster {"next_id":10}',
+      '8001 may have carried out PATCH /cluster {"next_id":40}',
+    ]);
+  }),
+);
+
+Route(
+  'does not move the times of a peer whose clock agrees within the margin of error',
+  inWorld(async ({ port, node }) => {
+    const events = [{ at: Date.now() - 1000, kind: 'disk_full' }];
+    const bytes = deflateRawSync(JSON.stringify({ since: 0, events, slices: [], absences: [] }));
+    node.pasts = [{ peer: 8002, kind: 'answered', bytes, aheadMs: 7, withinMs: 8 }];
+    assert.equal((await asked(port)).nodes[1]?.events, events);
+  }),
 );
 
 Route.run();
