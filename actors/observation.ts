@@ -186,7 +186,7 @@ export interface ActorView {
   readonly perSecond: number;
   /** Up to 8 of the most recent kinds of events, each listed once, newest last. */
   readonly last: readonly (Repeated & { readonly event: string; readonly from: string | null })[];
-  /** A statechart's most recent transitions between leaf states since watching began, listed in the same way. */
+  /** A statechart's most recent transitions between leaf states since watching began, newest last. */
   readonly changes?: readonly (Repeated & { readonly event: string; readonly from: string; readonly to: string })[];
 }
 interface Repeated {
@@ -194,6 +194,8 @@ interface Repeated {
   readonly wallMs: number;
   /** How often it has happened since watching began. Older releases omit it. */
   readonly times?: number;
+  /** The value of `events` when it last happened, which orders the entries of both lists. Older releases omit it. */
+  readonly number?: number;
 }
 
 /** A statechart as data, from which the dashboard draws it. */

@@ -2,7 +2,7 @@
  * Lays out the statecharts: `node ui/layout.mjs [folder of the build]` writes ui/actors/layouts.json.
  *
  * Machines rarely change and a layout engine is large, so the layout is computed here and the page only gets coordinates. Each
- * chart is laid out twice: `small`, with only timers labeled, for showing nodes side by side; and `whole`, with events and
+ * chart is laid out twice: `small`, with only timers labeled, for showing next to the events; and `whole`, with events and
  * guards. A test compares the charts' digests with those in the file, and names this command if they differ.
  *
  * This is plain JavaScript because it is not part of the build.
@@ -18,8 +18,8 @@ const characterWidth = 0.61;
 const stateFont = 12;
 const edgeFont = 11;
 const lineHeight = 14;
-/** Top to bottom is easiest to read. A chart wider than this may be laid out from left to right instead. */
-const roomy = { small: 400, whole: 1100 };
+/** The room for a chart in a window of 1280 by 720 pixels. */
+const room = { small: { width: 760, height: 400 }, whole: { width: 1180, height: 640 } };
 /** The most label lines per arrow. The table under the chart lists all transitions. */
 const maxLines = 4;
 const maxLineLength = 40;
@@ -164,8 +164,9 @@ export async function layoutsOf(charts) {
       for (const direction of ['DOWN', 'RIGHT'])
         for (const placement of placements)
           tries.push(drawingOf(await elk.layout(graphOf(chart, kind, { direction, placement }))));
-      // Take the first layout that fits, or else the narrowest.
-      return tries.find(({ width }) => width <= roomy[kind]) ?? tries.reduce((a, b) => (b.width < a.width ? b : a));
+      // Top to bottom comes first, since it is easiest to read and suits a phone. If none fits, take the one that shrinks least.
+      const scaleOf = ({ width, height }) => Math.min(room[kind].width / width, room[kind].height / height);
+      return tries.find((one) => scaleOf(one) >= 0.75) ?? tries.reduce((a, b) => (scaleOf(b) > scaleOf(a) ? b : a));
     };
     layouts[chart.id] = { hash: chart.hash, small: await best('small'), whole: await best('whole') };
   }

@@ -49,12 +49,11 @@ export class ActorCounts implements Tap {
     this.#counts.set(to, count);
     const wallMs = this.#wallClock.now();
     count.events++;
-    count.last.add(`${type} ${from}`, wallMs, () => ({ event: eventLabel(type), from }));
+    count.last.add(`${type} ${from}`, wallMs, count.events, () => ({ event: eventLabel(type), from }));
     const change = changeBetween(before, after);
-    if (change) {
-      const { from: left, to: entered } = change;
-      count.changes.add(`${left} ${entered} ${type}`, wallMs, () => ({ event: eventLabel(type), ...change }));
-    }
+    // Each state change is a kind of its own, because merging those that repeat would lose their order.
+    if (change)
+      count.changes.add(`${count.events}`, wallMs, count.events, () => ({ event: eventLabel(type), ...change }));
     if (waiting > (this.#waiting[0] ?? 0)) this.#waiting[0] = waiting;
   }
 

@@ -5,16 +5,17 @@
 export class Repeated<Thing> {
   readonly #max: number;
   /** Ordered by last occurrence, newest last. */
-  readonly #kinds = new Map<string, { readonly thing: Thing; times: number; wallMs: number }>();
+  readonly #kinds = new Map<string, { readonly thing: Thing; times: number; wallMs: number; number: number }>();
 
   constructor(max: number) {
     this.#max = max;
   }
 
-  add(kind: string, wallMs: number, make: () => Thing): void {
-    const known = this.#kinds.get(kind) ?? { thing: make(), times: 0, wallMs };
+  add(kind: string, wallMs: number, number: number, make: () => Thing): void {
+    const known = this.#kinds.get(kind) ?? { thing: make(), times: 0, wallMs, number };
     known.times++;
     known.wallMs = wallMs;
+    known.number = number;
     this.#kinds.delete(kind);
     this.#kinds.set(kind, known);
     if (this.#kinds.size <= this.#max) return;
@@ -24,7 +25,7 @@ export class Repeated<Thing> {
     }
   }
 
-  read(): (Thing & { readonly times: number; readonly wallMs: number })[] {
-    return [...this.#kinds.values()].map(({ thing, times, wallMs }) => ({ ...thing, times, wallMs }));
+  read(): (Thing & { readonly times: number; readonly wallMs: number; readonly number: number })[] {
+    return [...this.#kinds.values()].map(({ thing, ...when }) => ({ ...thing, ...when }));
   }
 }

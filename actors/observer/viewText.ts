@@ -95,6 +95,7 @@ const traceEvent = record({
   violation: maybe(bool),
 });
 const actorMetric = orNull(anyOf(number, text, bool));
+const repeated = { event: text, wallMs: number, times: maybe(whole), number: maybe(whole) };
 const actor = record({
   id: text,
   parent: orNull(text),
@@ -102,8 +103,8 @@ const actor = record({
   figures: (value) => isObject(value) && list(maxActorMetrics, actorMetric)(Object.values(value)),
   events: whole,
   perSecond: number,
-  last: list(maxLast, record({ event: text, from: orNull(text), wallMs: number, times: maybe(whole) })),
-  changes: maybe(list(maxLast, record({ event: text, from: text, to: text, wallMs: number, times: maybe(whole) }))),
+  last: list(maxLast, record({ ...repeated, from: orNull(text) })),
+  changes: maybe(list(maxLast, record({ ...repeated, from: text, to: text }))),
 });
 const election = record({
   promisedBy: list(maxLinks + 1, whole),

@@ -152,11 +152,11 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
     await tell(words.back(leader, successor), 5_000);
 
     say('the actors');
-    await stage.wide.locator('.actors-page .at-node').first().waitFor();
+    await stage.wide.locator('.actors-page .stage .chart').first().waitFor();
     await stage.showWide(true);
     await stage.caption(words.actors);
     await pause(holdMs('', 1_000, speed));
-    await scrollTo(stage.wide, '.actors-page .at-node', 'start');
+    await scrollTo(stage.wide, '.actors-page .stage', 'start');
     await pause(holdMs(words.actors, 5_000, speed));
 
     say('the three logs are compared');

@@ -4,6 +4,8 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { createMachine, getInitialSnapshot, transition } from 'xstate';
+import { ActorCounts } from '../../actors/observer/actorCounts.ts';
 import {
   type Box,
   drawingOf,
@@ -14,7 +16,8 @@ import {
   takenBy,
   wayOf,
 } from '../../ui/actors/drawing.ts';
-import { chartNamer, firstChoice, rareFirst, transitionsOf, treeOf } from '../../ui/actors/tree.ts';
+import { noSequence, withSnapshot } from '../../ui/actors/sequence.ts';
+import { chartNamer, firstChoice, transitionsOf, treeOf } from '../../ui/actors/tree.ts';
 import { aView } from '../support/fakeFeed.ts';
 import { anActor, charts } from './actorsWorld.ts';
 
@@ -252,17 +255,33 @@ Tree('shows an actor whose parent is missing, and terminates on a parent cycle',
   assert.ok(rows.some(({ id, depth }) => id === 'orphan' && depth === 0));
 });
 
-Tree('lists rare events before frequent ones, in an order that small count changes do not affect', () => {
-  const last = [
-    { event: 'pong', from: null, wallMs: 1, times: 480 },
-    { event: 'ping', from: null, wallMs: 2, times: 490 },
-    { event: 'lost', from: null, wallMs: 0, times: 2 },
-    { event: 'old', from: null, wallMs: 0 },
-  ];
-  assert.equal(
-    rareFirst(last).map(({ event }) => event),
-    ['lost', 'old', 'ping', 'pong'],
-  );
+Tree('lists events in the order in which they happened, even if the clock stands still or the node restarts', () => {
+  const counts = new ActorCounts({ now: () => 7 });
+  const door = createMachine({
+    id: 'door',
+    initial: 'shut',
+    states: { shut: { on: { push: 'open' } }, open: { on: { push: 'shut' } } },
+  });
+  let after = getInitialSnapshot(door);
+  let sequence = noSequence;
+  const listedAfter = (...types: readonly string[]): readonly string[] => {
+    counts.want(true, 0);
+    for (const type of types) {
+      const before = after;
+      [after] = transition(door, before, { type });
+      counts.delivered?.({ from: null, to: 'door', event: { type }, before, after, waiting: 0 });
+    }
+    sequence = withSnapshot(sequence, anActor('door', counts.of('door')));
+    return sequence.steps.map(({ number, event, change }) => `${number} ${change?.to ?? event}`);
+  };
+  const first = ['1 door.open', '3 door.shut', '4 ring', '5 door.open', '6 knock'];
+  assert.equal(listedAfter('push', 'knock', 'push', 'ring', 'push', 'knock'), first);
+  assert.equal(listedAfter(), first);
+  assert.equal(listedAfter('ring'), [...first, '7 ring']);
+  counts.want(false, 0);
+  assert.equal(listedAfter('knock'), [...first, '7 ring', '1 knock']);
+  for (let i = 0; i < 200; i++) listedAfter('knock');
+  assert.equal(listedAfter().slice(0, 4), ['1 door.open', '3 door.shut', '5 door.open', '105 knock']);
 });
 
 Tree('initially selects the election, otherwise any statechart, otherwise the first actor', () => {

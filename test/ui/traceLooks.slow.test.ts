@@ -24,8 +24,7 @@ for (const { hash, ...reader } of readers) {
     try {
       await inBrowser(async (browser) => {
         const { page, faults, close } = await visitOf(browser, `${feed.url}${hash}`, reader);
-        // The page draws one node per animation frame.
-        if (hash !== '#trace') await page.locator('.at-node').nth(2).waitFor();
+        if (hash !== '#trace') await page.locator('.steps li').first().waitFor();
         else {
           await page.locator('.events tbody tr').first().waitFor();
           await page.locator('.keyed').focus();

@@ -1,4 +1,4 @@
-/** Draws a statechart as SVG: either small with its active states highlighted, or in full with the nodes in each state. */
+/** Draws a statechart as SVG, with the nodes that are in each state. */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Drawing, DrawnArrow, DrawnState } from './drawing.ts';
 
@@ -34,14 +34,15 @@ function Label({ arrow: { label, lines } }: { readonly arrow: DrawnArrow }) {
   );
 }
 
-function State({ drawn, nodes }: { readonly drawn: DrawnState; readonly nodes: readonly NodeId[] | null }) {
+function State({ drawn, isCurrent }: { readonly drawn: DrawnState; readonly isCurrent: boolean }) {
   const { state, box, isOuter } = drawn;
   const [x, y, width, height] = box;
   const isRoot = state.parent === null;
   // The root state is always active, so highlighting it would say nothing.
-  const isActive = !isRoot && nodes !== null && nodes.length > 0;
+  const isActive = !isRoot && isCurrent;
   const textX = isOuter ? x + 12 : x + width / 2;
-  const lines = [state.label, ...state.invokes.map((name) => `▷ ${name}`)];
+  // The heading names the machine, and arrows from its border would cross the name here.
+  const lines = [...(isRoot ? [] : [state.label]), ...state.invokes.map((name) => `▷ ${name}`)];
   return (
     <g
       class={`state${isOuter ? ' outer' : ''}${isRoot ? ' root' : ''}${isActive ? ' active' : ''}`}
@@ -53,7 +54,7 @@ function State({ drawn, nodes }: { readonly drawn: DrawnState; readonly nodes: r
       )}
       {state.initial && state.parent !== null && <circle class="initial" cx={x + 6} cy={y + 7} r={3} />}
       {lines.map((line, at) => (
-        <text key={line} x={textX} y={y + 18 + at * lineHeight} class={at === 0 ? 'name' : 'invoke'}>
+        <text key={line} x={textX} y={y + 18 + at * lineHeight} class={line === state.label ? 'name' : 'invoke'}>
           {line}
         </text>
       ))}
@@ -81,41 +82,47 @@ export interface ChartProps {
   readonly name: string;
   /** Maps each state to the nodes that are in it. */
   readonly active: ReadonlyMap<string, readonly NodeId[]>;
-  readonly showsNodes: boolean;
+  /** The states to highlight, if not all the active ones. */
+  readonly current?: readonly string[];
   /** The keys of the arrows that led to the current state. */
   readonly taken?: ReadonlySet<string>;
 }
 
-export function Chart({ drawing, name, active, showsNodes, taken }: ChartProps) {
+export function Chart({ drawing, name, active, current = [...active.keys()], taken }: ChartProps) {
   const { width, height } = drawing;
   const root = drawing.states.find(({ state }) => state.parent === null)?.state.id;
   const inner = drawing.states.filter(({ isOuter }) => !isOuter);
   return (
-    <svg class="chart" role="img" aria-label={name} viewBox={`-4 -4 ${width + 8} ${height + 16}`} width={width + 8}>
+    <svg
+      class="chart"
+      role="img"
+      aria-label={name}
+      viewBox={`-4 -4 ${width + 8} ${height + 16}`}
+      style={{ '--width': `${width + 8}px`, '--height': `${height + 16}px` }}
+    >
       {drawing.states
         .filter(({ isOuter }) => isOuter)
         .map((drawn) => (
-          <State key={drawn.state.id} drawn={drawn} nodes={active.get(drawn.state.id) ?? null} />
+          <State key={drawn.state.id} drawn={drawn} isCurrent={current.includes(drawn.state.id)} />
         ))}
       {drawing.arrows.map((arrow) => (
         <Arrow
           key={arrow.key}
           arrow={arrow}
-          isLit={active.has(arrow.from) && arrow.from !== root}
+          isLit={current.includes(arrow.from) && arrow.from !== root}
           isTaken={taken?.has(arrow.key) ?? false}
         />
       ))}
       {inner.map((drawn) => (
-        <State key={drawn.state.id} drawn={drawn} nodes={active.get(drawn.state.id) ?? null} />
+        <State key={drawn.state.id} drawn={drawn} isCurrent={current.includes(drawn.state.id)} />
       ))}
       {drawing.arrows.map((arrow) => (
         <Label key={arrow.key} arrow={arrow} />
       ))}
-      {showsNodes &&
-        inner.map(({ state, box }) => {
-          const nodes = active.get(state.id);
-          return nodes === undefined ? null : <Chips key={state.id} box={box} nodes={nodes} />;
-        })}
+      {inner.map(({ state, box }) => {
+        const nodes = active.get(state.id);
+        return nodes === undefined ? null : <Chips key={state.id} box={box} nodes={nodes} />;
+      })}
     </svg>
   );
 }

@@ -1,5 +1,5 @@
-/** The actors page: every actor of every node, and the selected actor's statechart on all nodes side by side. */
-import { computed, signal, useSignal } from '@preact/signals';
+/** The actors page: the selected actor's statechart and events, and below them every actor of every node. */
+import { computed, signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { ActorView, ChartView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
@@ -9,7 +9,7 @@ import { members, state, useSubscription } from '../live.ts';
 import { format, wordsOf } from '../preferences.ts';
 import { Chart } from './chart.tsx';
 import { drawingOf, type Layouts, pathsOf, wayOf } from './drawing.ts';
-import { LastChanges, LastEvents } from './lately.tsx';
+import { Events } from './events.tsx';
 import laidOut from './layouts.json';
 import { Legend } from './legend.tsx';
 import { ChartLists, scrollable } from './lists.tsx';
@@ -18,21 +18,18 @@ import { actorWords, purposes } from './words.ts';
 
 const layouts = laidOut as unknown as Layouts;
 const everyMs = 250;
-/** Charts wider than this get more room, because three side by side would be too small to read. */
-const bigChart = 450;
-/** How many pixels of the selected actor's panel must be visible for the user to notice it. */
-const seenHeight = 300;
 
 const views = computed(() => members.value.flatMap((member) => (member.view && isHeard(member) ? [member.view] : [])));
 const rows = computed(() =>
   treeOf(views.value, chartNamer(state.hello.value?.charts ?? [], state.hello.value?.chartOf ?? {})),
 );
 const nodes = computed(() => members.value.map(({ node }) => node));
-const fallback = signal<string | null>(null);
+/** The node whose events are listed. It is the serving node until the user picks another. */
+const picked = signal<NodeId | null>(null);
 /** The actor named in the URL, as in #actors/link:2, or else the default one. */
 const chosen = computed<ActorRow | undefined>(() => {
-  const wanted = place.value === '' ? (fallback.value ?? firstChoice(rows.value)) : place.value;
-  return rows.value.find(({ id }) => id === wanted);
+  const rowOf = (wanted: string | null) => rows.value.find(({ id }) => id === wanted);
+  return rowOf(place.value) ?? rowOf(firstChoice(rows.value));
 });
 
 const stateWords = ({ states }: ActorView): string => (states === undefined ? '' : pathsOf(states).join(' + '));
@@ -134,58 +131,24 @@ function ActorMetrics({ actor, node }: { readonly actor: ActorView; readonly nod
   );
 }
 
-/** Counts up to `count`, one per frame. Drawing all charts at once would block the page for a tenth of a second. */
-function useOneByOne(count: number): number {
-  const drawn = useSignal(0);
-  const shown = drawn.value;
-  useEffect(() => {
-    if (shown >= count) return;
-    const frame = requestAnimationFrame(() => {
-      drawn.value = shown + 1;
-    });
-    return () => cancelAnimationFrame(frame);
-  }, [shown, count]);
-  return shown;
-}
-
-function AtNode({
-  row,
-  node,
-  chart,
-}: {
-  readonly row: ActorRow;
-  readonly node: NodeId;
-  readonly chart: ChartView | null;
-}) {
+/** One button for each node, with the actor's state there. */
+function NodeChoice({ row, node }: { readonly row: ActorRow; readonly node: NodeId }) {
   const w = wordsOf(actorWords);
-  const actor = row.at.get(node);
-  const drawing = chart === null ? null : drawingOf(chart, layouts, 'small');
-  const changes = actor?.changes ?? [];
-  const isSilent = !views.value.some((view) => view.node === node);
   return (
-    <section class="at-node" aria-labelledby={`at-${node}`}>
-      <h4 id={`at-${node}`}>
-        {w.nodeName(node)} {actor && <span class="lead">{stateWords(actor)}</span>}
-      </h4>
-      {actor === undefined ? (
-        <p class="faint">{isSilent ? w.down : w.absent}</p>
-      ) : (
-        <>
-          {chart !== null && drawing !== null && (
-            <Chart
-              drawing={drawing}
-              name={w.picture(row.id, node, stateWords(actor))}
-              active={new Map((actor.states ?? []).map((id) => [id, [node]]))}
-              showsNodes={false}
-              taken={wayOf(changes, chart)}
-            />
-          )}
-          {chart !== null && <LastChanges changes={changes} chart={chart} />}
-          <LastEvents last={actor.last} />
-          <ActorMetrics actor={actor} node={node} />
-        </>
-      )}
-    </section>
+    <div class="node-choice">
+      {nodes.value.map((one) => {
+        const actor = row.at.get(one);
+        const hasView = views.value.some((view) => view.node === one);
+        const pick = (): void => {
+          picked.value = one;
+        };
+        return (
+          <button key={one} type="button" aria-pressed={one === node} onClick={pick}>
+            {w.nodeName(one)} <span class="where">{actor ? stateWords(actor) : hasView ? w.absent : w.down}</span>
+          </button>
+        );
+      })}
+    </div>
   );
 }
 
@@ -207,8 +170,8 @@ function Whole({ row, chart }: { readonly row: ActorRow; readonly chart: ChartVi
       {drawing === null ? (
         <p class="warn">⚠ {w.noLayout}</p>
       ) : (
-        <div class="sideways drawing" {...scrollable('whole-title')}>
-          <Chart drawing={drawing} name={w.wholePicture(row.id)} active={active} showsNodes />
+        <div class="drawing" {...scrollable('whole-title')}>
+          <Chart drawing={drawing} name={w.wholePicture(row.id)} active={active} />
         </div>
       )}
       <ChartLists chart={chart} active={active} />
@@ -216,35 +179,53 @@ function Whole({ row, chart }: { readonly row: ActorRow; readonly chart: ChartVi
   );
 }
 
-function Chosen({ row }: { readonly row: ActorRow }) {
+function Chosen({ row, chart }: { readonly row: ActorRow; readonly chart: ChartView | null }) {
   const w = wordsOf(actorWords);
-  const chart = state.hello.value?.charts.find(({ id }) => id === row.chart) ?? null;
-  const isBig = chart !== null && (drawingOf(chart, layouts, 'small')?.width ?? 0) > bigChart;
-  const drawn = useOneByOne(nodes.value.length + 1);
-  const panel = useRef<HTMLElement>(null);
-  const shown = useRef(row.id);
-  // Scroll the panel into view if it is below the screen. Otherwise selecting an actor would seem to do nothing.
-  useEffect(() => {
-    const { top = 0 } = panel.current?.getBoundingClientRect() ?? {};
-    if (shown.current !== row.id && top > innerHeight - seenHeight) panel.current?.scrollIntoView();
-    shown.current = row.id;
-  }, [row.id]);
+  const node = nodes.value.find((one) => one === picked.value) ?? state.hello.value?.node ?? 0;
+  const actor = row.at.get(node);
+  const drawing = chart && drawingOf(chart, layouts, 'small');
+  const panel = useRef<HTMLDivElement>(null);
+  // The table of actors is further down, so selecting one there would otherwise seem to do nothing.
+  useEffect(() => panel.current?.scrollIntoView({ block: 'nearest' }), [row.id]);
   return (
-    <>
-      <section class="panel" aria-labelledby="chosen-title" ref={panel}>
-        <h3 id="chosen-title">{chart === null ? w.serviceOf(row.id) : w.chartOf(row.id)}</h3>
-        <p class="purpose">
-          {purposeOf(row.id)}. {chart === null && <span class="faint">{w.serviceNote}</span>}
-        </p>
-        {chart !== null && <Legend />}
-        <div class={isBig ? 'instances roomy' : 'instances'}>
-          {nodes.value.slice(0, drawn).map((node) => (
-            <AtNode key={node} row={row} node={node} chart={chart} />
-          ))}
+    <section class="panel stage" aria-labelledby="chosen-title">
+      <div>
+        <div class="panel-head" ref={panel}>
+          <h3 id="chosen-title">{chart === null ? w.serviceOf(row.id) : w.chartOf(row.id)}</h3>
+          <span class="faint">{purposeOf(row.id)}</span>
+          <select
+            aria-label={w.actor}
+            value={row.id}
+            onChange={({ currentTarget }) => location.assign(`#actors/${currentTarget.value}`)}
+          >
+            {rows.value.map(({ id }) => (
+              <option key={id}>{id}</option>
+            ))}
+          </select>
         </div>
-      </section>
-      {chart !== null && drawn > nodes.value.length && <Whole row={row} chart={chart} />}
-    </>
+        <NodeChoice row={row} node={node} />
+        {chart && drawing ? (
+          <>
+            <div class="drawing" {...scrollable('chosen-title')}>
+              <Chart
+                drawing={drawing}
+                name={w.picture(row.id, node, actor ? stateWords(actor) : '–')}
+                active={activeAt(row)}
+                current={actor?.states ?? []}
+                taken={wayOf(actor?.changes ?? [], chart)}
+              />
+            </div>
+            <Legend />
+          </>
+        ) : (
+          <p class="faint">{chart ? w.noLayout : w.serviceNote}</p>
+        )}
+      </div>
+      <div>
+        <Events key={`${row.id} ${node}`} actor={actor} chart={chart} />
+        {actor && <ActorMetrics actor={actor} node={node} />}
+      </div>
+    </section>
   );
 }
 
@@ -252,19 +233,18 @@ export function ActorsPage() {
   useSubscription({ actors: true, everyMs });
   const w = wordsOf(actorWords);
   const hello = state.hello.value;
+  const row = chosen.value;
+  if (hello?.inspect === false) return <p class="panel warn">⚠ {w.off}</p>;
+  if (row === undefined) return <p class="panel faint">{w.waiting}</p>;
+  const chart = hello?.charts.find(({ id }) => id === row.chart) ?? null;
   return (
     <div class="actors-page">
+      <Chosen row={row} chart={chart} />
       <section class="panel" aria-labelledby="actors-title">
         <h3 id="actors-title">{w.title}</h3>
-        {hello?.inspect === false ? (
-          <p class="warn">⚠ {w.off}</p>
-        ) : rows.value.length === 0 ? (
-          <p class="faint">{w.waiting}</p>
-        ) : (
-          <Tree />
-        )}
+        <Tree />
       </section>
-      {chosen.value !== undefined && <Chosen row={chosen.value} />}
+      {chart && <Whole row={row} chart={chart} />}
     </div>
   );
 }

@@ -58,13 +58,6 @@ export function firstChoice(rows: readonly ActorRow[]): string | null {
   return (rows.find(({ id }) => id === 'election') ?? rows.find(({ chart }) => chart !== null) ?? rows[0])?.id ?? null;
 }
 
-/** Sorts rare events above frequent ones, by order of magnitude and then by name, so that the list stays still enough to read. */
-export const rareFirst = (last: ActorView['last']): ActorView['last'] =>
-  last.toSorted(
-    (a, b) => magnitude(a) - magnitude(b) || byName(`${a.event} ${a.from ?? ''}`, `${b.event} ${b.from ?? ''}`),
-  );
-const magnitude = ({ times = 1 }: ActorView['last'][number]): number => Math.floor(Math.log10(times));
-
 export interface TransitionRow {
   readonly key: string;
   readonly from: string;

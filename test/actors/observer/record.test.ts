@@ -135,11 +135,12 @@ Recording(
       counts.delivered?.({ from: null, to: 'door', event: { type }, before, after: snapshot, waiting: 0 });
     }
     assert.equal(
-      counts.of('door').changes?.map(({ from, to, event, times }) => [from, to, event, times]),
+      counts.of('door').changes?.map(({ from, to, event, number }) => [from, to, event, number]),
       [
-        ['door.open.ajar', 'door.shut', 'push', 1],
         ['door.shut', 'door.open.ajar', 'push', 2],
-        ['door.open.ajar', 'door.shut', 'lock', 1],
+        ['door.open.ajar', 'door.shut', 'push', 53],
+        ['door.shut', 'door.open.ajar', 'push', 54],
+        ['door.open.ajar', 'door.shut', 'lock', 55],
       ],
     );
     assert.is(counts.of('clock').changes, undefined, 'a service has no states');

@@ -1,0 +1,45 @@
+/**
+ * Builds the list of an actor's events on one node, in the order in which the actor handled them. Pure.
+ *
+ * A snapshot has the last few state changes, and the last occurrence of each recent kind of event. Earlier occurrences are missing
+ * from the list, and show as gaps in its numbers. Clocks decide nothing: many events share a millisecond.
+ */
+import type { ActorView } from '../../actors/observation.ts';
+import { rareFirst } from '../../http/live/newest.ts';
+import type { Change } from './drawing.ts';
+
+export interface Step {
+  readonly key: string;
+  readonly number: number | undefined;
+  readonly wallMs: number;
+  readonly event: string;
+  readonly sender?: string | null;
+  readonly change?: Change;
+}
+export interface Sequence {
+  /** The number of events that the actor had handled in the latest snapshot. */
+  readonly handled: number;
+  /** Oldest first. */
+  readonly steps: readonly Step[];
+}
+export const noSequence: Sequence = { handled: 0, steps: [] };
+
+/** When the list is full, state changes may take up half of it, so that heartbeats do not push them out. */
+const maxSteps = 100;
+
+export function withSnapshot({ handled, steps }: Sequence, { events, last, changes = [] }: ActorView): Sequence {
+  // The numbers start again when the node restarts, or nobody has watched it for a while.
+  const seen = events < handled ? 0 : handled;
+  const added = new Map<string, Step>();
+  const add = ({ number, wallMs, event }: Change | ActorView['last'][number], details: Partial<Step>): void => {
+    // Older releases do not number their events.
+    const isNew = number === undefined ? wallMs > (steps.at(-1)?.wallMs ?? 0) : number > seen;
+    const key = `${number} ${wallMs} ${event}`;
+    if (isNew) added.set(key, { key, number, wallMs, event, ...details });
+  };
+  for (const one of last) add(one, { sender: one.from });
+  for (const change of changes) add(change, { change });
+  const ordered = [...added.values()].sort((a, b) => (a.number ?? a.wallMs) - (b.number ?? b.wallMs));
+  const kept = rareFirst(maxSteps, maxSteps / 2, [...steps, ...ordered], ({ change }) => change !== undefined);
+  return { handled: events, steps: kept };
+}
