@@ -13,6 +13,7 @@ export interface LogErrorDetails extends ErrorOptions {
   readonly outcome?: Outcome | undefined;
   readonly hint?: string | undefined;
   readonly firstId?: number | undefined;
+  readonly lastId?: number | undefined;
   readonly stream?: string | undefined;
   readonly tail?: string | undefined;
 }
@@ -30,6 +31,8 @@ export class LogError extends Error {
   declare readonly hint?: string;
   /** For MESSAGE_GONE, the id of the next message that still exists. To continue, read with `after: firstId - 1`. */
   declare readonly firstId?: number;
+  /** For MESSAGE_GONE in a response, the id of the previous message that still exists, or 0 if there is none. */
+  declare readonly lastId?: number;
   /** The named stream that a node's refusal is about. For `appendAll`, it is the first one that failed. */
   declare readonly stream?: string;
   /** For OFFSET_CONFLICT, the offset at which the stream ended when the append was refused. */
@@ -39,7 +42,7 @@ export class LogError extends Error {
     super(message, 'cause' in details ? { cause: details.cause } : undefined);
     this.name = code === 'ABORTED' ? 'AbortError' : 'LogError';
     this.code = code;
-    for (const field of ['outcome', 'hint', 'firstId', 'stream', 'tail'] as const)
+    for (const field of ['outcome', 'hint', 'firstId', 'lastId', 'stream', 'tail'] as const)
       if (details[field] !== undefined) Object.assign(this, { [field]: details[field] });
   }
 }

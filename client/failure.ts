@@ -35,6 +35,7 @@ export async function failureOfAnswer(response: Response): Promise<Failure> {
     outcome: outcome === 'not_done' || outcome === 'unknown' ? outcome : willPass ? 'unknown' : 'not_done',
     hint: typeof hint === 'string' ? hint : undefined,
     firstId: typeof firstId === 'number' ? firstId : undefined,
+    lastId: typeof said.last_id === 'number' ? said.last_id : undefined,
     stream: typeof stream === 'string' ? stream : undefined,
     tail: typeof tail === 'string' ? tail : undefined,
   });

@@ -2,11 +2,23 @@
 import { computed, signal } from '@preact/signals';
 import { may, wantsSignIn } from './access.ts';
 
-export const routes = ['overview', 'consumers', 'incidents', 'network', 'cluster', 'trace', 'actors'] as const;
+export const routes = [
+  'overview',
+  'messages',
+  'consumers',
+  'incidents',
+  'network',
+  'cluster',
+  'trace',
+  'actors',
+] as const;
 export type Route = (typeof routes)[number];
 
 /** Redirects for links from earlier releases. */
-const moved: Readonly<Record<string, string>> = { '#network/timeline': '#incidents' };
+const moved: Readonly<Record<string, string>> = {
+  '#network/timeline': '#incidents',
+  '#overview/violations': '#messages/violations',
+};
 const hashNow = (): string => moved[location.hash] ?? location.hash;
 /** #trace/8002:1043 has the route `trace` and the place `8002:1043`, which the page interprets. */
 const hash = signal(hashNow());

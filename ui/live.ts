@@ -10,7 +10,6 @@ import type { ToClient, Want } from '../http/live/protocol.ts';
 import { checkSession } from './access.ts';
 import { route } from './address.ts';
 import { announcements, type Picture, pictureOf } from './announce.ts';
-import { backlogAfter, readBacklog } from './backlog.ts';
 import { basePath } from './basePath.ts';
 import { disagreement, type Facts, leaderByOthers, leaderlessSince, membersOf } from './cluster.ts';
 import { Feed, type FeedSocket, type SocketListener } from './feed.ts';
@@ -167,9 +166,16 @@ export const feed = new Feed(
 /** Fetches the messages that were committed before the page subscribed, or while it was disconnected or not showing them. */
 async function catchUp(): Promise<void> {
   const lastId = own.value?.view?.status.lastId ?? 0;
-  const after = backlogAfter(lastId, state.messages.rows.at(-1)?.id ?? 0);
-  const cluster = state.cluster.value;
-  if (after !== null) state.addMessages(await readBacklog(after, cluster?.archive ? cluster.firstId : 1));
+  const shownId = state.messages.rows.at(-1)?.id ?? 0;
+  if (lastId <= shownId) return;
+  // Stop short of the archive, so that the first view does not depend on it.
+  const knownId = Math.max(shownId, state.cluster.value?.firstId ?? 0);
+  try {
+    const { readNewest } = await import('./backlog.ts');
+    state.addMessages(await readNewest(Math.max(1, lastId - knownId)));
+  } catch {
+    // The table marks what it lacks.
+  }
 }
 
 export function startFeed(): void {

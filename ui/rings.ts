@@ -10,8 +10,7 @@ import { isViolation, rareFirst } from '../http/live/newest.ts';
 export class MessageRing {
   #rows: readonly MessageView[] = [];
   readonly #capacity: number;
-  /** The total number of rows ever added, for the "250 new" counter. */
-  #added = 0;
+  #firstId = 0;
 
   constructor(capacity: number) {
     this.#capacity = capacity;
@@ -21,22 +20,28 @@ export class MessageRing {
   get rows(): readonly MessageView[] {
     return this.#rows;
   }
-  get added(): number {
-    return this.#added;
-  }
 
   /** Returns true if anything changed. */
   add(rows: readonly MessageView[]): boolean {
     if (rows.length === 0) return false;
     const all = [...this.#rows];
     let changed = false;
-    for (const row of rows) changed = this.#insert(all, row) || changed;
+    for (const row of rows) changed = (row.id >= this.#firstId && this.#insert(all, row)) || changed;
     if (changed) this.#rows = rareFirst(this.#capacity, this.#capacity / 2, all, isViolation);
     return changed;
   }
 
+  /** Drops the messages that were trimmed, and refuses them from now on. Returns true if anything changed. */
+  startAt(firstId: number): boolean {
+    if (firstId === this.#firstId) return false;
+    this.#firstId = firstId;
+    this.#rows = this.#rows.filter(({ id }) => id >= firstId);
+    return true;
+  }
+
   clear(): void {
     this.#rows = [];
+    this.#firstId = 0;
   }
 
   /** Searches from the end, because nearly every row belongs at or near it. */
@@ -51,7 +56,6 @@ export class MessageRing {
       return true;
     }
     all.splice(at, 0, row);
-    this.#added++;
     return true;
   }
 }
@@ -62,7 +66,10 @@ export const compareRows = (a: MessageView, b: MessageView): number => a.lamport
  * Marks violations in messages that did not come from the feed. In log order, each Lamport time must exceed all earlier ones.
  * `lamport` is the highest Lamport time before these rows.
  */
-export function judged(rows: readonly MessageView[], lamport = 0): readonly MessageView[] {
+export function judged<T extends Pick<MessageView, 'lamport' | 'violation'>>(
+  rows: readonly T[],
+  lamport = 0,
+): readonly T[] {
   let highest = lamport;
   return rows.map((row) => {
     const violation = row.lamport <= highest;
@@ -70,26 +77,6 @@ export function judged(rows: readonly MessageView[], lamport = 0): readonly Mess
     return violation ? { ...row, violation } : row;
   });
 }
-
-export interface Sample {
-  readonly rows: number;
-  /** The number of messages from the oldest row to the end of the log, assuming that ids have no gaps. */
-  readonly span: number;
-  /** The N in "1 of N". It is 1 if nothing is left out. */
-  readonly oneOf: number;
-}
-/** `lastId` is the newest id in the log, if known. */
-export function sampleOf(rows: readonly MessageView[], lastId = 0): Sample {
-  const first = oldestOf(rows)?.id ?? 0;
-  const ids = rows.flatMap(({ id }) => (id >= first ? id : []));
-  if (ids.length === 0) return { rows: 0, span: 0, oneOf: 1 };
-  const span = ids.reduce((most, id) => Math.max(most, id), lastId) - first + 1;
-  return { rows: ids.length, span, oneOf: span / ids.length };
-}
-
-/** The oldest ordinary row. Violations are skipped, because they may be left over from much earlier. */
-export const oldestOf = (rows: readonly MessageView[]): MessageView | undefined =>
-  rows.find((row) => !isViolation(row)) ?? rows[0];
 
 export interface Point {
   readonly wallMs: number;

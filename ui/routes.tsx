@@ -13,6 +13,7 @@ type Load = () => Promise<ComponentType>;
 const loaders: Readonly<Record<Shown, Load>> = {
   signIn: async () => (await import('./signIn.tsx')).SignIn,
   overview: async () => (await import('./overview/page.tsx')).OverviewPage,
+  messages: async () => (await import('./messages/page.tsx')).MessagesPage,
   incidents: async () => (await import('./incidents/page.tsx')).IncidentsPage,
   trace: async () => (await import('./trace/page.tsx')).TracePage,
   actors: async () => (await import('./actors/page.tsx')).ActorsPage,

@@ -93,7 +93,9 @@ export class LiveState {
     this.#see(tick.views, nowMs);
     for (const [node, events] of tick.stories ?? []) this.#addEvents(node, events);
     if (tick.chaos !== undefined) this.faults.value = tick.chaos;
-    if (tick.cluster !== undefined) this.cluster.value = tick.cluster;
+    if (tick.cluster === undefined) return;
+    this.cluster.value = tick.cluster;
+    if (this.messages.startAt(firstReadableId(tick.cluster))) this.messagesVersion.value++;
   }
 
   #see(views: readonly SeenView[], nowMs: number): void {
@@ -143,6 +145,8 @@ export class LiveState {
   }
 }
 
+export const firstReadableId = ({ firstId, archive }: ClusterStatus): number =>
+  Math.min(firstId, archive?.firstId ?? firstId);
 const isNewer = (view: LiveView, before: LiveView): boolean =>
   view.boot > before.boot || (view.boot === before.boot && view.seq > before.seq);
 const keyOf = ({ wallMs, lamport, event, words }: EventView): string => `${wallMs} ${lamport} ${event} ${words}`;

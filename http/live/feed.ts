@@ -195,7 +195,7 @@ export class Feed {
       charts: node.charts(),
       chartOf: chartOf(voters),
       views: [...this.#latest.values()].map((arrived) => asSeen(arrived, now)),
-      history: this.#history.read(),
+      history: this.#history.read(node.idsAfter(0).first),
     };
   }
 }

@@ -66,10 +66,11 @@ export class History {
     return [...this.#events];
   }
 
-  read(): Hello['history'] {
+  /** `firstId` is the oldest message that has not been trimmed. */
+  read(firstId = 1): Hello['history'] {
     return {
       points: this.#points,
-      messages: packedMessages(this.#messages),
+      messages: packedMessages(this.#messages.filter(({ id }) => id >= firstId)),
       stories: this.events,
       trace: [...this.#traces].map(([node, { boot, events }]) => [node, { boot, ...packed(node, events) }]),
     };

@@ -123,7 +123,13 @@ export async function visitOf(
     if (message.type() === 'error' || message.type() === 'warning') note(`console: ${message.text()}`);
   });
   page.on('pageerror', (error) => note(`script: ${error.message}`));
-  page.on('requestfailed', (request) => note(`failed: ${request.url()} ${request.failure()?.errorText}`));
+  page.on('requestfailed', (request) => {
+    const why = request.failure()?.errorText;
+    // The client library cancels a read once it has enough, or when the user goes elsewhere.
+    const isCanceledRead =
+      why === 'net::ERR_ABORTED' && request.method() === 'GET' && /[?&]timeout=/.test(request.url());
+    if (!isCanceledRead) note(`failed: ${request.url()} ${why}`);
+  });
   context.on('request', (request) => {
     const { host, protocol } = new URL(request.url());
     if (protocol !== 'data:' && protocol !== 'blob:' && host !== home) note(`foreign: ${request.url()}`);

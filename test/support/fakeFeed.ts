@@ -120,10 +120,16 @@ export async function fakeFeed(hello: Hello | null = aHello()): Promise<FakeFeed
     if (req.method === 'GET' && req.url?.startsWith('/messages?')) {
       reads.push(req.url);
       const { searchParams } = new URL(req.url, 'http://x');
-      const [after, limit] = [Number(searchParams.get('after')), Number(searchParams.get('limit'))];
-      const asked = feed.log.filter(({ id }) => Number(id) > after).slice(0, limit);
-      const lines = asked.map((message) => `${JSON.stringify(message)}\n`);
-      res.writeHead(200, { 'content-type': 'application/x-ndjson' }).end(lines.join(''));
+      const [after, limit, last] = ['after', 'limit', 'last'].map((name) => Number(searchParams.get(name)));
+      const asked = last
+        ? feed.log.slice(-last)
+        : feed.log.filter(({ id }) => Number(id) > (after ?? 0)).slice(0, limit);
+      const headers = {
+        'content-type': 'application/x-ndjson',
+        'lamport-time': '1',
+        'last-id': `${asked.at(-1)?.id ?? 0}`,
+      };
+      res.writeHead(200, headers).end(asked.map((message) => `${JSON.stringify(message)}\n`).join(''));
       return;
     }
     if (req.method === 'GET' && req.url?.startsWith('/incidents?')) {
@@ -132,7 +138,11 @@ export async function fakeFeed(hello: Hello | null = aHello()): Promise<FakeFeed
     }
     const one = feed.log.find(({ id }) => req.url?.startsWith(`/messages/${id}?`));
     if (one !== undefined) {
-      res.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(one));
+      res.writeHead(200, { 'content-type': 'application/json', 'lamport-time': '1' }).end(JSON.stringify(one));
+      return;
+    }
+    if (req.url?.startsWith('/v1/streams?')) {
+      res.writeHead(200, { 'content-type': 'application/x-ndjson', 'lamport-time': '1', 'content-length': 0 }).end();
       return;
     }
     if (req.url === '/session') {
@@ -340,6 +350,17 @@ export function aMessage(id: number, parts: Partial<MessageView> = {}): MessageV
     ...parts,
   };
 }
+
+/** A message as GET /messages returns it. */
+export const aLogLine = (id: number, parts: Readonly<Record<string, unknown>> = {}) => ({
+  id,
+  content: `old ${id}`,
+  lamport_timestamp: id * 10,
+  node_id: 8002,
+  seen: id - 1,
+  physical_timestamp: 1_795_418_878,
+  ...parts,
+});
 
 export interface HelloParts extends Partial<Omit<Hello, 'type' | 'history'>> {
   readonly history?: Partial<Omit<Hello['history'], 'messages'>> & { readonly messages?: readonly MessageView[] };

@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hasBrowser, waitForStatusTexts } from '../support/browser.ts';
 import { all, besidesLive, onPage, rowsOf, see, showsRows } from '../support/dashboardPage.ts';
-import { aHello, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
+import { aHello, aLogLine, aMessage, aView, fakeFeed, seen } from '../support/fakeFeed.ts';
 import { exampleIncidents } from '../support/incidents.ts';
 import { until, untilTrue } from '../support/waiting.ts';
 
@@ -50,33 +50,25 @@ test('goes through connecting, live, stale, reconnecting and live again without 
 });
 
 test('fetches the backlog once on opening, and again after a reconnect', async () => {
-  const line = (id: number) => ({
-    id,
-    content: `old ${id}`,
-    lamport_timestamp: id * 10,
-    node_id: 8002,
-    seen: 0,
-    physical_timestamp: 1,
-  });
   const views = (lastId: number) => [seen(aView(8001, { status: { lastId } }))];
   const feed = await fakeFeed(aHello({ views: views(250) }));
   feed.isSilent = true;
-  feed.log = [line(249), line(250)];
+  feed.log = [aLogLine(249), aLogLine(250)];
   await onPage(feed, async ({ page, faults }) => {
     await showsRows(page, ['old 250', 'old 249']);
     feed.hello = aHello({ views: views(252) });
-    feed.log = [line(251), line(252)];
+    feed.log = [aLogLine(251), aLogLine(252)];
     feed.drop();
     await showsRows(page, ['old 252', 'old 251', 'old 250', 'old 249']);
     // The feed does not report messages committed between the hello and the first view, so the page must fetch them.
-    feed.log = [line(253)];
+    feed.log = [aLogLine(253)];
     feed.tick({ views: views(253) });
     await see(page, 'old 253');
     feed.tick({ views: views(254) });
     await page.waitForTimeout(300);
     assert.equal(
-      feed.reads.map((query) => /after=(\d+)/.exec(query)?.[1]),
-      ['149', '249', '251'],
+      feed.reads.map((query) => /last=(\d+)/.exec(query)?.[1]),
+      ['21', '3', '2'],
     );
     assert.equal(besidesLive(faults), []);
   });
@@ -115,6 +107,7 @@ test('reports problems: a node down, no leader, nodes that disagree, violations,
     const chosen = page.getByLabel('Show', { exact: true }).locator('option:checked');
     await chosen.getByText('only violations').waitFor({ state: 'attached' });
     await page.getByLabel('Show', { exact: true }).selectOption('all');
+    await page.goBack();
     await page.getByRole('link', { name: 'show them' }).click();
     await chosen.getByText('only violations').waitFor({ state: 'attached' });
     assert.equal(faults, []);
@@ -151,14 +144,15 @@ test('does not round an unknown metric to zero, or a nearly complete sample to a
   feed.incidents = { ...exampleIncidents, nodes };
   await onPage(feed, async ({ page, faults }) => {
     await see(page, 'message 101');
-    assert.is(await page.locator('.sample').innerText(), '100 of the newest 101 · sample: 1 of 1.1');
+    await see(page, 'Id 100 is not shown here');
     const latency = page.locator('.card', { hasText: 'Write latency' });
     await latency.getByText('1.3 ms', { exact: true }).waitFor();
     assert.match(await latency.innerText(), /clients: up to 5.1 ms\s+8002: 1.3 ms\s*8003: \?$/);
     assert.is(await page.getByText('0 ms').count(), 0);
     const later = { ...idle, status: { lastId: 101 }, messages: [aMessage(100)] };
     feed.tick({ views: all(later) });
-    await see(page, 'newest 101 of 101, none left out');
+    await see(page, 'message 100');
+    assert.is(await page.getByText('not shown here').count(), 0);
     await see(page, 'Gaps: no writes, or another node was the leader and no dashboard was open.');
     assert.equal(faults, []);
   });
@@ -190,7 +184,7 @@ test('stays smooth while a cluster takes 50,000 messages a second, and its memor
       feed.tick({ views: all({ messages, metrics: { perSecond: 50_000 } }) });
       await page.waitForTimeout(50);
     }
-    await see(page, /sample: 1 of 200/);
+    await see(page, 'Ids 399,602 to 399,800 are not shown here');
     assert.ok((await page.locator('.rows tbody tr').count()) < 60);
     const spentMs = (await busyMs()) / ticks;
     process.stdout.write(`\n    ${spentMs.toFixed(1)} ms of processor a tick\n`);

@@ -92,7 +92,7 @@ test('show every write as text, show the new leader after a crash, and reconnect
       await waitForStatusTexts(first.page, `Node ${leader.id} is unreachable`, `Node ${leader.id} is reachable again`);
 
       for (const visit of visits) {
-        for (const hash of ['incidents', 'network', 'cluster', 'trace', 'actors', 'overview']) {
+        for (const hash of ['messages', 'incidents', 'network', 'cluster', 'trace', 'actors', 'overview']) {
           await visit.page.evaluate(`location.hash = '${hash}'`);
           await visit.page.locator('main .panel').first().waitFor();
           await visit.page.waitForTimeout(500);

@@ -116,7 +116,7 @@ test('are right on every page, in both languages and themes, on a phone and a wi
   await withFeed(await fakeFeed(aBusyHello({ chaos: { supervised: true, active: [] }, needsToken: true })), (feed) =>
     inBrowser(async (browser) => {
       for (const reader of readers) {
-        for (const hash of ['overview', 'incidents', 'trace', 'actors', 'network', 'cluster']) {
+        for (const hash of ['overview', 'messages', 'incidents', 'trace', 'actors', 'network', 'cluster']) {
           const label = `${hash} ${Object.values(reader).join(' ')}`;
           const { page, faults, close } = await visitOf(browser, `${feed.url}#${hash}`, reader);
           await page.locator('.connection.live').waitFor();

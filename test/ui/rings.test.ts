@@ -1,7 +1,7 @@
 /** The dashboard's ring buffers: the order of messages, and what it reports about those that it does not show. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { columnsOf, compareRows, MessageRing, PointRing, sampleOf } from '../../ui/rings.ts';
+import { columnsOf, compareRows, MessageRing, PointRing } from '../../ui/rings.ts';
 import { aMessage } from '../support/fakeFeed.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 
@@ -32,7 +32,7 @@ Ring('stores a message once, however often it is received', () => {
   assert.is(ring.add([aMessage(1), aMessage(2)]), true);
   assert.is(ring.add([aMessage(2), aMessage(1)]), false);
   assert.equal(ids(ring), [1, 2]);
-  assert.is(ring.added, 2);
+  assert.is(ring.rows.length, 2);
 });
 
 Ring('keeps a violation that any node has found', () => {
@@ -70,16 +70,10 @@ Ring('does not mutate rows that it has already returned', () => {
   assert.is(ring.rows.length, 2);
 });
 
-const Sample = suite('sample');
-
-Sample('is "1 of N" of the messages from the oldest row to the end of the log', () => {
-  assert.equal(sampleOf([]), { rows: 0, span: 0, oneOf: 1 });
-  assert.equal(sampleOf([aMessage(5), aMessage(6)]), { rows: 2, span: 2, oneOf: 1 });
-  assert.equal(sampleOf([aMessage(1), aMessage(500), aMessage(1000)]).oneOf, 1000 / 3);
-  assert.equal(sampleOf([aMessage(5), aMessage(6)], 8), { rows: 2, span: 4, oneOf: 2 });
-  const keptFromBefore = aMessage(1, { violation: true });
-  const inPlace = aMessage(81, { violation: true });
-  assert.equal(sampleOf([keptFromBefore, aMessage(80), inPlace, aMessage(82)]), { rows: 3, span: 3, oneOf: 1 });
+Ring('drops trimmed messages, and refuses them when a node reports them again', () => {
+  const ring = new MessageRing(5);
+  ring.add([aMessage(1, { violation: true }), aMessage(2), aMessage(3)]);
+  assert.equal([ring.startAt(3), ring.startAt(3), ring.add([aMessage(2)]), ids(ring)], [true, false, false, [3]]);
 });
 
 const Points = suite('chart points');
@@ -114,4 +108,4 @@ Points('have a gap where nothing was measured', () => {
   assert.equal(columns, [[0, 1, 2], [2, null, 2]]); // biome-ignore format: one line
 });
 
-for (const each of [Ring, Sample, Points]) each.run();
+for (const each of [Ring, Points]) each.run();

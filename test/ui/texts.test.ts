@@ -1,16 +1,15 @@
 /** Text handling: translations, number formats, table rows, commands to copy, and API errors. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LogError } from '../../client/index.ts';
-import { backlogAfter, messageOf } from '../../ui/backlog.ts';
 import { consumerWords } from '../../ui/consumers/words.ts';
 import { formats } from '../../ui/format.ts';
 import { clusterWords } from '../../ui/membership/words.ts';
+import { isCut, manyLines, nextRow, oneLine, rowWindow, shortened } from '../../ui/messages/rowWindow.ts';
+import { matching } from '../../ui/messages/search.ts';
+import { messageWords } from '../../ui/messages/words.ts';
 import { networkWords } from '../../ui/network/words.ts';
-import { messageWords } from '../../ui/overview/messageWords.ts';
-import { isCut, manyLines, matching, nextRow, oneLine, rowWindow } from '../../ui/overview/rowWindow.ts';
 import { curlOf, quoted, typed, unsent } from '../../ui/overview/send.ts';
 import { languageFrom, words } from '../../ui/words.ts';
 import { aMessage } from '../support/fakeFeed.ts';
@@ -33,13 +32,6 @@ Words("use the browser's most preferred supported language", () => {
   assert.is(languageFrom(['fr', 'en-GB']), 'en');
   assert.is(languageFrom(['fr']), 'en');
   assert.is(languageFrom([]), 'en');
-});
-
-Words('are quoted exactly in the dashboard guide', () => {
-  const guide = readFileSync(new URL('../../../docs/dashboard.md', import.meta.url), 'utf8');
-  const { newestOf, someOf, sampled } = words.en;
-  assert.ok(guide.includes(`\`${newestOf('152', '161')}\``));
-  assert.ok(guide.includes(`\`${someOf('3,000', '59,981')} · ${sampled('20')}\``));
 });
 
 const Formats = suite('formats');
@@ -116,23 +108,13 @@ Rows('reveal control and bidirectional characters, and leave markup as it is', (
   assert.is(oneLine('árbol 🌳 שלום'), 'árbol 🌳 שלום');
 });
 
-const Backlog = suite('backlog messages');
-
-Backlog('are parsed from NDJSON and truncated as in the feed; other lines are skipped', () => {
-  const line = (content: string): string =>
-    JSON.stringify({ id: 7, content, lamport_timestamp: 70, node_id: 2, seen: 6 });
-  const message = messageOf(line('🌳'.repeat(300)));
-  assert.equal([message?.id, message?.lamport, message?.origin, message?.bytes], [7, 70, 2, 1200]);
-  assert.is(message?.content, '🌳'.repeat(200));
-  for (const text of ['', '{', 'null', '[]', '{"id":"7"}', '{"error":"x"}']) assert.is(messageOf(text), null);
-});
-
-Backlog('are requested only if some are missing, and only the newest', () => {
-  assert.is(backlogAfter(0, 0), null);
-  assert.is(backlogAfter(5, 5), null);
-  assert.is(backlogAfter(5, 0), 0);
-  assert.is(backlogAfter(5000, 4990), 4990);
-  assert.is(backlogAfter(5000, 10), 4900);
+Rows('are truncated as in the feed, or to the text around a match', () => {
+  assert.is(shortened(aMessage(7, { content: '🌳'.repeat(300) })).content, '🌳'.repeat(200));
+  const [found] = matching([aMessage(7, { content: `${'x'.repeat(5000)}a.(Needle` })], {
+    text: 'a.(needle',
+    onlyViolations: false,
+  });
+  assert.is(found?.content, `…${'x'.repeat(16)}a.(Needle`);
 });
 
 const Command = suite('command to copy');
@@ -143,7 +125,7 @@ Command('quotes any message correctly for a shell', () => {
     assert.is(stdout, text);
   }
   assert.is(
-    curlOf('http://n1:8001', "it's", false),
+    curlOf('http://n1:8001/', 'text/plain', "it's", false),
     "curl --header 'content-type: text/plain' --data-raw 'it'\\''s' 'http://n1:8001/'",
   );
 });
@@ -153,7 +135,7 @@ Command('drops a pasted byte order mark', () => {
 });
 
 Command("refers to the token's variable instead of its value", () => {
-  assert.ok(curlOf('http://n1', 'x', true).includes('Bearer $API_TOKEN'));
+  assert.ok(curlOf('http://n1/', 'text/plain', 'x', true).includes('Bearer $API_TOKEN'));
 });
 
 const Answer = suite('an API error');
@@ -185,4 +167,4 @@ Rows('detect a truncated message in any writing system', () => {
   }
 });
 
-for (const each of [Words, Formats, Rows, Backlog, Command, Answer]) each.run();
+for (const each of [Words, Formats, Rows, Command, Answer]) each.run();

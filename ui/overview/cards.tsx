@@ -5,7 +5,6 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isHeard } from '../cluster.ts';
 import { members, own, state } from '../live.ts';
 import { format, words } from '../preferences.ts';
-import { showViolations } from './reading.ts';
 import { useWriteWaits, writeWaits } from './waits.ts';
 
 interface CardProps {
@@ -38,13 +37,7 @@ function Card({ name, figure, hint, alarm = false, others }: CardProps) {
   );
 }
 
-/** The URL alone applies the filter too, but a second click would not change the URL, so we also handle the click. */
-const SeeThem = () => (
-  // biome-ignore lint/a11y/useValidAnchor: this is a real link to a URL.
-  <a href="#overview/violations" onClick={showViolations}>
-    ⚠ {words.value.seeThem}
-  </a>
-);
+const SeeThem = () => <a href="#messages/violations">⚠ {words.value.seeThem}</a>;
 
 export function Cards() {
   const w = words.value;

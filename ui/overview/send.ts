@@ -1,5 +1,5 @@
 /** Sends a message through the client library and reports the outcome. Also builds the equivalent curl command. */
-import type { LogError } from '../../client/browser.ts';
+import type { LogError, Options, Position } from '../../client/index.ts';
 
 export interface Sent {
   readonly kind: 'committed';
@@ -18,17 +18,12 @@ export interface Unsent {
 /** Long enough to keep retrying during an election. */
 const timeoutMs = 15_000;
 
-/** Appends a message. The idempotency key ensures that retries add it at most once. */
-export async function append(url: string, message: string, key: string, token: string): Promise<Sent | Unsent> {
-  try {
-    const { connect } = await import('../../client/browser.ts'); // Loaded lazily, since few viewers write.
-    const log = connect(url, { timeoutMs, ...(token !== '' && { auth: token }) });
-    const { id, lamport } = await log.append(message, { key });
-    return { kind: 'committed', id, lamport };
-  } catch (error) {
-    return unsent(error as LogError);
-  }
+/** Appends a message to the log. The idempotency key ensures that retries add it at most once. */
+export async function append(url: string, message: string, key: string, options: Options): Promise<Position> {
+  const { connect } = await import('../../client/index.ts'); // Loaded lazily, since few viewers write.
+  return connect(url, options).append(message, { key });
 }
+export const optionsFor = (token: string): Options => ({ timeoutMs, ...(token !== '' && { auth: token }) });
 
 /** The error may also come from loading the library, in which case nothing was sent. */
 export const unsent = ({ code, message, hint, outcome }: Partial<LogError>): Unsent => ({
@@ -46,7 +41,7 @@ export const typed = (text: string): string => text.replace(/^\ufeff/, '');
 export const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
 /** The command refers to $API_TOKEN instead of containing the token, because copied text can end up anywhere. */
-export function curlOf(origin: string, message: string, needsToken: boolean): string {
+export function curlOf(url: string, type: string, body: string, needsToken: boolean): string {
   const token = needsToken ? ' --header "authorization: Bearer $API_TOKEN"' : '';
-  return `curl --header 'content-type: text/plain'${token} --data-raw ${quoted(message)} ${quoted(`${origin}/`)}`;
+  return `curl --header ${quoted(`content-type: ${type}`)}${token} --data-raw ${quoted(body)} ${quoted(url)}`;
 }

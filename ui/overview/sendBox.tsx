@@ -1,51 +1,85 @@
-/** A form that sends a message to the serving node through the public API. Resending a failed text reuses its idempotency key. */
+/** A form that appends a message to the log or to a stream. Resending a failed text reuses its idempotency key. */
 
 import { signal, useSignal } from '@preact/signals';
+import type { Options, Position } from '../../client/index.ts';
+import { may, session } from '../access.ts';
 import { basePath } from '../basePath.ts';
 import { isLive, state } from '../live.ts';
+import { linkTo } from '../messages/address.ts';
 import { format, words } from '../preferences.ts';
-import { append, curlOf, type Sent, typed, type Unsent } from './send.ts';
+import { append, curlOf, optionsFor, type Sent, typed, type Unsent, unsent } from './send.ts';
 
 const historyMost = 10;
+
+/** Where the form writes to. */
+export interface Target {
+  /** Null for the log. */
+  readonly stream: string | null;
+  readonly title: string;
+  /** Why nothing can be written at the moment. It is empty while the page is still connecting. */
+  readonly obstacle: string | false;
+  append(text: string, key: string, options: Options): Promise<Position>;
+  confirmation(sent: Position): string;
+  /** The URL, content type and body of the equivalent request. */
+  request(text: string): readonly [string, string, string];
+}
+function theLog(): Target {
+  const [w, f, url] = [words.value, format.value, location.origin + basePath];
+  return {
+    stream: null,
+    title: w.send,
+    obstacle: !isLive.value && (state.hello.value === null ? '' : w.notConnected),
+    append: (text, key, options) => append(url, text, key, options),
+    confirmation: ({ id, lamport }) => w.sentAs(f.count(id), f.count(lamport)),
+    request: (text) => [`${url}/`, 'text/plain', text],
+  };
+}
 
 interface Past {
   readonly text: string;
   readonly sent: Sent;
 }
-interface Draft {
-  readonly text: string;
-  readonly key: string;
-}
 const newKey = (): string =>
   [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 
-/** This state is kept at module level, so that it survives a visit to another page. */
-const text = signal('');
+const newForm = () => ({
+  text: signal(''),
+  history: signal<readonly Past[]>([]),
+  outcome: signal<Sent | Unsent | 'sending' | null>(null),
+  draft: { text: '', key: newKey() },
+});
+/** The state of each target's form is kept at module level, so that it survives a visit to another page. */
+const forms = new Map<string | null, ReturnType<typeof newForm>>();
 const token = signal('');
-const history = signal<readonly Past[]>([]);
-const outcome = signal<Sent | Unsent | 'sending' | null>(null);
-let draft: Draft = { text: '', key: newKey() };
+function formOf({ stream }: Target): ReturnType<typeof newForm> {
+  const form = forms.get(stream) ?? newForm();
+  forms.set(stream, form);
+  return form;
+}
 
-async function send(): Promise<void> {
+async function send(target: Target): Promise<void> {
+  const form = formOf(target);
+  const { text, history, outcome } = form;
   const message = text.value;
   if (message === '' || outcome.value === 'sending') return;
-  if (draft.text !== message) draft = { text: message, key: newKey() };
+  if (form.draft.text !== message) form.draft = { text: message, key: newKey() };
   outcome.value = 'sending';
-  const result = await append(location.origin + basePath, message, draft.key, token.value.trim());
+  const result = await target
+    .append(message, form.draft.key, optionsFor(token.value.trim()))
+    .then(({ id, lamport }): Sent => ({ kind: 'committed', id, lamport }), unsent);
   outcome.value = result;
   if (result.kind !== 'committed') return;
   history.value = [{ text: message, sent: result }, ...history.value].slice(0, historyMost);
-  draft = { text: '', key: newKey() };
+  form.draft = { text: '', key: newKey() };
   if (text.value === message) text.value = ''; // Unless the user is already typing the next one.
 }
 
-function Outcome() {
+function Outcome({ target }: { readonly target: Target }) {
   const w = words.value;
-  const f = format.value;
-  const now = outcome.value;
+  const now = formOf(target).outcome.value;
   if (now === null) return null;
   if (now === 'sending') return <p class="faint">{w.sending}</p>;
-  if (now.kind === 'committed') return <p class="good">✓ {w.sentAs(f.count(now.id), f.count(now.lamport))}</p>;
+  if (now.kind === 'committed') return <p class="good">✓ {target.confirmation(now)}</p>;
   return (
     <p class="bad">
       ⚠ {w.sendFailed}: {now.error} {now.code !== null && <code>{now.code}</code>} {now.mayBeIn && w.outcomeUnknown}{' '}
@@ -58,10 +92,11 @@ function Outcome() {
   );
 }
 
-function CopyCurl() {
+function CopyCurl({ target }: { readonly target: Target }) {
+  const { text } = formOf(target);
   const w = words.value;
   const copied = useSignal<'no' | 'yes' | 'refused'>('no');
-  const command = curlOf(location.origin + basePath, text.value, state.hello.value?.needsToken ?? false);
+  const command = curlOf(...target.request(text.value), state.hello.value?.needsToken ?? session.value !== null);
   const copy = async (): Promise<void> => {
     try {
       await navigator.clipboard.writeText(command);
@@ -87,7 +122,8 @@ function CopyCurl() {
   );
 }
 
-function History() {
+function History({ target }: { readonly target: Target }) {
+  const { text, history } = formOf(target);
   const w = words.value;
   const f = format.value;
   if (history.value.length === 0) return null;
@@ -112,9 +148,9 @@ function History() {
             <span class="past" dir="auto">
               {past.text.slice(0, 80)}
             </span>
-            <span class="faint">
-              {w.id} {f.count(past.sent.id)}, L {f.count(past.sent.lamport)}
-            </span>
+            <a href={linkTo(target.stream, past.sent.id)}>
+              {target.stream === null ? w.id : w.offset} {f.count(past.sent.id)}
+            </a>
           </li>
         ))}
       </ol>
@@ -122,27 +158,31 @@ function History() {
   );
 }
 
-export function SendBox() {
+export function SendBox({ target = theLog() }: { readonly target?: Target }) {
+  const { text, outcome } = formOf(target);
   const w = words.value;
   const hello = state.hello.value;
-  const needsToken = hello?.needsToken === true && hello.signedIn !== true;
-  const canSend = isLive.value;
+  const needsToken = hello?.needsToken === true && hello.signedIn !== true && session.value === null;
+  const grant = target.stream === null ? 'write' : (`write:${target.stream}` as const);
+  const refusal = session.value !== null && !may(grant) && w.mayNotWrite(session.value.name, grant);
+  const obstacle = refusal || target.obstacle;
   return (
     <section class="panel" aria-labelledby="send">
       <div class="panel-head">
-        <h3 id="send">{w.send}</h3>
+        <h3 id="send">{target.title}</h3>
       </div>
       <form
         class="send"
         onSubmit={(event) => {
           event.preventDefault();
-          void send();
+          void send(target);
         }}
       >
         <label for="message">{w.message}</label>
         <textarea
           id="message"
           rows={2}
+          disabled={refusal !== false}
           value={text.value}
           onInput={({ currentTarget }) => {
             text.value = typed(currentTarget.value);
@@ -150,7 +190,7 @@ export function SendBox() {
           onKeyDown={(event) => {
             if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;
             event.preventDefault();
-            if (canSend) void send();
+            if (obstacle === false) void send(target);
           }}
         />
         {needsToken && (
@@ -172,17 +212,21 @@ export function SendBox() {
           </>
         )}
         <div class="actions">
-          <button type="submit" class="primary" disabled={!canSend || text.value === '' || outcome.value === 'sending'}>
+          <button
+            type="submit"
+            class="primary"
+            disabled={obstacle !== false || text.value === '' || outcome.value === 'sending'}
+          >
             {w.sendIt}
           </button>
-          <CopyCurl />
+          <CopyCurl target={target} />
         </div>
-        {!canSend && state.hello.value !== null && <p class="warn">{w.notConnected}</p>}
+        {obstacle && <p class="warn">{obstacle}</p>}
         <div role="status">
-          <Outcome />
+          <Outcome target={target} />
         </div>
       </form>
-      <History />
+      <History target={target} />
     </section>
   );
 }

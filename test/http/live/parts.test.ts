@@ -62,6 +62,11 @@ Parts('merged views and the history drop other messages before they drop violati
   const history = new History(8001);
   for (let from = 1; from < 3 * historyMessages; from += 50) history.add(full(from));
   const kept = unpackedMessages(history.read().messages);
+  assert.equal(
+    unpackedMessages(history.read(kept.at(-1)?.id).messages),
+    kept.slice(-1),
+    'trimmed messages are left out',
+  );
   assert.equal([kept.length, ...kept.filter(({ violation }) => violation).map(({ id }) => id)], [historyMessages, ...wrong]); // biome-ignore format: one line
   for (let from = 2001; from < 2001 + 2 * historyMessages; from += 50)
     history.add(aView({ messages: { count: 50, shown: shown(from, (id) => id % 2 === 0) } }));

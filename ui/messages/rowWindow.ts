@@ -1,5 +1,12 @@
-/** List virtualization (which rows of a long list are rendered), and the search filter for messages. Pure. */
+/** The rows of the message table: which of a long list are rendered, and how their content is shown. Pure. */
 import type { MessageView } from '../../actors/observation.ts';
+
+/** A message of the log or of a stream. A stream's message has its offset as `id`, and neither a node nor a time. */
+export interface Row extends Omit<MessageView, LogOnly>, Partial<Pick<MessageView, LogOnly>> {
+  /** The bytes of a message that is not text. Its `content` is their hexadecimal form. */
+  readonly data?: Uint8Array | undefined;
+}
+type LogOnly = 'origin' | 'seen' | 'physicalSeconds';
 
 /** Extra rows above and below the viewport, so that fast scrolling shows no gap. */
 const spareRows = 8;
@@ -40,20 +47,15 @@ export function nextRow(key: string, from: number | null, { top, height, row, ro
   return step === undefined ? null : within(from + step);
 }
 
-export interface Search {
-  readonly text: string;
-  readonly onlyViolations: boolean;
-}
-export const isSearch = ({ text, onlyViolations }: Search): boolean => text.trim() !== '' || onlyViolations;
-
-export function matching(rows: readonly MessageView[], search: Search): readonly MessageView[] {
-  if (!isSearch(search)) return rows;
-  const wanted = search.text.trim().toLowerCase();
-  return rows.filter(
-    ({ content, id, origin, violation }) =>
-      (violation || !search.onlyViolations) &&
-      (wanted === '' || String(id) === wanted || String(origin) === wanted || content.toLowerCase().includes(wanted)),
-  );
+/** The feed truncates messages to the same length. */
+const shownCharacters = 200;
+const charactersBeforeMatch = 16;
+/** Keeps only what a row can show. It is the start of the content, or the text around a match that would be out of sight. */
+export function shortened({ data: _, ...row }: Row, matchAt = 0): Row {
+  const from = matchAt > 2 * charactersBeforeMatch ? matchAt - charactersBeforeMatch : 0;
+  // Joining makes a copy, whereas a slice would keep the whole message in memory.
+  const shown = [...row.content.slice(from, from + 2 * shownCharacters)].slice(0, shownCharacters).join('');
+  return { ...row, content: from > 0 ? `…${shown}` : shown };
 }
 
 /**

@@ -1,0 +1,99 @@
+/** The controls above the table: searching, with its progress, and jumping to a message. */
+import { useEffect, useState } from 'preact/hooks';
+import { place } from '../address.ts';
+import { format, wordsOf } from '../preferences.ts';
+import { idIn } from './address.ts';
+import type { Browser } from './browser.ts';
+import type { Found, Query, Search } from './search.ts';
+import { messageWords } from './words.ts';
+
+const everything: Query = { text: '', onlyViolations: false };
+
+export function Tools({ browser, isStream }: { readonly browser: Browser; readonly isStream: boolean }) {
+  const w = wordsOf(messageWords);
+  const [query, setQuery] = useState(everything);
+  const search = (next: Query): void => {
+    setQuery(next);
+    if (next.text.trim() === '' && !next.onlyViolations) browser.search.clear();
+    else void browser.search.start(browser.source, next);
+  };
+  useEffect(() => {
+    if (place.value === 'violations') search({ text: '', onlyViolations: true });
+  }, [place.value]);
+  const hasSearch = browser.search.found.value !== null;
+  useEffect(() => () => void (hasSearch && setQuery(everything)), [hasSearch]);
+  const jump = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const input = (event.currentTarget as HTMLFormElement).elements[0] as HTMLInputElement;
+    const id = idIn(input.value);
+    input.setCustomValidity(id === null ? w.notANumber : '');
+    if (id === null) return void input.reportValidity();
+    browser.search.clear();
+    browser.jumpTo(id);
+  };
+  const where = isStream ? w.goToOffset : w.goToId;
+  return (
+    <div class="tools">
+      {/* biome-ignore lint/a11y/useSemanticElements: the search element cannot be submitted. */}
+      <form
+        role="search"
+        onSubmit={(event) => {
+          event.preventDefault();
+          search(query);
+        }}
+      >
+        <input
+          type="search"
+          aria-label={w.search}
+          placeholder={isStream ? w.searchStream : w.searchLog}
+          value={query.text}
+          onInput={({ currentTarget: { value } }) => (value === '' ? search : setQuery)({ ...query, text: value })}
+        />
+        {!isStream && (
+          <select
+            aria-label={w.only}
+            value={query.onlyViolations ? 'violations' : 'every'}
+            onChange={({ currentTarget }) => search({ ...query, onlyViolations: currentTarget.value === 'violations' })}
+          >
+            <option value="every">{w.every}</option>
+            <option value="violations">{w.onlyViolations}</option>
+          </select>
+        )}
+        <button type="submit">{w.search}</button>
+      </form>
+      <form onSubmit={jump} noValidate>
+        <input aria-label={where} placeholder={where} inputMode="numeric" />
+        <button type="submit">{w.go}</button>
+      </form>
+    </div>
+  );
+}
+
+/** `total` is about how many messages there are, if that is known. */
+export function Progress({
+  search,
+  found,
+  total,
+}: {
+  readonly search: Search;
+  readonly found: Found;
+  readonly total: number | undefined;
+}) {
+  const w = wordsOf(messageWords);
+  const f = format.value;
+  const { count, from, to, rows, state } = found;
+  const isRunning = state === 'searching';
+  return (
+    <p class="searched">
+      {isRunning && <progress aria-label={w.searching} {...(total && { value: count, max: total })} />}
+      <span role="status" class={state === 'failed' ? 'bad' : ''}>
+        {w[state]}
+      </span>{' '}
+      {count > 0 && `${w.searched(f.count(count), f.count(from), f.count(to))} `}
+      {w.found(f.count(rows.length))}{' '}
+      <button type="button" class="small" onClick={() => (isRunning ? search.stop() : search.clear())}>
+        {isRunning ? w.stop : w.clear}
+      </button>
+    </p>
+  );
+}
