@@ -18,8 +18,8 @@ const markup = '<img src=x onerror="document.title=1">';
 
 function callsTo(node: RealNode) {
   const headers = { Authorization: `Bearer ${owner}`, 'Content-Type': 'application/json' };
-  const call = async (method: string, path: string, body: unknown) => {
-    const answer = await node.call(path, { method, headers, body: JSON.stringify(body) });
+  const call = async (method: string, path: string, body?: unknown) => {
+    const answer = await node.call(path, { method, headers, body: JSON.stringify(body) ?? '' });
     assert.ok(answer.status < 300, `${path}: ${answer.body}`);
     return answer.body.length > 0 ? answer.json : {};
   };
@@ -109,9 +109,9 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
 
       await page.getByRole('link', { name: 'Cluster' }).click();
       await see(page, 'There is no limit, so messages stay');
+      await callsTo(node).call('DELETE', '/v1/stream/orders/24');
       await page.goBack();
-      await page.getByRole('button', { name: 'As a table' }).click();
-      assert.is(await page.locator('.twin td.number').last().innerText(), '–', 'the history began before the group');
+      await page.getByRole('img', { name: 'Lag: now 1,480, maximum 1,554' }).waitFor(); // The history has survived.
 
       await cluster.kill(1);
       await see(page, /cannot be read right now; retrying\. What you see is from/);
