@@ -35,7 +35,7 @@ async function addGroups(node: RealNode): Promise<void> {
   const append = (stream: string, values: readonly number[]) => call('PUT', `/v1/stream/${stream}`, values);
   await call('PUT', '/v1/groups/secret', { streams: 'payroll' });
   await call('PUT', '/v1/groups/billing', { streams: 'orders/*', tries: 2, backoff_ms: 0, lease_ms: 600_000 });
-  await append('orders/poison', [1]);
+  await append('orders/poison', [666_001]);
   for (const error of ['first', markup]) await fail('billing', error);
   await append('orders/declined', [1, 2, 3]);
   await call('PUT', '/v1/groups/billing', { streams: 'orders/*', backoff_ms: 600_000 });
@@ -98,14 +98,16 @@ test('shows groups, leases, back-offs and dead letters, as far as the token allo
         'orders/old Messages that were removed before the group acknowledged them: 1,200 Open',
         `orders/poison failed 2 times ${markup} Open`,
       ]);
-      const link = await page.getByRole('link', { name: 'orders/poison' }).getAttribute('href');
-      assert.match(String(link), /^#messages\/stream\/orders\/poison\?offset=\d{16}_\d{16}$/);
       await judge(page, 'group');
       assert.equal(
         reads.map((url) => new URL(url).searchParams.getAll('touch')),
         [['false']],
         'dead letters are read once, without restarting a TTL',
       );
+
+      await page.getByRole('link', { name: 'orders/poison' }).click();
+      await page.getByRole('dialog').getByText('666001').waitFor();
+      await page.goBack();
 
       await page.getByRole('link', { name: 'Cluster' }).click();
       await see(page, 'There is no limit, so messages stay');

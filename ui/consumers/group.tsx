@@ -3,6 +3,7 @@ import { useMemo } from 'preact/hooks';
 import type { GroupPosition, GroupSummary } from '../../client/types.ts';
 import { may } from '../access.ts';
 import { log } from '../log.ts';
+import { idIn, linkTo } from '../messages/address.ts';
 import { oneLine } from '../messages/rowWindow.ts';
 import { Chart, type Line } from '../overview/chart.tsx';
 import { format } from '../preferences.ts';
@@ -63,9 +64,6 @@ const Title = ({ text, count }: { readonly text: string; readonly count: number 
   </h3>
 );
 
-const linkTo = (stream: string, offset?: string): string =>
-  `#messages/stream/${stream.split('/').map(encodeURIComponent).join('/')}${offset ? `?offset=${encodeURIComponent(offset)}` : ''}`;
-
 /** `of` is the number of such streams, which may be more than the node lists. */
 type PositionsProps = Readonly<{ title: string; none: string; rows: readonly GroupPosition[]; of?: number }>;
 
@@ -122,7 +120,7 @@ function Letters({ summary: { group, dead }, isOld }: Props) {
                 <WhatHappened {...letter} />
               </th>
               <td>
-                <a href={linkTo(name, letter.at)}>{w.letter}</a>
+                <a href={linkTo(name, Number.parseInt(letter.at, 10))}>{w.letter}</a>
               </td>
             </tr>
           ))}
@@ -146,7 +144,7 @@ function WhatHappened({ stream, offset, failures, error, lost }: Letter) {
     return <i>{w.notALetter}</i>;
   return (
     <>
-      <a href={linkTo(stream, typeof offset === 'string' ? offset.slice(0, 33) : '')}>{oneLine(stream)}</a>{' '}
+      <a href={linkTo(stream, (typeof offset === 'string' && idIn(offset)) || undefined)}>{oneLine(stream)}</a>{' '}
       {!isLost && <span class="faint">{w.failedTimes(Number(failures))}</span>}
       {isLost && <small class="warn">{w.lost(format.value.count(lost))}</small>}
       {typeof error === 'string' && <small class="bad">{oneLine(error.slice(0, 255))}</small>}
