@@ -33,7 +33,7 @@ export interface Platform {
 }
 
 export const connectBy =
-  ({ transport, ...platform }: Platform): Connect =>
+  (platform: Platform): Connect =>
   <T>(
     urls: string | readonly string[],
     { codec, bookmark, ...options }: Options & { readonly codec?: Codec<T> } = {},
@@ -41,7 +41,7 @@ export const connectBy =
     const { timeoutMs = 30_000, bufferBytes = 16 * 1024 * 1024 } = options;
     const shared = {
       ...platform,
-      nodes: new Nodes(typeof urls === 'string' ? [urls] : urls, options, transport),
+      nodes: new Nodes(typeof urls === 'string' ? [urls] : urls, options, platform.transport),
       codec: codec ?? (plainText as Codec<unknown> as Codec<T>),
       timeoutMs,
       bufferLength: bufferBytes,

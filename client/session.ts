@@ -6,7 +6,7 @@ import { checkedMessage, Received } from './message.ts';
 import type { Nodes } from './nodes.ts';
 import { Reader, type Source } from './reader.ts';
 import { StreamReplica } from './replica.ts';
-import { Stream } from './stream.ts';
+import { Stream, type StreamParts } from './stream.ts';
 import { appendAll, deleteStream, type StreamSource } from './streamCalls.ts';
 import { readStream } from './streamReader.ts';
 import { Attempts } from './tries.ts';
@@ -39,7 +39,7 @@ import { within } from './waiting.ts';
 import { type Busy, Writer } from './writer.ts';
 
 /** What all sessions of a client have in common. */
-export interface Shared<T> extends Omit<Platform, 'transport'> {
+export interface Shared<T> extends Platform {
   readonly nodes: Nodes;
   readonly codec: Codec<T>;
   readonly timeoutMs: number;
@@ -69,14 +69,12 @@ class ClientSession<T> implements Session<T> {
     return position as Position;
   }
   async appendBatch(values: readonly T[], options: AppendOptions = {}): Promise<Position[]> {
-    this.#checkOpen();
-    const { codec } = this.#shared;
+    const { codec } = this.#source();
     return this.#writer.append(values.map((value) => codec.encode(value)), options); // biome-ignore format: one line
   }
   async appendFrom(source: Iterable<T> | AsyncIterable<T>, options: StreamOptions): Promise<Tally> {
-    this.#checkOpen();
-    const { timeoutMs, busy } = this.#shared;
-    const stream = new Stream({ ...this.#shared, memory: this.#memory }, source, { timeoutMs, ...options });
+    const { timeoutMs, busy } = this.#source();
+    const stream = new Stream(this.#source(), source, { timeoutMs, ...options });
     busy.add(stream);
     try {
       return await stream.idle;
@@ -139,7 +137,7 @@ class ClientSession<T> implements Session<T> {
         return new Received(message, this.#shared.codec);
       });
     } catch (error) {
-      if (error instanceof LogError && error.code === 'MESSAGE_NOT_FOUND') return undefined;
+      if ((error as LogError).code === 'MESSAGE_NOT_FOUND') return undefined;
       throw error;
     }
   }
@@ -153,8 +151,7 @@ class ClientSession<T> implements Session<T> {
 
   async #ask<R>(path: string, options: CallOptions | undefined, resultOf: (answer: unknown) => R): Promise<R> {
     const { signal, timeoutMs = this.#shared.timeoutMs } = options ?? {};
-    this.#checkOpen();
-    return this.#shared.nodes.ask({
+    return this.#source().nodes.ask({
       memory: this.#memory,
       until: Date.now() + timeoutMs,
       signal,
@@ -165,18 +162,15 @@ class ClientSession<T> implements Session<T> {
   }
 
   /** What a call needs from its session. Throws if the client is closed. */
-  #source(): Source<T> & StreamSource {
-    this.#checkOpen();
+  #source(): Source<T> & StreamSource & StreamParts<T> {
+    if (this.#shared.closing.signal.aborted)
+      throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
     return { ...this.#shared, memory: this.#memory, closing: this.#shared.closing.signal };
   }
   #full(): NonNullable<Platform['full']> {
     const { full } = this.#shared;
     if (!full) throw new TypeError('for this call, import distributed-log/client/full');
     return full;
-  }
-  #checkOpen(): void {
-    if (this.#shared.closing.signal.aborted)
-      throw new LogError('CLOSED', 'the client was closed', { outcome: 'not_done' });
   }
 }
 
