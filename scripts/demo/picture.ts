@@ -123,7 +123,7 @@ async function shootIncident(cluster: Cluster, page: Page, path: string): Promis
   const span = [to - 30_000, to].map((at) => `${new Date(at).toISOString().slice(0, 19)}Z`);
   await page.goto(`${cluster.nodes[0]?.url}/dashboard?lang=en#incidents/${span.join('/')}`);
   await page
-    .getByRole('button', { name: /No leader for .* crashed or was killed/ })
+    .getByRole('button', { name: /crashed or was killed .* no leader for/ })
     .first()
     .click();
   await page.mouse.move(0, 0);

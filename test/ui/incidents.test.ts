@@ -142,7 +142,7 @@ Answers("lead to an outage's card from its link and from each of its details", (
     assert.is(selectionIn(view, chosen).outage, outage);
     for (const detail of outage.details) assert.is(selectionIn(view, nameOf(detail, view.nodes)).outage, outage);
   }
-  assert.is(selectionIn(view, { kind: 'writes', node: 8001, at: view.from + 5000 }).outage, undefined);
+  assert.is(selectionIn(view, { kind: 'writes', node: 8001, at: view.from + 31_000 }).outage, undefined);
   assert.is(selectionIn(view, { kind: 'outage', node: null, at: view.from }).outage, undefined);
 });
 
@@ -170,7 +170,7 @@ Recent('are asked for again while a node that could explain them is unreachable'
   const outage = { ...view.outages[0]!, missing: [8003] };
   const nodes = [first, second, { ...third, heard: 'unreachable', since: null } as const];
   const known = merged(null, { ...view, nodes, outages: [outage] });
-  assert.ok(known.settledAt < outage.from);
+  assert.ok(known.settledAt < outage.to);
   assert.equal(merged(known, { ...view, from: known.settledAt }).outages, view.outages);
 });
 

@@ -14,15 +14,24 @@ export interface Answer {
 /** An incident's time can shift as more nodes report it, so a link matches within this tolerance. */
 const movesMs = 2000;
 
-export function answerFor(view: IncidentsView, { kind, node, at }: Chosen): Answer | null {
-  if (isCall(kind)) return node === null ? null : waitAt(view, node, at, kind);
+export function answerFor(view: IncidentsView, chosen: Chosen): Answer | null {
+  const { kind, node, at } = chosen;
+  const moment = isCall(kind) && node !== null ? waitAt(view, node, at, kind) : null;
+  const incident = nearest(view, chosen, ({ from, to }) => from - movesMs < at && at < to + movesMs);
+  return moment ?? (incident ? { incident, slice: null } : null);
+}
+
+/** An outage is reported whole, so some of its details may lie outside the period, and so outside `view.incidents`. */
+function nearest(
+  view: IncidentsView,
+  { kind, node, at }: Chosen,
+  fits: (one: Incident) => boolean,
+): Incident | undefined {
   const awayMs = ({ from, to }: Incident): number => Math.max(0, from - at, at - to);
-  const found = view.incidents
-    .filter(
-      (one) => one.kind === kind && (node === null || ('node' in one && one.node === node)) && awayMs(one) < movesMs,
-    )
-    .sort((a, b) => Math.abs(a.from - at) - Math.abs(b.from - at))[0];
-  return found === undefined ? null : { incident: found, slice: null };
+  return [...view.outages.flatMap(({ details }) => details), ...view.incidents]
+    .filter((one) => one.kind === kind && (node === null || ('node' in one && one.node === node)))
+    .filter(fits)
+    .sort((a, b) => awayMs(a) - awayMs(b) || Math.abs(a.from - at) - Math.abs(b.from - at))[0];
 }
 
 function waitAt(view: IncidentsView, node: number, at: number, kind: Calls): Answer | null {
@@ -47,7 +56,7 @@ const coarseMs = 10_000;
 
 export function selectionIn(view: IncidentsView | null, chosen: Chosen | null): Selection {
   if (view === null || chosen === null) return { answer: null, detail: undefined, outage: undefined };
-  const { kind, node, at } = chosen;
+  const { kind, at } = chosen;
   if (kind === 'outage') {
     const [outage] = view.outages
       .filter(({ from, to }) => from - coarseMs <= at && at <= to + movesMs)
@@ -55,10 +64,10 @@ export function selectionIn(view: IncidentsView | null, chosen: Chosen | null): 
     return { answer: null, detail: undefined, outage };
   }
   const answer = answerFor(view, chosen);
-  const detail = answer?.slice
-    ? view.incidents.find(
-        (one) => one.kind === kind && 'node' in one && one.node === node && one.from <= at && at < one.to,
-      )
+  // A selected moment belongs to the slow period that overlaps its slice.
+  const slice = answer?.slice;
+  const detail = slice
+    ? nearest(view, chosen, ({ from, to }) => from < slice.from + slice.ms && (to > slice.from || from >= slice.from))
     : answer?.incident;
   return { answer, detail, outage: detail && view.outages.find(({ details }) => details.includes(detail)) };
 }
@@ -69,10 +78,11 @@ export function nameOf(incident: Incident, nodes: readonly NodePast[]): Chosen {
   const node = 'node' in incident ? incident.node : null;
   if (!isCall(kind)) return { kind, node, at: from };
   const slices =
-    nodes.find(({ id }) => id === node)?.slices.filter((slice) => slice.from >= from && slice.from < to) ?? [];
+    nodes.find(({ id }) => id === node)?.slices.filter((slice) => slice.from + slice.ms > from && slice.from < to) ??
+    [];
   const worst = slices.reduce<Slice | undefined>(
     (most, slice) => ((slice[kind].max_ms ?? 0) > (most?.[kind].max_ms ?? -1) ? slice : most),
     undefined,
   );
-  return { kind, node, at: worst?.from ?? from };
+  return { kind, node, at: Math.max(from, worst?.from ?? from) };
 }

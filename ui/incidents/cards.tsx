@@ -16,6 +16,10 @@ import { timeOf } from './times.ts';
 /** How many minor outages and changes are shown at first, and how many entries each "more" adds. */
 const [few, many] = [5, 50];
 
+/** A peer's times move by a millisecond or so between responses. A key that moved with them would lose the keyboard focus. */
+const keyOf = (one: Incident): string =>
+  `${one.kind} ${Math.round(one.from / 250)} ${'node' in one ? one.node : ''} ${'peer' in one ? one.peer : ''}`;
+
 export function Cards({ view }: { readonly view: IncidentsView }) {
   const w = words.value;
   const added = useSignal(0);
@@ -31,7 +35,7 @@ export function Cards({ view }: { readonly view: IncidentsView }) {
       {ranked.length === 0 && <p>{w.nothing}</p>}
       <ol aria-labelledby="outages">
         {listed.map((outage) => (
-          <Card key={`${outage.from} ${JSON.stringify(outage.cause)}`} outage={outage} view={view} />
+          <Card key={keyOf(outage.details[0] as Incident)} outage={outage} view={view} />
         ))}
       </ol>
       <More left={ranked.length - listed.length} limit={added} />
@@ -89,7 +93,7 @@ function Lines({ incidents, view }: { readonly incidents: readonly Incident[]; r
   return (
     <ol class="lines">
       {incidents.map((one) => (
-        <li key={`${one.kind} ${one.from} ${'node' in one ? one.node : ''} ${'peer' in one ? one.peer : ''}`}>
+        <li key={keyOf(one)}>
           <button
             type="button"
             aria-pressed={selection.value.detail === one}

@@ -136,8 +136,8 @@ export function lanesOf({ nodes, leaders, incidents, outages }: IncidentsView): 
     ...(changes.length > 0 ? [{ kind: 'changes', name: '', bars: changes } as const] : []),
   ];
 }
-export const isChange = (one: Incident): boolean =>
-  one.kind === 'upgraded' || one.kind === 'admin_call' || !(one.kind === 'no_leader' || 'node' in one);
+/** Whether it is an administrative change, and not a fault or its effect. */
+export const isChange = ({ kind }: Incident): boolean => !/^(no_leader$|writes$|reads$|node_|disk_|link_)/.test(kind);
 export const isCall = (kind: string): kind is Calls => kind === 'writes' || kind === 'reads';
 
 /** Keeps only one of the bars that would be drawn in the same place, since a week may have ten thousand. */

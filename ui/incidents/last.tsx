@@ -18,8 +18,9 @@ async function refresh(isWanted: () => boolean): Promise<number> {
     const view = (await fetchIncidents(nextQuery(recent.value))) as IncidentsView;
     if (isWanted()) recent.value = merged(recent.value, view);
     hasFailed.value = false;
-    // A long period costs the node more, so it is repeated less often.
-    return view.outages.some(({ goes_on }) => goes_on) ? Math.min(60_000, 2000 + (view.to - view.from) / 20) : 10_000;
+    // A long outage costs the node more to judge, so we ask about it less often.
+    const ongoing = view.outages.find(({ goes_on }) => goes_on);
+    return ongoing ? Math.min(60_000, 2000 + (ongoing.to - ongoing.from) / 20) : 10_000;
   } catch {
     hasFailed.value = true;
     return retryMs;

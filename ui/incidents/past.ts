@@ -10,7 +10,7 @@ import { useEffect } from 'preact/hooks';
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { place, route } from '../address.ts';
 import { download } from '../download.ts';
-import { asOfNodeMs } from '../live.ts';
+import { asOfNodeMs, isLive } from '../live.ts';
 import { type Asked, type Chosen, placeIn, spanOf, textOf } from './address.ts';
 import { selectionIn } from './answer.ts';
 import type { Span } from './drawing.ts';
@@ -39,7 +39,7 @@ export const shown = computed(
 export const selection = computed(() => selectionIn(shown.value, shownPlace.value.chosen));
 /** Whether the data reaches up to the present. */
 export const isCurrent = computed(
-  () => file.value === null && failure.value === null && 'lastMs' in shownPlace.value.asked,
+  () => isLive.value && file.value === null && failure.value === null && 'lastMs' in shownPlace.value.asked,
 );
 /** The range of the timeline. A sliding range ends at the latest response. */
 export const shownSpan = computed<Span>(() => {

@@ -26,13 +26,12 @@ export function merged(
 ): Recent {
   const recordedSince = Math.min(...nodes.map(({ since }) => since ?? until));
   const since = Math.max(until - hourMs, known?.since ?? recordedSince);
-  const outages = [...(known?.outages.filter(({ to }) => to < from && to >= since) ?? []), ...fresh];
+  // The node reports every outage that has a detail in the requested period, and reports it whole.
+  const isKept = ({ to, details }: Outage): boolean => to >= since && details.every((one) => one.to < from);
+  const outages = [...(known?.outages.filter(isKept) ?? []), ...fresh].sort((a, b) => a.from - b.from);
   // A node that is unreachable now may explain an outage once it is back.
   const isAwaited = (id: number): boolean => nodes.some((node) => node.id === id && node.heard === 'unreachable');
-  // Each request must cover an outage whole or not at all, so that it replaces what we knew of it.
-  const settledAt = outages.reduceRight(
-    (at, one) => (one.to + settlingMs >= at || one.missing.some(isAwaited) ? Math.min(at, one.from - 2000) : at),
-    until - settlingMs,
-  );
+  const provisional = outages.filter(({ missing }) => missing.some(isAwaited));
+  const settledAt = Math.min(until, ...provisional.map(({ to }) => to)) - settlingMs;
   return { outages, since, until, settledAt };
 }

@@ -41,7 +41,7 @@ export function TimeLine({ view, span }: Shown) {
   return (
     <div class="time-line">
       <ul class="legend">
-        {(['p99', 'p50', 'failed', 'leads', 'nobody', 'untold'] as const).map((name) => (
+        {(['p99', 'p50', 'failed', 'leads', 'nobody', 'down', 'slow', 'untold'] as const).map((name) => (
           <li key={name}>
             <span class={`key ${name}`} /> {w[name]}
           </li>
