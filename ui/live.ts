@@ -174,7 +174,7 @@ async function catchUp(): Promise<void> {
     const { readNewest } = await import('./backlog.ts');
     state.addMessages(await readNewest(Math.max(1, lastId - knownId)));
   } catch {
-    // The table marks what it lacks.
+    setTimeout(() => isLive.peek() && showsMessages.peek() && catchUp(), 2000);
   }
 }
 

@@ -73,10 +73,11 @@ test('marks what the overview leaves out, holds it still when the user scrolls, 
     await see(page, 'message 58981');
     const before = await rows.innerText();
     feed.tick({ views: all({ messages: [aMessage(70_000, { content: 'newest of all' })] }) });
-    await page.locator('.rows [aria-rowcount="6003"]').waitFor();
+    await page.locator('.rows [aria-rowcount="6004"]').waitFor();
     await until('the same rows as before', async () => (await rows.innerText()) === before || undefined);
     await rows.evaluate((box) => box.scrollTo(0, 0));
     await see(page, 'Ids 59,982 to 69,999 are not shown here');
+    await see(page, 'Ids 70,001 to 90,208 are not shown here');
     feed.cluster = { ...aCluster, firstId: 59_981 };
     await showsRows(page, ['newest of all', 'message 59981']);
     await see(page, 'Earlier messages were trimmed.');

@@ -102,11 +102,13 @@ Window(
       await reach('older', (ids) => ids[0] === 1);
       await browser.search.start(source, { text: 'message 2', onlyViolations: false });
       node.configure({ start: { index: 1, firstId: 28 } });
-      await reach(null, (ids) => ids[0] === 28);
+      await reach('older', (ids) => ids[0] === 28 && browser.window.peek()?.start !== null);
       assert.equal([browser.window.peek()?.start, idsOf(browser.search.found.peek()?.rows)], ['trimmed', [28, 29]]);
       assert.is(await source.get(27, never), undefined);
       browser.jumpTo(3);
       await reach(null, () => browser.target.peek()?.id === 28);
+      browser.jumpTo(1_000_000);
+      await reach(null, () => browser.target.peek()?.id === 30);
       node.configure({ start: { index: 1, firstId: 31 } });
       assert.equal(await source.before(Infinity, 5, never), { rows: [], start: 'trimmed' });
     });
@@ -157,6 +159,22 @@ for (const nextId of [154, 1_000_000_000]) {
     }),
   );
 }
+Reading(
+  'reaches into the archive only when the user scrolls that far',
+  inWorld(async ({ url, node }) => {
+    node.fill(texts(1, 20));
+    node.fill(texts(21, 30));
+    node.archivedBefore = 21;
+    let archiveReads = 0;
+    node.bucket = async () => void archiveReads++;
+    await browsing(logSource(connect(url)), async (_, reach) => {
+      await reach(null, (ids) => ids.at(-1) === 30);
+      assert.is(archiveReads, 0);
+      await reach('older', (ids) => ids.length === 30);
+      assert.ok(archiveReads > 0);
+    });
+  }),
+);
 Reading.run();
 
 const Searching = suite('searching');

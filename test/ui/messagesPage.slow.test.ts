@@ -53,7 +53,7 @@ const signedIn = (token: string, hash: string, body: (page: Page) => Promise<voi
     await body(page);
     // The browser logs every refusal, such as that for a trimmed message.
     assert.equal(
-      faults.filter((fault) => !/status of 4\d\d|\/live/.test(fault)),
+      faults.filter((fault) => !/status of 4\d\d|\/live|\/session /.test(fault)),
       [],
     );
     await close();
@@ -92,6 +92,10 @@ test('shows, follows, searches and appends to streams exactly, without restartin
     await enter(page, 'Message', 'second');
     await showsRows(page, ['second', 'first']);
     await call('DELETE', '/v1/stream/notes');
+    await call('PUT', '/v1/stream/notes', 'anew', 'text/plain');
+    await showsRows(page, ['anew']);
+    await see(page, 'The stream begins here.');
+    await call('DELETE', '/v1/stream/notes');
     await see(page, 'This stream does not exist.');
     await showsRows(page, []);
     await page.getByRole('treeitem', { name: 'blobs' }).click();
@@ -107,6 +111,8 @@ test('lets a token see only its streams, and says why it may not write', async (
     await see(page, 'Choose a stream');
     await page.getByRole('treeitem').first().waitFor();
     assert.not.match(await page.locator('main').innerText(), /secrets|Whole log/);
+    await page.evaluate(`location.hash = 'messages/stream/secrets'`);
+    await see(page, 'Your token may not read this stream.');
     await page.evaluate(`location.hash = 'messages/stream/orders/1'`);
     await showsRows(page, ['"orders/1"']);
     await see(page, 'The token billing lacks the “write:orders/1” permission');

@@ -7,7 +7,7 @@ export const offsetOf = (id: number): string => `${String(id).padStart(16, '0')}
 export function idIn(text: string): number | null {
   const [, digits] = /^(\d+|\d{1,3}(?:[.,\s]\d{3})+)(?:_0{16})?$/.exec(text.trim()) ?? [];
   const id = Number(digits?.replace(/\D/g, ''));
-  return Number.isSafeInteger(id) ? id : null;
+  return id < Number.MAX_SAFE_INTEGER ? id : null;
 }
 
 /** The link to the whole log (`stream` is null), to a stream, or to one of their messages. */

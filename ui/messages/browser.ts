@@ -145,7 +145,11 @@ export class Browser {
     // A follower that has fallen a page behind skips to the end.
     const end = rows.length === size && this.isFollowing.peek() && (await this.source.before(Infinity, size, signal));
     if (end && this.isFollowing.peek()) this.#show(this.#take(end.rows, signal), end.start);
-    else this.#show(all.slice(-maxRows), all.length > maxRows ? null : (this.window.peek()?.start ?? null));
+    else
+      this.#show(
+        all.slice(-maxRows),
+        all.length > maxRows || this.#rows.length === 0 ? null : (this.window.peek()?.start ?? null),
+      );
   }
 
   /** Messages are removed oldest first, so it is enough to ask for the oldest one on the page. */
@@ -155,9 +159,11 @@ export class Browser {
     if ((await this.source.get(oldest, signal)) === undefined) {
       const firstId = (await this.source.after(oldest, 1, signal))[0]?.id ?? Infinity;
       const left = this.#rows.filter(({ id }) => id >= firstId);
-      if (left.length < this.#rows.length) this.#show(left, 'trimmed');
+      // The next read finds out what comes before them, since a stream may have been replaced rather than trimmed.
+      if (left.length < this.#rows.length) this.#show(left, null);
       this.search.dropBefore(firstId);
       this.removals.value++;
+      if (left.length === 0) this.#moveTo(Infinity);
     }
     this.#checkedAtMs = Date.now();
   }

@@ -60,14 +60,15 @@ function List({ browser, stream }: ListProps) {
   const w = { ...words.value, ...wordsOf(messageWords) };
   const f = format.value;
   const page = browser.window.value;
+  const notes = { first: stream === null ? w.logBegins : w.streamBegins, trimmed: w.trimmed };
+  const end = page?.start ? notes[page.start] : w.loading;
   const lines = useMemo(() => {
     if (page === null) return [];
-    const notes = { first: stream === null ? w.logBegins : w.streamBegins, trimmed: w.trimmed };
     const rows = stream === null ? withGaps(page.rows, (from, to) => w.lost(f.count(from), f.count(to))) : page.rows;
-    return [{ id: 0, note: page.start === null ? w.loading : notes[page.start] }, ...rows];
+    return [{ id: 0, note: end }, ...rows];
   }, [page, f]);
   if (page === null) return browser.error.value === null ? <p class="empty">{w.loading}</p> : null;
-  if (page.rows.length === 0) return <p class="empty">{page.start === 'trimmed' ? w.trimmed : w.empty}</p>;
+  if (page.rows.length === 0) return <p class="empty">{page.start === 'first' ? w.empty : end}</p>;
   return (
     <Table
       lines={lines}
@@ -120,7 +121,7 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
   const isMissing = error?.code === 'STREAM_NOT_FOUND';
   const listed = useAsked(
     async (signal) => (stream === null ? [] : log.session().listStreams({ prefix: stream, limit: 1, signal })),
-    [isMissing, found === null],
+    [isMissing, found === null, browser.removals.value],
   )?.value?.find((entry) => entry.stream === stream);
   const close = (): void => {
     location.replace(linkTo(stream));
@@ -171,19 +172,18 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
 export function MessagesPage() {
   const w = wordsOf(messageWords);
   const { stream, id } = placeIn(place.value);
-  const readsLog = may('read');
   return (
     <div class="browse">
       <nav class="panel" aria-label={w.streams}>
-        {readsLog && (
+        {may('read') && (
           <a class="whole-log" href="#messages" aria-current={stream === null}>
             {w.wholeLog}
           </a>
         )}
         <StreamTree selected={stream} />
       </nav>
-      {stream === null && !readsLog ? (
-        <p class="panel empty">{w.chooseStream}</p>
+      {!may(stream === null ? 'read' : `read:${stream}`) ? (
+        <p class="panel empty">{stream === null ? w.chooseStream : w.notReadable}</p>
       ) : (
         <Messages key={stream ?? ''} stream={stream} id={id} />
       )}

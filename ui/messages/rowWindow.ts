@@ -49,10 +49,11 @@ export function nextRow(key: string, from: number | null, { top, height, row, ro
 
 /** The feed truncates messages to the same length. */
 const shownCharacters = 200;
+const visibleCharacters = 36;
 const charactersBeforeMatch = 16;
 /** Keeps only what a row can show. It is the start of the content, or the text around a match that would be out of sight. */
 export function shortened({ data: _, ...row }: Row, matchAt = 0): Row {
-  const from = matchAt > 2 * charactersBeforeMatch ? matchAt - charactersBeforeMatch : 0;
+  const from = matchAt > visibleCharacters ? matchAt - charactersBeforeMatch : 0;
   // Joining makes a copy, whereas a slice would keep the whole message in memory.
   const shown = [...row.content.slice(from, from + 2 * shownCharacters)].slice(0, shownCharacters).join('');
   return { ...row, content: from > 0 ? `…${shown}` : shown };

@@ -21,6 +21,7 @@ export interface Found {
   readonly to: number;
   /** `full` means that the search stopped at `maxFound` results. */
   readonly state: 'searching' | 'done' | 'full' | 'stopped' | 'failed';
+  readonly error?: string;
 }
 
 /** The rows whose content, id or node matches. Binary content matches in hexadecimal and as text. */
@@ -72,8 +73,8 @@ export class Search {
     try {
       // A message that is named by its id is fetched first, so that it need not wait for its turn.
       const id = idIn(query.text);
-      const named = id === null ? [] : (await source.before(id + 1, 1, signal)).rows.filter((row) => row.id === id);
-      update(() => ({ rows: matching(named, query) }));
+      const named = id === null ? [] : (await source.before(id + 1, 1, signal).catch(() => null))?.rows;
+      update(() => ({ rows: matching(named?.filter((row) => row.id === id) ?? [], query) }));
       for await (const page of pagesOf(source, query.onlyViolations, signal)) {
         const known = new Set(this.found.peek()?.rows.map((row) => row.id));
         const more = matching(page, query).filter((row) => !known.has(row.id));
@@ -91,8 +92,8 @@ export class Search {
         if (next !== undefined) return update(() => ({ state: 'full' }));
       }
       update(() => ({ state: 'done' }));
-    } catch {
-      update(() => ({ state: 'failed' }));
+    } catch (error) {
+      update(() => ({ state: 'failed', error: (error as Error).message }));
     }
   }
 

@@ -87,7 +87,7 @@ export function Progress({
     <p class="searched">
       {isRunning && <progress aria-label={w.searching} {...(total && { value: count, max: total })} />}
       <span role="status" class={state === 'failed' ? 'bad' : ''}>
-        {w[state]}
+        {w[state]} {found.error && <span lang="en">({found.error})</span>}
       </span>{' '}
       {count > 0 && `${w.searched(f.count(count), f.count(from), f.count(to))} `}
       {w.found(f.count(rows.length))}{' '}

@@ -11,6 +11,7 @@ export function Messages() {
   const f = format.value;
   const cluster = state.cluster.value;
   const firstId = cluster === null ? 1 : firstReadableId(cluster);
+  const lastId = own.value?.view?.status.lastId;
   const lines = useMemo(() => {
     const rows = state.messages.rows.toSorted((a, b) => a.id - b.id);
     if (rows[0] === undefined) return [];
@@ -21,9 +22,11 @@ export function Messages() {
     );
     const start = firstId > 1 ? w.trimmed : w.logBegins;
     const end = { id: 0, note: rows[0].id > firstId ? link(rows[0].id - 1, w.olderMessages) : start };
-    return [end, ...withGaps(rows, (from, to) => link(to, w.notShown(f.count(from), f.count(to))))];
-  }, [state.messagesVersion.value, firstId, w]);
-  const lastId = own.value?.view?.status.lastId;
+    const noteOf = (from: number, to: number) => link(to, w.notShown(f.count(from), f.count(to)));
+    const nextId = (rows.at(-1)?.id ?? 0) + 1;
+    const newer = lastId !== undefined && lastId >= nextId ? [{ id: nextId - 0.5, note: noteOf(nextId, lastId) }] : [];
+    return [end, ...withGaps(rows, noteOf), ...newer];
+  }, [state.messagesVersion.value, firstId, lastId, w]);
   return (
     <section class="panel messages" aria-labelledby="messages">
       <div class="panel-head">
