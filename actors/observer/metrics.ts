@@ -8,7 +8,7 @@
 
 import type { Histogram, MetricsReading } from '../facade.ts';
 import type { Clock, LogLines } from '../ports.ts';
-import type { Epoch, Lamport, NodeId } from '../protocol/epoch.ts';
+import type { Epoch, Index, Lamport, NodeId } from '../protocol/epoch.ts';
 import type { Batch } from '../protocol/formats/batch.ts';
 import type { Configuration } from '../protocol/membership/configuration.ts';
 import type { LoggedWrite } from '../protocol/streams/logged.ts';
@@ -93,6 +93,8 @@ export class Metrics {
   /** A ring of committed message counts, one per quarter second. */
   readonly #buckets = new Float64Array(throughputWindowMs / bucketMs);
   #bucket = 0;
+  /** The entries up to this index are catch-up, so they do not count as throughput. */
+  #backlogEnd: Index = 0;
   #commitLatency = new LatencyHistogram();
   #fsync = new LatencyHistogram();
   #election = new LatencyHistogram();
@@ -126,6 +128,9 @@ export class Metrics {
         return;
       case 'commit.advanced':
         return this.#commit(event);
+      case 'backlog.found':
+        this.#backlogEnd = event.end;
+        return;
       case 'batch.led':
         this.#led = true;
         if (event.messages > 0) this.#commitLatency.add(event.ms, event.messages);
@@ -206,7 +211,8 @@ export class Metrics {
     if (messages === 0) return;
     this.#committed += messages;
     const bucket = this.#turnBuckets();
-    this.#buckets[bucket] = (this.#buckets[bucket] ?? 0) + messages;
+    for (const { endIndex, messageCount } of batches)
+      if (endIndex > this.#backlogEnd) this.#buckets[bucket] = (this.#buckets[bucket] ?? 0) + messageCount;
     if (this.#input.log.wantsDebug) this.#logEachMessage(batches);
     this.#logRange(lastId - messages + 1, lastId, messages);
   }

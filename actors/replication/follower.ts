@@ -22,6 +22,10 @@ interface WaitingAck {
 
 /** How often a follower reminds the leader that it has readers, which exempts it from pacing (leader/pacing.ts). */
 const remindMs = 250;
+/** After this long without a frame from the leader, this node was away. */
+const awayMs = 1000;
+/** Frames that were queued while this node was away arrive first, so it takes a moment to learn the current commit index. */
+const returnMs = 250;
 
 export class Follower extends Role {
   override readonly kind = 'following';
@@ -39,6 +43,8 @@ export class Follower extends Role {
   #healsAt: Index | null = null;
   #healing = false;
   #behind = false;
+  #heardAt = Number.NEGATIVE_INFINITY;
+  #returnedAt = 0;
   #remindedAt = Number.NEGATIVE_INFINITY;
   /** An APPEND that replaces the whole log, and is waiting for the writer to become idle (R34). */
   #beginning: FrameReceived<'append'> | null = null;
@@ -107,7 +113,7 @@ export class Follower extends Role {
       return;
     }
     this.#heardRound = Math.max(this.#heardRound, frame.readRound);
-    this.#leaderCommit = Math.max(this.#leaderCommit, frame.commit);
+    this.#hearCommit(frame.commit);
     if (frame.batch && !this.#keepOrWrite(frame, peer)) return;
     const match = frame.batch ? frame.batch.endIndex : frame.previous.index;
     if (!frame.quiet) this.#waiting.push({ ticket: core.lastTicket, match, readRound: frame.readRound });
@@ -164,10 +170,22 @@ export class Follower extends Role {
   /** A ping from the leader carries the same information as an empty APPEND, but without the log consistency check. */
   pinged(ping: Ping): void {
     this.#heardRound = Math.max(this.#heardRound, ping.readRound);
-    this.#leaderCommit = Math.max(this.#leaderCommit, ping.commit);
+    this.#hearCommit(ping.commit);
     this.#healsAt ??= ping.position.index;
     this.#note(ping.commit > this.core.log.last.index);
     this.#advance();
+  }
+
+  /** Notes the leader's commit index. What was committed while this node was away is a backlog, not throughput. */
+  #hearCommit(commit: Index): void {
+    const { clock, log, scope } = this.core;
+    const now = clock.now();
+    if (now - this.#heardAt > awayMs) this.#returnedAt = now;
+    this.#heardAt = now;
+    if (commit <= this.#leaderCommit) return;
+    this.#leaderCommit = commit;
+    if (now - this.#returnedAt < returnMs && commit > log.last.index)
+      tell(scope, 'metrics', { type: 'backlog.found', end: commit });
   }
 
   #advance(): void {

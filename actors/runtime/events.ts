@@ -463,6 +463,8 @@ export type MetricsEvent =
   | { readonly type: 'election.begun' }
   | { readonly type: 'leader.counted'; readonly self: boolean; readonly epoch: Epoch }
   | { readonly type: 'leader.missed' }
+  /** The entries up to `end` were committed while this node was away. */
+  | { readonly type: 'backlog.found'; readonly end: Index }
   /** One wire's counts since its previous report. Sent with every outgoing ping. */
   | ({ readonly type: 'frames.counted' } & FrameCounts)
   | { readonly type: 'frame.dropped' }

@@ -354,7 +354,7 @@ export const schemas = {
       "The average time from sending a batch to a peer's acknowledgement, over the last minute. Measured by the leader.",
     ),
     p95_latency_ms: amount('The 95th percentile of the same latency.'),
-    throughput_msg_per_sec: amount('Committed messages per second, over the last 10 seconds.'),
+    throughput_msg_per_sec: amount('Committed messages per second, over the last 10 seconds. Catch-up does not count.'),
     latency_measurements: {
       type: 'array',
       items: {

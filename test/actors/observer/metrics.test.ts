@@ -85,6 +85,16 @@ Numbers('messages accepted by this node and messages from other nodes are counte
   assert.equal([messagesSent, messagesReceived], [4, 6]);
 });
 
+Numbers('a backlog counts as received, but not as throughput', () => {
+  const { metrics, commit, advance } = aMetrics();
+  advance(20_000);
+  metrics.receive({ type: 'backlog.found', end: 500 });
+  commit(500);
+  commit(100);
+  const { messagesReceived, messagesPerSecond } = metrics.read();
+  assert.equal([messagesReceived, messagesPerSecond], [600, 10]);
+});
+
 Numbers('the message rate covers the last ten seconds', () => {
   const { metrics, commit, advance } = aMetrics();
   advance(20_000);

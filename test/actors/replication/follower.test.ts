@@ -29,6 +29,23 @@ Following('appends after a matching entry, and acknowledges only once the batch 
   assert.equal(acks(world), [5]);
 });
 
+Following('reports a backlog when it first hears the leader and after a silence, but not for ordinary lag', () => {
+  const world = aFollower();
+  const hearsAfter = (ms: number, commit: number): void => {
+    world.clock.runUntil(world.clock.now() + ms);
+    world.receive({ type: 'ping.noted', peer: 2, ping: aPing({ leading: e2, commit }), rttMs: 1 });
+  };
+  hearsAfter(0, 100);
+  hearsAfter(500, 110);
+  hearsAfter(5000, 120); // This ping was queued during the silence.
+  hearsAfter(1, 900);
+  hearsAfter(500, 910);
+  assert.equal(
+    world.ear.named('metrics', 'backlog.found'),
+    [100, 120, 900].map((end) => ({ type: 'backlog.found', end })),
+  );
+});
+
 Following('sends one ACK for batches that became durable together', () => {
   const world = aFollower();
   const barrier = aBatch(aLogOf([e1, 0], [e1, 1], [e1, 2])[2] as Batch, e2, 'barrier');
