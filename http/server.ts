@@ -125,6 +125,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     feed: new Feed({
       node: options.node,
       release: version,
+      takeRecentWrites: () => incidentHistory.takeRecentWrites(),
       chaos,
       showsActors: options.showsActors ?? false,
       needsToken: access.isNeeded,

@@ -15,14 +15,28 @@ export interface Picture {
   readonly violations: number;
 }
 
-export function pictureOf(connection: Connection, members: readonly Member[], self: NodeId): Picture {
+/** What is unknown for the moment, as after a reconnect, stays as it was in `before`: there is nothing to announce. */
+export function pictureOf(
+  connection: Connection,
+  members: readonly Member[],
+  leader: Picture['leader'],
+  before?: Picture,
+): Picture {
+  const isUnheard = ({ node, standing }: Member): boolean =>
+    standing === 'unheard' || (standing === 'unknown' && before?.unheard.includes(node) === true);
   return {
     connection: connection.kind,
-    leader: members.find(({ node }) => node === self)?.view?.status.leader,
-    unheard: members.filter(({ standing }) => standing === 'unheard').map(({ node }) => node),
-    violations: members.reduce((most, { view }) => Math.max(most, view?.metrics.violations ?? 0), 0),
+    leader: leader === undefined ? before?.leader : leader,
+    unheard: members.filter(isUnheard).map(({ node }) => node),
+    violations: members.reduce(
+      (most, { view }) => Math.max(most, view?.metrics.violations ?? before?.violations ?? 0),
+      0,
+    ),
   };
 }
+
+export const leaderSentence = (leader: Picture['leader'], words: Words): string =>
+  leader ? words.saidLeader(leader) : words.saidNoLeader;
 
 export function announcements(before: Picture, after: Picture, words: Words): readonly string[] {
   const said: string[] = [];
@@ -34,9 +48,7 @@ export function announcements(before: Picture, after: Picture, words: Words): re
       said.push(words.saidBack);
     }
   }
-  if (after.leader !== undefined && after.leader !== before.leader) {
-    said.push(after.leader === null ? words.saidNoLeader : words.saidLeader(after.leader));
-  }
+  if (after.leader !== undefined && after.leader !== before.leader) said.push(leaderSentence(after.leader, words));
   for (const node of after.unheard) if (!before.unheard.includes(node)) said.push(words.saidUnheard(node));
   for (const node of before.unheard) if (!after.unheard.includes(node)) said.push(words.saidHeard(node));
   if (after.violations > before.violations) said.push(words.saidViolations(after.violations));

@@ -11,12 +11,18 @@ import type { Role } from '../actors/status.ts';
 import type { LiveView } from '../http/live/protocol.ts';
 import { oldViewMs, type SeenNode } from './state.ts';
 
-/** Peers notice a stalled node at different times, so a report that it is up only counts this long after its last view. */
-const provenMs = 2000;
+/**
+ * Peers notice a stalled node at different times, and redial a restarted one after up to 1.5 s. Only if one link stays down and
+ * another stays up for longer than this is the link at fault, and not the node.
+ */
+const provenMs = 2500;
 const idsInEpoch = 65_536;
 
-/** `unheard`: the serving node has lost contact with it. `unknown`: the serving node has not heard from it yet. */
-export type Standing = Role | 'copying' | 'unheard' | 'unknown';
+/**
+ * `unheard`: the serving node has lost contact with it. `unknown`: the serving node has not heard from it yet. `unconfirmed`: its
+ * last view says that it leads, but that is no longer or not yet what the serving node knows.
+ */
+export type Standing = Role | 'copying' | 'unheard' | 'unknown' | 'unconfirmed';
 
 export interface Facts {
   readonly self: NodeId;
@@ -34,7 +40,7 @@ export interface Member {
   /** The latest view. For an unreachable node it is out of date. */
   readonly view: LiveView | null;
   readonly madeAtMs: number | null;
-  /** The other nodes that report that they currently reach it. */
+  /** The nodes that have kept reaching it while the serving node could not. They prove that a link is at fault. */
   readonly heardBy: readonly NodeId[];
 }
 
@@ -50,17 +56,43 @@ export const standingOf = ({ role, trouble }: LiveView['status']): Standing =>
 export function membersOf(facts: Facts): readonly Member[] {
   const all = allOf(facts);
   const heard = all.filter(isHeard);
+  const leader = leaderOf(all, facts.self);
   const known = all.map((member): Member => {
-    const isProof = ({ madeAtMs }: Known): boolean => (madeAtMs ?? 0) - (member.madeAtMs ?? 0) > provenMs;
-    const hears = (other: Known): boolean =>
-      (isHeard(member) || isProof(other)) &&
-      other.view?.links.some(({ peer, up }) => up && peer === member.node) === true;
-    return { ...member, heardBy: heard.filter(hears).map(({ node }) => node) };
+    const { node, standing } = member;
+    const heardBy = heard.map((other) => other.node).filter((other) => isWitness(facts, other, node));
+    return { ...member, heardBy, standing: standing === 'leading' && node !== leader ? 'unconfirmed' : standing };
   });
   return [...known.filter(votes), ...known.filter((member) => !votes(member))];
 }
 type Known = Omit<Member, 'heardBy'>;
 export const votes = ({ standing }: Known): boolean => standing !== 'copying';
+
+export const reaches = (view: LiveView | null | undefined, node: NodeId): boolean =>
+  view?.node === node || view?.links.some(({ peer, up }) => up && peer === node) === true;
+
+/** Whether `other` kept reaching `node` during a period in which the serving node was running and could not. */
+function isWitness({ self, nodes }: Facts, other: NodeId, node: NodeId): boolean {
+  const [own, theirs] = [nodes.get(self), nodes.get(other)];
+  if (!own || !theirs || reaches(own.view, node) || !reaches(theirs.view, node)) return false;
+  const since = Math.max(...[own, theirs].map(({ linkSinceMs, madeAtMs }) => linkSinceMs.get(node) ?? madeAtMs));
+  return Math.min(own.madeAtMs, theirs.madeAtMs) - since > provenMs;
+}
+
+/**
+ * The only node that any page may show as the leader: the one that the serving node names, unless that is evidently out of date.
+ * Null if there is none, and undefined if the serving node has no recent view.
+ */
+export function leaderOf(members: readonly Known[], self: NodeId): NodeId | null | undefined {
+  const view = members.find((member) => member.node === self && isHeard(member))?.view;
+  if (!view) return undefined;
+  const { leader, epoch } = view.status;
+  const other = leaderByOthers(members, self);
+  const isReplaced = other !== undefined && other.epoch > epoch && other.leader !== leader;
+  // A node that has just been resumed still names its old leader, although it has lost contact with every other voter.
+  const peers = members.filter((member) => member.node !== self && votes(member));
+  const isAlone = peers.length > 0 && !peers.some(({ node }) => reaches(view, node));
+  return isReplaced || isAlone ? null : leader;
+}
 
 function allOf({ self, voters, nodes, asOfMs, sinceMs }: Facts): readonly Known[] {
   const own = nodes.get(self)?.view;
@@ -108,7 +140,7 @@ export function leaderlessSince(events: readonly EventView[], { wallMs, status }
 }
 
 /** The leader with the highest epoch that other nodes report, for when the serving node knows of none. */
-export function leaderByOthers(members: readonly Member[], self: NodeId): Opinion | undefined {
+export function leaderByOthers(members: readonly Known[], self: NodeId): Opinion | undefined {
   return members
     .flatMap((member) =>
       member.node !== self && isHeard(member) && member.view !== null ? [opinionOf(member.node, member.view)] : [],

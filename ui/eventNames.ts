@@ -2,7 +2,6 @@
 import type { NodeEventName } from '../actors/observation.ts';
 import type { Language } from './words.ts';
 
-/** In English, the event names are shown unchanged. */
 const eventNamesEs: Readonly<Record<NodeEventName, string>> = {
   started: 'arrancó',
   joined: 'se unió',
@@ -16,7 +15,7 @@ const eventNamesEs: Readonly<Record<NodeEventName, string>> = {
   'handover failed': 'falló el traspaso',
   'steps down': 'deja de ser líder',
   connected: 'conectado',
-  cut: 'enlace cortado',
+  cut: 'perdió el contacto',
   refused: 'rechazado',
   damaged: 'registro dañado',
   healed: 'registro reparado',
@@ -29,5 +28,8 @@ const eventNamesEs: Readonly<Record<NodeEventName, string>> = {
   violation: 'violación',
   failed: 'falló',
 };
-export const eventNameIn = (language: Language, what: string): string =>
-  language === 'es' && Object.hasOwn(eventNamesEs, what) ? eventNamesEs[what as NodeEventName] : what;
+/** In English, only `cut` is renamed: a node that loses contact cannot know whether the link or the peer has failed. */
+export function eventNameIn(language: Language, what: string): string {
+  if (language === 'en') return what === 'cut' ? 'lost contact' : what;
+  return Object.hasOwn(eventNamesEs, what) ? eventNamesEs[what as NodeEventName] : what;
+}

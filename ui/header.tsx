@@ -3,7 +3,7 @@ import { effect, signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
 import { may, needsSignIn, tokenFor, wantsSignIn } from './access.ts';
 import { openRoutes, route } from './address.ts';
-import { roundOf, standingOf } from './cluster.ts';
+import { roundOf } from './cluster.ts';
 import type { Connection } from './feed.ts';
 import type { Formats } from './format.ts';
 import { leader, own, state } from './live.ts';
@@ -154,7 +154,7 @@ function Identity() {
       </div>
       <div>
         <dt>{w.role}</dt>
-        <dd>{status ? roleWord(standingOf(status), w) : '–'}</dd>
+        <dd>{own.value?.view ? roleWord(own.value.standing, w) : '–'}</dd>
       </div>
       <div class="lamport">
         <dt>{w.lamport}</dt>

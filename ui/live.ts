@@ -9,12 +9,13 @@ import { useEffect } from 'preact/hooks';
 import type { ToClient, Want } from '../http/live/protocol.ts';
 import { checkSession } from './access.ts';
 import { route } from './address.ts';
-import { announcements, type Picture, pictureOf } from './announce.ts';
+import { announcements, leaderSentence, type Picture, pictureOf } from './announce.ts';
 import { basePath } from './basePath.ts';
-import { disagreement, type Facts, leaderByOthers, leaderlessSince, membersOf } from './cluster.ts';
+import { disagreement, type Facts, leaderByOthers, leaderlessSince, leaderOf, membersOf } from './cluster.ts';
 import { Feed, type FeedSocket, type SocketListener } from './feed.ts';
+import { healthOf } from './health.ts';
 import { words } from './preferences.ts';
-import { LiveState } from './state.ts';
+import { breakMs, LiveState } from './state.ts';
 
 export const state = new LiveState();
 
@@ -35,11 +36,9 @@ const facts = computed<Facts>(() => ({
 export const members = computed(() => membersOf(facts.value));
 export const own = computed(() => members.value.find(({ node }) => node === facts.value.self));
 /** The leader according to the serving node: null if it knows none, undefined if it has not reported yet. */
-export const leader = computed(() => own.value?.view?.status.leader);
+export const leader = computed(() => leaderOf(members.value, facts.value.self));
 /** The leader according to another node, if the serving node knows none. */
-export const otherWord = computed(() =>
-  leader.value === null ? leaderByOthers(members.value, facts.value.self) : undefined,
-);
+const otherWord = computed(() => (leader.value === null ? leaderByOthers(members.value, facts.value.self) : undefined));
 export const knownLeader = computed(() => leader.value ?? otherWord.value?.leader ?? null);
 export const isLive = computed(() => state.connection.value.kind === 'live');
 /** The time at which the displayed data was valid: now or, if the feed is down, when it last delivered. */
@@ -66,7 +65,7 @@ function sinceWhen(isSo: () => boolean): { readonly value: number | null } {
   return since;
 }
 /** How long the serving node has been without a leader. Null if it has one, or has not reported yet. */
-export const leaderlessMs = computed(() => {
+const leaderlessMs = computed(() => {
   const view = own.value?.view;
   const since = view ? leaderlessSince(state.events.value.get(view.node) ?? [], view) : null;
   return since === null ? null : Math.max(0, asOfNodeMs.value - since);
@@ -74,10 +73,23 @@ export const leaderlessMs = computed(() => {
 const splitSinceMs = sinceWhen(() => disagreement(members.value).length > 0);
 /** Views lag slightly, so an ordinary leader change looks like a disagreement for up to this long. */
 const disagreementMs = 1000;
-export const split = computed(() => {
+const split = computed(() => {
   const since = splitSinceMs.value;
   return since !== null && asOfMs.value - since >= disagreementMs ? disagreement(members.value) : [];
 });
+
+export const health = computed(() =>
+  healthOf({
+    self: facts.value.self,
+    members: members.value,
+    cluster: state.cluster.value,
+    split: split.value,
+    leaderlessMs: leaderlessMs.value ?? 0,
+    heardAtMs: state.heardAtMs.value,
+    listenedMs: isLive.value ? state.heardAtMs.value - state.heardSinceMs.value : null,
+  }),
+);
+export const troubledSinceMs = sinceWhen(() => health.value.kind !== 'healthy' && health.value.kind !== 'waiting');
 
 /** Sets the feed's subscription while the component is mounted, and restores the default afterwards. */
 export function useSubscription(wanted: Partial<Wish>): void {
@@ -99,7 +111,12 @@ function speakChanges(): void {
   let waiting: string[] = [];
   effect(() => {
     if (state.hello.value === null) return;
-    const after = pictureOf(state.connection.value, members.value, facts.value.self);
+    const after = pictureOf(state.connection.value, members.value, leader.value, before);
+    if (before !== undefined && after.leader !== before.leader) {
+      // Withdraw what was said about the previous leader.
+      waiting = waiting.filter((said) => said !== leaderSentence(before?.leader, words.peek()));
+      spoken.value = '';
+    }
     if (before !== undefined) waiting.push(...announcements(before, after, words.peek()));
     before = after;
   });
@@ -153,7 +170,8 @@ export const feed = new Feed(
         void checkSession();
     },
     received: (message) => {
-      if (document.hidden) {
+      // After a gap, the page must not show its old data as live for even one frame.
+      if (document.hidden || message.type === 'hello' || Date.now() - state.heardAtMs.peek() > breakMs) {
         flush();
         state.take(message, Date.now());
         return;

@@ -81,12 +81,13 @@ export function judged<T extends Pick<MessageView, 'lamport' | 'violation'>>(
 export interface Point {
   readonly wallMs: number;
   readonly perSecond: number;
-  /** Null if there were no samples. */
-  readonly averageMs: number | null;
-  readonly p95Ms: number | null;
+  /** The latencies are null if there were no samples. */
+  readonly replicationMs: number | null;
+  readonly medianMs: number | null;
+  readonly maxMs: number | null;
 }
 
-/** Keeps one point per second. Points that arrive sooner are ignored. */
+/** Keeps the newest points, each of them once. */
 export class PointRing {
   #points: Point[] = [];
   readonly #capacity: number;
@@ -100,10 +101,10 @@ export class PointRing {
   replace(points: readonly Point[]): void {
     this.#points = points.slice(-this.#capacity);
   }
-  /** Returns true if the point was added, because a new second has begun. */
+  /** Returns true if the point is new. */
   add(point: Point): boolean {
     const newest = this.#points.at(-1);
-    if (newest !== undefined && point.wallMs - newest.wallMs < 950) return false;
+    if (newest !== undefined && point.wallMs <= newest.wallMs) return false;
     this.#points.push(point);
     if (this.#points.length > this.#capacity) this.#points.shift();
     return true;

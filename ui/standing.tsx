@@ -17,6 +17,7 @@ const keys = {
   copying: 'roleCopying',
   unheard: 'standingUnheard',
   unknown: 'standingUnknown',
+  unconfirmed: 'standingUnconfirmed',
 } as const satisfies Record<Standing, keyof Words>;
 
 export const roleWord = (standing: Standing, w: Words): string => w[keys[standing]];

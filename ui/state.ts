@@ -10,7 +10,7 @@ import type { EventView, MessageView } from '../actors/observation.ts';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { ClusterStatus } from '../actors/status.ts';
 import { unpackedMessages } from '../http/live/packedMessages.ts';
-import type { ActiveFault, Hello, LiveView, SeenView, Tick, ToClient } from '../http/live/protocol.ts';
+import type { ActiveFault, Hello, LiveView, PackedPoint, SeenView, Tick, ToClient } from '../http/live/protocol.ts';
 import type { Connection } from './feed.ts';
 import { MessageRing, type Point, PointRing } from './rings.ts';
 
@@ -20,12 +20,16 @@ const maxPoints = 600;
 export const oldViewMs = 3000;
 const maxEventsPerNode = 300;
 /** The feed ticks several times a second, so a longer silence means that it was suspended or disconnected. */
-const breakMs = 1000;
+export const breakMs = 1000;
+/** On a slow link, a node sends as little as one view a second. */
+const viewGapMs = 1500;
 
 export interface SeenNode {
   readonly view: LiveView;
   /** When the view was produced, by the page's clock. */
   readonly madeAtMs: number;
+  /** For each peer, since when an unbroken series of views has shown the link as it is now: up or down. */
+  readonly linkSinceMs: ReadonlyMap<NodeId, number>;
 }
 export type NodeEvents = ReadonlyMap<NodeId, readonly EventView[]>;
 
@@ -79,12 +83,12 @@ export class LiveState {
   #receiveHello(hello: Hello, nowMs: number): void {
     this.hello.value = hello;
     this.faults.value = hello.chaos?.active ?? [];
+    // Any node may have restarted meanwhile, so what we knew before no longer describes the present.
+    this.nodes.value = new Map();
     this.#see(hello.views, nowMs);
     for (const [node, events] of hello.history.stories) this.#addEvents(node, events);
     this.#show(unpackedMessages(hello.history.messages));
-    this.points.replace(
-      hello.history.points.map(([wallMs, perSecond, averageMs, p95Ms]) => ({ wallMs, perSecond, averageMs, p95Ms })),
-    );
+    this.points.replace(hello.history.points.map(pointOf));
     this.pointsVersion.value++;
   }
 
@@ -92,6 +96,7 @@ export class LiveState {
     this.clockOffsetMs.value = tick.wallMs - nowMs;
     this.#see(tick.views, nowMs);
     for (const [node, events] of tick.stories ?? []) this.#addEvents(node, events);
+    for (const point of tick.points ?? []) if (this.points.add(pointOf(point))) this.pointsVersion.value++;
     if (tick.chaos !== undefined) this.faults.value = tick.chaos;
     if (tick.cluster === undefined) return;
     this.cluster.value = tick.cluster;
@@ -102,14 +107,12 @@ export class LiveState {
     if (views.length === 0) return;
     const nodes = new Map(this.nodes.value);
     for (const { view, ageMs } of views) {
-      const before = nodes.get(view.node)?.view;
-      if (before !== undefined && !isNewer(view, before)) continue;
-      nodes.set(view.node, { view, madeAtMs: nowMs - ageMs });
+      const before = nodes.get(view.node);
+      if (before !== undefined && !isNewer(view, before.view)) continue;
+      nodes.set(view.node, seenAfter(before, view, nowMs - ageMs));
       this.#addEvents(view.node, view.story);
       if (view.node === this.hello.value?.node) this.#belongTo(view.status.log ?? null);
       this.#show(unpackedMessages(view.messages.shown));
-      if (view.node === this.hello.value?.node && this.points.add(pointOf(view, leaderOf(view, nodes, nowMs))))
-        this.pointsVersion.value++;
     }
     this.nodes.value = nodes;
   }
@@ -150,15 +153,19 @@ export const firstReadableId = ({ firstId, archive }: ClusterStatus): number =>
 const isNewer = (view: LiveView, before: LiveView): boolean =>
   view.boot > before.boot || (view.boot === before.boot && view.seq > before.seq);
 const keyOf = ({ wallMs, lamport, event, words }: EventView): string => `${wallMs} ${lamport} ${event} ${words}`;
-/** The leader's view, which has the replication latency. Undefined if that view is stale. */
-function leaderOf({ status }: LiveView, nodes: ReadonlyMap<NodeId, SeenNode>, nowMs: number): LiveView | undefined {
-  const leading = status.leader === null ? undefined : nodes.get(status.leader);
-  return leading !== undefined && nowMs - leading.madeAtMs <= oldViewMs ? leading.view : undefined;
-}
-const pointOf = ({ wallMs, metrics }: LiveView, leading: LiveView | undefined): Point => ({
+const pointOf = ([wallMs, perSecond, replicationMs, , medianMs = null, maxMs = null]: PackedPoint): Point => ({
   wallMs,
-  perSecond: metrics.perSecond,
-  // The leader reports 0 when it has no samples.
-  averageMs: leading?.metrics.averageMs || null,
-  p95Ms: leading?.metrics.p95Ms || null,
+  perSecond,
+  replicationMs,
+  medianMs,
+  maxMs,
 });
+
+function seenAfter(before: SeenNode | undefined, view: LiveView, madeAtMs: number): SeenNode {
+  const unbroken = before?.view.boot === view.boot && madeAtMs - before.madeAtMs <= viewGapMs ? before : undefined;
+  const linkSinceMs = view.links.map(({ peer, up }): [NodeId, number] => {
+    const isSame = unbroken?.view.links.some((link) => link.peer === peer && link.up === up);
+    return [peer, (isSame ? unbroken?.linkSinceMs.get(peer) : undefined) ?? madeAtMs];
+  });
+  return { view, madeAtMs, linkSinceMs: new Map(linkSinceMs) };
+}

@@ -18,7 +18,8 @@ import { EventList } from './eventList.ts';
 import { type Entry, entriesIn, headerOf, lineOf } from './historyFormat.ts';
 import { eventOfLogLine, LogTap, type UntimedEvent } from './logTap.ts';
 import { aged, isQuiet, type KeptSlice, keptMs, shownOf } from './slices.ts';
-import type { Absence, Calls, Delay, NodePast } from './view.ts';
+import { added, noTally, waitsOf } from './tally.ts';
+import type { Absence, Calls, Delay, NodePast, Waits } from './view.ts';
 import { fewSlices, isUnusual, tickMs } from './waits.ts';
 
 /** The file that stores the history. No call waits for the disk to finish a write. */
@@ -77,6 +78,7 @@ export class IncidentHistory {
   #serves = false;
   readonly #doubtful: { readonly at: number; readonly observed: UntimedEvent }[] = [];
   #sliceFrom: number;
+  #recentWrites = noTally;
   #unsaved: Entry[] = [];
   #savedAt = 0;
   #agedAt = 0;
@@ -151,6 +153,7 @@ export class IncidentHistory {
       reads: this.waits.reads.take(clock),
     };
     this.#sliceFrom = now;
+    this.#recentWrites = added([this.#recentWrites, slice.writes]);
     if (!isQuiet(slice) && slice.ms > 0) {
       this.#slices.push(slice);
       this.#unsaved.push({ kind: 'slice', from: slice.from, until: now, slice });
@@ -161,6 +164,13 @@ export class IncidentHistory {
       else this.#age(now);
     }
     if (this.#unsaved.length > 0 || now - this.#savedAt >= livenessMarkerMs) this.#save();
+  }
+
+  /** Returns the write latencies since the previous call, for the dashboard's chart. */
+  takeRecentWrites(): Waits {
+    const writes = waitsOf(this.#recentWrites);
+    this.#recentWrites = noTally;
+    return writes;
   }
 
   past(from: number, to: number): KeptPast {

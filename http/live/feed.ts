@@ -11,6 +11,7 @@ import type { NodeFacade, Watching } from '../../actors/facade.ts';
 import type { NodeView, SeenView } from '../../actors/observation.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Chaos } from '../chaos.ts';
+import type { Waits } from '../incidents/view.ts';
 import { History } from './history.ts';
 import { type Hello, liveVersion, type Want } from './protocol.ts';
 import { type Arrived, asSeen, Groups, nowMs, type Outlet, Viewer } from './viewers.ts';
@@ -23,6 +24,7 @@ const freshMs = 3000;
 export interface FeedSettings {
   readonly node: NodeFacade;
   readonly release: string;
+  readonly takeRecentWrites: () => Waits;
   readonly chaos: Chaos | undefined;
   readonly showsActors: boolean;
   readonly needsToken: boolean;
@@ -68,7 +70,8 @@ export class Feed {
   start(): void {
     this.#pointing ??= setInterval(() => {
       const { messagesPerSecond } = this.#settings.node.metrics();
-      this.#history.addPoint([Date.now(), messagesPerSecond, ...this.#latency()]);
+      const { p50_ms, max_ms } = this.#settings.takeRecentWrites();
+      this.#history.addPoint([Date.now(), messagesPerSecond, ...this.#latency(), p50_ms, max_ms]);
     }, pointMs).unref();
   }
 
@@ -161,9 +164,9 @@ export class Feed {
   #tick(): void {
     const now = nowMs();
     const { node, chaos, maxUnreadBytes } = this.#settings;
-    const { eventCount } = this.#history;
+    const { eventCount, newestPoints: points } = this.#history;
     const cluster = () => node.cluster();
-    const owed = { cluster, faults: chaos?.active(), events: () => this.#history.events, eventCount };
+    const owed = { cluster, points, faults: chaos?.active(), events: () => this.#history.events, eventCount };
     for (const group of this.#groups.all) {
       if (group.isDue(now)) this.skipped += group.tick(now, owed, maxUnreadBytes);
     }

@@ -1,7 +1,7 @@
 /**
  * A bounded history for pages that open later, built from what the node reports anyway.
  *
- * The chart points (four numbers a second, for ten minutes) are always recorded. Everything else comes from views, so it is only
+ * The chart points (six numbers a second, for ten minutes) are always recorded. Everything else comes from views, so it is only
  * recorded while there are viewers.
  */
 import type { EventView, MessageView, NodeView, TraceEvent } from '../../actors/observation.ts';
@@ -9,15 +9,20 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isViolation, newest, rareFirst } from './newest.ts';
 import { packedMessages } from './packedMessages.ts';
 import { packed } from './packedTrace.ts';
-import { type EventsByNode, type Hello, historyMessages, historyPoints, historyTraceEvents } from './protocol.ts';
-
-type Point = Hello['history']['points'][number];
+import {
+  type EventsByNode,
+  type Hello,
+  historyMessages,
+  historyPoints,
+  historyTraceEvents,
+  type PackedPoint,
+} from './protocol.ts';
 
 const maxEventsPerNode = 200;
 
 export class History {
   readonly #self: NodeId;
-  readonly #points: Point[] = [];
+  readonly #points: PackedPoint[] = [];
   #messages: readonly MessageView[] = [];
   /** The events of each node, across restarts. */
   readonly #events = new Map<NodeId, readonly EventView[]>();
@@ -30,9 +35,14 @@ export class History {
     this.#self = self;
   }
 
-  addPoint(point: Point): void {
+  addPoint(point: PackedPoint): void {
     this.#points.push(point);
     if (this.#points.length > historyPoints) this.#points.shift();
+  }
+
+  /** Ticks carry two points, because their timer is not in step with the one that records them. */
+  get newestPoints(): readonly PackedPoint[] {
+    return this.#points.slice(-2);
   }
 
   /** Records a view, and returns it for forwarding with only its new events. */

@@ -47,16 +47,8 @@ export interface Hello {
   readonly chartOf: Readonly<Record<string, string>>;
   readonly views: readonly SeenView[];
   readonly history: {
-    /**
-     * One point per second for this node, oldest first. The leader measures latency, so it is null if there were no samples, or
-     * if another node was leading while this one had no viewers.
-     */
-    readonly points: readonly (readonly [
-      wallMs: number,
-      perSecond: number,
-      averageMs: number | null,
-      p95Ms: number | null,
-    ])[];
+    /** One point per second, oldest first. */
+    readonly points: readonly PackedPoint[];
     readonly messages: readonly PackedMessage[];
     /** The event history of each node. */
     readonly stories: EventsByNode;
@@ -64,6 +56,19 @@ export interface Hello {
     readonly trace: readonly (readonly [node: NodeId, trace: PackedEvents & { readonly boot: number }])[];
   };
 }
+
+/**
+ * One second at this node. The leader measures replication latency, so that is null if there were no samples, or if another node
+ * was leading while this one had no viewers. Write latency includes writes that are still waiting, and is null without writes.
+ */
+export type PackedPoint = readonly [
+  wallMs: number,
+  perSecond: number,
+  replicationAverageMs: number | null,
+  replicationP95Ms: number | null,
+  writeMedianMs?: number | null,
+  writeMaxMs?: number | null,
+];
 
 /** The newest events of each node: at most 200, oldest first. */
 export type EventsByNode = readonly (readonly [node: NodeId, events: readonly EventView[]])[];
@@ -80,6 +85,8 @@ export interface Tick {
   readonly chaos?: readonly ActiveFault[];
   /** The cluster as the serving node sees it, sent once a second. Older releases omit it. */
   readonly cluster?: ClusterStatus;
+  /** The newest chart points, sent together with `cluster`. */
+  readonly points?: readonly PackedPoint[];
 }
 
 /** A view, encoded for the dashboard. */

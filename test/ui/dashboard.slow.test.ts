@@ -100,7 +100,7 @@ test('reports problems: a node down, no leader, nodes that disagree, violations,
     await see(page, /Node 8001 has had no leader for .* Writes to this node wait for a leader/);
     feed.tick({ views: [seen(aView(8001)), seen(aView(8002, { status: { leader: 8002 } })), seen(aView(8003))] });
     await see(page, 'The nodes disagree about the leader');
-    await see(page, 'node 8002 reports 8002, epoch 5');
+    await see(page, 'Node 8002 reports 8002, epoch 5');
     feed.tick({ views: all({ metrics: { violations: 2 } }) });
     await waitForStatusTexts(page, '2 causality violations');
     await page.getByRole('link', { name: 'show them' }).click();
@@ -126,13 +126,15 @@ test('treats data it has not received as unknown, and shows the source and age o
     await see(page, 'Live');
     const head = page.locator('header .identity');
     assert.not.match(await head.innerText(), /⚠/, 'not told yet is not none');
-    assert.is(await page.locator('.banner').count(), 0);
+    assert.is(await page.locator('.banner.warn, .banner.bad').count(), 0);
     const links = [{ peer: 8003, up: false, link: 'waiting', error: 'connection refused' }] as const;
+    feed.isSilent = false;
     feed.tick({ views: [seen(aView(8001, { status: { leader: null }, links })), seen(aView(8002))] });
     await head.getByText('none known').waitFor();
     await see(page, /Node 8001 has had no leader for .*, but 8002 reports 8003 as the leader/);
     await see(page, 'Node 8001 cannot reach 8003, but 8002 can: the node is up, so check the link');
-    await see(page, /Showing data from node 8001 as of \d\d:\d\d:\d\d/);
+    feed.isSilent = true;
+    await see(page, /Node 8001 is not responding. Showing its data as of \d\d:\d\d:\d\d/);
   });
 });
 
@@ -153,7 +155,7 @@ test('does not round an unknown metric to zero, or a nearly complete sample to a
     feed.tick({ views: all(later) });
     await see(page, 'message 100');
     assert.is(await page.getByText('not shown here').count(), 0);
-    await see(page, 'Gaps: no writes, or another node was the leader and no dashboard was open.');
+    await see(page, 'Seconds without writes are gaps.');
     assert.equal(faults, []);
   });
 });

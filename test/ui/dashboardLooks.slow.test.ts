@@ -48,6 +48,8 @@ function aBusyHello(parts: HelloParts = {}): ReturnType<typeof aHello> {
         1000 + 400 * Math.sin(i / 20),
         1.2 + 0.3 * Math.sin(i / 9),
         3 + Math.sin(i / 3),
+        2 + 0.3 * Math.sin(i / 7),
+        5 + Math.sin(i / 3),
       ]),
       stories: voters.map((node) => [
         node,
@@ -188,13 +190,13 @@ const states: readonly State[] = [
         ],
       });
       await page.locator('.banner.bad').waitFor(); // Appears once the nodes have disagreed for a while.
-      await page.locator('.banner.warn li').nth(2).waitFor();
+      await page.getByText(/is full.*cannot reach 8002.*has a different disk/).waitFor();
     },
   },
   {
     name: 'another version',
     hello: () => aHello({ version: 9 }),
-    happens: (_, page) => page.locator('.banner').waitFor(),
+    happens: (_, page) => page.locator('.banner.bad').waitFor(),
   },
 ];
 

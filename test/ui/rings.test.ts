@@ -80,13 +80,14 @@ const Points = suite('chart points');
 const point = (wallMs: number, perSecond = 1): Parameters<PointRing['add']>[0] => ({
   wallMs,
   perSecond,
-  averageMs: 2,
-  p95Ms: 3,
+  replicationMs: 1,
+  medianMs: 2,
+  maxMs: 3,
 });
 
-Points('are kept once a second, and the oldest are dropped', () => {
+Points('are kept once each, and the oldest are dropped', () => {
   const ring = new PointRing(3);
-  const taken = [0, 200, 1000, 1400, 2000, 3000].map((wallMs) => ring.add(point(wallMs)));
+  const taken = [0, 0, 1000, 0, 2000, 3000].map((wallMs) => ring.add(point(wallMs)));
   assert.equal(taken, [true, false, true, false, true, true]);
   assert.equal(
     ring.points.map(({ wallMs }) => wallMs),
@@ -103,8 +104,8 @@ Points('have a gap where seconds are missing, never a line across it', () => {
 });
 
 Points('have a gap where nothing was measured', () => {
-  const unmeasured = { ...point(1000), averageMs: null };
-  const columns = columnsOf([point(0), unmeasured, point(2000)], [({ averageMs }) => averageMs]);
+  const unmeasured = { ...point(1000), medianMs: null };
+  const columns = columnsOf([point(0), unmeasured, point(2000)], [({ medianMs }) => medianMs]);
   assert.equal(columns, [[0, 1, 2], [2, null, 2]]); // biome-ignore format: one line
 });
 

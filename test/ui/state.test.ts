@@ -4,22 +4,15 @@ import * as assert from 'uvu/assert';
 import type { EventView } from '../../actors/observation.ts';
 import type { LiveView } from '../../http/live/protocol.ts';
 import { announcements, type Picture } from '../../ui/announce.ts';
-import {
-  disagreement,
-  leaderByOthers,
-  leaderlessSince,
-  type Member,
-  membersOf,
-  roundOf,
-  standingOf,
-} from '../../ui/cluster.ts';
-import { LiveState } from '../../ui/state.ts';
+import { disagreement, leaderlessSince, type Member, membersOf, roundOf, standingOf } from '../../ui/cluster.ts';
+import { LiveState, type SeenNode } from '../../ui/state.ts';
 import { words } from '../../ui/words.ts';
 import { aHello, aMessage, aView, seen, voters } from '../support/fakeFeed.ts';
 
 const epochOf = (round: number, node: number): number => round * 65_536 + node;
 const tick = (state: LiveState, nowMs: number, ...views: readonly LiveView[]): void =>
   state.take({ type: 'tick', wallMs: nowMs, missed: 0, views: views.map((view) => seen(view)) }, nowMs);
+const seenAt = (view: LiveView, madeAtMs: number): SeenNode => ({ view, madeAtMs, linkSinceMs: new Map() });
 const story = (wallMs: number, leader: number | null, round = 5): EventView => ({
   wallMs,
   lamport: wallMs,
@@ -109,7 +102,7 @@ const member = (node: number, leader: number | null, round = 5): Member => ({
 });
 
 Cluster('includes all voters, even those without data', () => {
-  const nodes = new Map([[8001, { view: aView(8001), madeAtMs: 1000 }]]);
+  const nodes = new Map([[8001, seenAt(aView(8001), 1000)]]);
   const members = membersOf({ self: 8001, voters: [8003, 8001, 8002], nodes, asOfMs: 1000, sinceMs: 0 });
   assert.equal(
     members.map(({ node, standing }) => [node, standing]),
@@ -126,7 +119,7 @@ Cluster('includes the nodes that the serving node knows now, not the initial one
   const links = own.links
     .flatMap((link) => [link, { ...link, peer: link.peer + 2 }])
     .filter(({ peer }) => peer !== 8003);
-  const nodes = new Map([[8001, { view: { ...own, links }, madeAtMs: 1000 }]]);
+  const nodes = new Map([[8001, seenAt({ ...own, links }, 1000)]]);
   const members = membersOf({ self: 8001, voters, nodes, asOfMs: 1000, sinceMs: 0 });
   assert.equal(
     members.map(({ node }) => node),
@@ -136,7 +129,7 @@ Cluster('includes the nodes that the serving node knows now, not the initial one
 
 Cluster('lists learners after voters', () => {
   const own = aView(8001, { status: { trouble: 'NOT_A_VOTER' } });
-  const nodes = new Map([[8001, { view: own, madeAtMs: 1000 }]]);
+  const nodes = new Map([[8001, seenAt(own, 1000)]]);
   const members = membersOf({ self: 8001, voters, nodes, asOfMs: 1000, sinceMs: 0 });
   assert.equal(
     members.map(({ node }) => node),
@@ -158,8 +151,8 @@ Cluster('marks a node unreachable if its view is old or its link is cut', () => 
   const down = { peer: 8002, up: false };
   const nodes = (madeAtMs: number, isCut: boolean) =>
     new Map([
-      [8001, { view: aView(8001, { links: isCut ? [down] : [] }), madeAtMs: 10_000 }],
-      [8002, { view: aView(8002), madeAtMs }],
+      [8001, seenAt(aView(8001, { links: isCut ? [down] : [] }), 10_000)],
+      [8002, seenAt(aView(8002), madeAtMs)],
     ]);
   const standingOf = (madeAtMs: number, isCut: boolean): string | undefined =>
     membersOf({ self: 8001, voters, nodes: nodes(madeAtMs, isCut), asOfMs: 10_000, sinceMs: 0 })[1]?.standing;
@@ -200,27 +193,6 @@ Cluster('reports disagreement when two leaders are named, but not when a node kn
     ],
   );
   assert.equal(disagreement([member(8001, 8003), { ...member(8002, 8002), standing: 'unheard' }]), []);
-});
-
-Cluster('shows which nodes hear a peer that the serving node does not, and which leader they follow', () => {
-  const isUp = (peer: number, up: boolean) => ({ peer, up });
-  const seenAt = (madeAtMs: number, othersHear: boolean): readonly Member[] =>
-    membersOf({
-      self: 8001,
-      voters,
-      nodes: new Map([
-        [8001, { view: aView(8001, { status: { leader: null }, links: [isUp(8003, false)] }), madeAtMs: 20_000 }],
-        [8002, { view: aView(8002, { links: [isUp(8003, othersHear)] }), madeAtMs: 19_900 }],
-        [8003, { view: aView(8003), madeAtMs }],
-      ]),
-      asOfMs: 20_000,
-      sinceMs: 0,
-    });
-  const lost = seenAt(15_000, true);
-  assert.equal([lost[2]?.standing, lost[2]?.heardBy], ['unheard', [8002]], 'a link is cut, no node is dead');
-  assert.equal([leaderByOthers(lost, 8001)?.node, leaderByOthers(lost, 8001)?.leader], [8002, 8003]);
-  assert.equal(seenAt(15_000, false)[2]?.heardBy, []);
-  assert.equal(seenAt(18_500, true)[2]?.heardBy, [], 'it may stand still, and 8002 will miss it in a moment');
 });
 
 Cluster('counts the time without a leader from its loss, not from when the page was opened', () => {

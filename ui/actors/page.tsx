@@ -105,8 +105,9 @@ function Tree() {
 function ActorMetrics({ actor, node }: { readonly actor: ActorView; readonly node: NodeId }) {
   const w = wordsOf(actorWords);
   const f = format.value;
-  const say = (value: string | number | boolean | null): string =>
-    typeof value === 'number' && Math.abs(value) >= 10_000 ? f.count(value) : value === null ? '–' : String(value);
+  // The leader is a node id, not a quantity.
+  const say = (name: string, value: string | number | boolean | null): string =>
+    typeof value === 'number' && name !== 'leader' && Math.abs(value) >= 10_000 ? f.count(value) : String(value ?? '–');
   return (
     <dl class="figures">
       <div>
@@ -124,7 +125,7 @@ function ActorMetrics({ actor, node }: { readonly actor: ActorView; readonly nod
       {Object.entries(actor.figures).map(([name, value]) => (
         <div key={name}>
           <dt>{name}</dt>
-          <dd>{say(value)}</dd>
+          <dd>{say(name, value)}</dd>
         </div>
       ))}
     </dl>

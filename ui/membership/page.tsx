@@ -4,7 +4,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ClusterNode, ClusterStatus } from '../../actors/status.ts';
 import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterSteps.ts';
 import { viewOf } from '../../http/cluster/clusterView.ts';
-import { members, own, state, useSubscription } from '../live.ts';
+import { leader, members, own, state, useSubscription } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
 import { format, wordsOf, words as wordsOfAll } from '../preferences.ts';
 import { Table } from '../table.tsx';
@@ -86,9 +86,10 @@ function Members({ self, cluster: { nodes } }: Known) {
 
 const Unknown = () => <span class="faint">{words.value.unknown}</span>;
 
-function Part({ role, isLeader }: ClusterNode) {
+function Part({ id, role, isLeader }: ClusterNode) {
   const w = words.value;
-  if (!isLeader) return <>{w.roles[role]}</>;
+  // The cluster status can be a second older than the views.
+  if (!isLeader || id !== leader.value) return <>{w.roles[role]}</>;
   return (
     <span class="lead">
       <span aria-hidden="true">★</span> {w.leads}

@@ -34,7 +34,7 @@ export function Graph() {
     .map(({ from, to }) => w.doesNotHear(from, to));
   const label = w.pictureOf(
     all.map(({ node, standing }) => `${node} ${roleWord(standing, w)}`).join(', '),
-    cuts.length === 0 ? w.allLinksUp : cuts.join(' '),
+    edges.every(({ kind }) => kind === 'up') ? w.allLinksUp : cuts.join(' '),
   );
   return (
     <svg class="graph" viewBox={`0 0 ${width} ${height}`} role="img" aria-label={label}>

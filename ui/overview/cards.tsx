@@ -50,6 +50,8 @@ export function Cards() {
     const known = waits.get(node ?? 0);
     return known === undefined ? '?' : known === null ? '–' : f.duration(known[which] ?? 0);
   };
+  // The chart's points are newer than `waits`, and the card must not contradict them.
+  const point = state.points.points.slice(-10).findLast(({ maxMs }) => maxMs !== null);
   const violations = members.value.reduce((sum, { view }) => Math.max(sum, view?.metrics.violations ?? 0), 0);
   return (
     <section aria-label={w.ownMetrics}>
@@ -75,8 +77,8 @@ export function Cards() {
         />
         <Card
           name={w.latency}
-          figure={waitAt(own.value?.node)}
-          hint={w.latencyHint(waitAt(own.value?.node, 'max_ms'))}
+          figure={point ? f.duration(point.medianMs ?? 0) : waitAt(own.value?.node)}
+          hint={w.latencyHint(point ? f.duration(point.maxMs ?? 0) : waitAt(own.value?.node, 'max_ms'))}
           others={(_, node) => waitAt(node)}
         />
         <Card

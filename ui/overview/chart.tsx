@@ -12,7 +12,7 @@ import { coloursVersion, format, language, words } from '../preferences.ts';
 import { columnsOf, type Point, type Timed } from '../rings.ts';
 
 export interface Line<P = Point> {
-  readonly word: 'messagesPerSecond' | 'averageMs' | 'p95Ms' | 'lag';
+  readonly word: 'messagesPerSecond' | 'medianMs' | 'maxMs' | 'replicationMs' | 'lag';
   /** The name of a CSS custom property. */
   readonly colour: string;
   readonly dash?: number[];
@@ -25,9 +25,10 @@ interface ChartProps<P> {
   readonly lines: readonly Line<P>[];
   readonly points: readonly P[];
   readonly say: (value: number) => string;
+  /** Formats a value on the axis. Default: a short number. */
+  readonly tick?: (value: number) => string;
   readonly choice?: ComponentChildren;
-  /** A note that is shown if values are missing. */
-  readonly gaps?: string;
+  readonly note?: string;
 }
 
 const heightPixels = 170;
@@ -38,6 +39,7 @@ function optionsOf(
   lines: readonly Line<never>[],
   width: number,
   f: Formats,
+  tick: (value: number) => string,
   onCursor: (index: number | null) => void,
 ): uPlot.Options {
   const axis: uPlot.Axis = {
@@ -54,7 +56,7 @@ function optionsOf(
     scales: { y: { range: (_, __, most) => [0, Math.max(1, most * 1.15)] } },
     axes: [
       { ...axis, space: 90, size: 30, values: (_, times) => times.map((time) => f.clock(time * 1000)) },
-      { ...axis, size: 52, values: (_, values) => values.map((value) => f.short(value)) },
+      { ...axis, size: 64, values: (_, values) => values.map(tick) },
     ],
     series: [
       {},
@@ -63,7 +65,8 @@ function optionsOf(
           label: word,
           stroke: () => colourOf(colour),
           width: 2,
-          points: { show: false },
+          // Without a dot, a value between two gaps would be invisible.
+          points: { show: true, size: 3, width: 0, fill: () => colourOf(colour) },
           ...(dash !== undefined && { dash }),
         }),
       ),
@@ -75,8 +78,12 @@ function optionsOf(
 function Canvas<P extends Timed>({
   lines,
   points,
+  tick,
   onCursor,
-}: Pick<ChartProps<P>, 'lines' | 'points'> & { readonly onCursor: (index: number | null) => void }) {
+}: Pick<ChartProps<P>, 'lines' | 'points'> & {
+  readonly tick: (value: number) => string;
+  readonly onCursor: (index: number | null) => void;
+}) {
   const place = useRef<HTMLDivElement>(null);
   const chart = useRef<uPlot>(undefined);
   const data = columnsOf(
@@ -98,7 +105,7 @@ function Canvas<P extends Timed>({
     void import('uplot').then(({ default: UPlot }) => {
       if (isGone) return;
       chart.current = new UPlot(
-        optionsOf(lines, element.clientWidth, format.peek(), onCursor),
+        optionsOf(lines, element.clientWidth, format.peek(), tick, onCursor),
         newest.current,
         element,
       );
@@ -158,7 +165,16 @@ function ChartTable<P extends Timed>({
 
 const sayOr = (say: (value: number) => string, value: number | null): string => (value === null ? '–' : say(value));
 
-export function Chart<P extends Timed>({ id, title, lines, points, say, choice, gaps }: ChartProps<P>) {
+export function Chart<P extends Timed>({
+  id,
+  title,
+  lines,
+  points,
+  say,
+  tick = format.value.short,
+  choice,
+  note,
+}: ChartProps<P>) {
   const w = words.value;
   const asTable = useSignal(false);
   const pointed = useSignal<number | null>(null);
@@ -195,15 +211,14 @@ export function Chart<P extends Timed>({ id, title, lines, points, say, choice, 
           <Canvas
             lines={lines}
             points={points}
+            tick={tick}
             onCursor={(index) => {
               pointed.value = index;
             }}
           />
         </div>
       )}
-      {gaps !== undefined && points.some((point) => lines.some(({ value }) => value(point) === null)) && (
-        <p class="searched">{gaps}</p>
-      )}
+      {note !== undefined && <p class="chart-note">{note}</p>}
     </section>
   );
 }

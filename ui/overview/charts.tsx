@@ -1,4 +1,4 @@
-/** Throughput and latency of this node over time. */
+/** This node's throughput over time, and the write latency that its clients see. */
 import { useSignal } from '@preact/signals';
 import { state } from '../live.ts';
 import { format, words } from '../preferences.ts';
@@ -12,8 +12,9 @@ const throughput: readonly Line[] = [
   { word: 'messagesPerSecond', colour: '--accent', value: ({ perSecond }: Point) => perSecond },
 ];
 const latency: readonly Line[] = [
-  { word: 'averageMs', colour: '--accent', value: ({ averageMs }: Point) => averageMs },
-  { word: 'p95Ms', colour: '--second', dash: [6, 4], value: ({ p95Ms }: Point) => p95Ms },
+  { word: 'medianMs', colour: '--accent', value: ({ medianMs }: Point) => medianMs },
+  { word: 'maxMs', colour: '--second', dash: [6, 4], value: ({ maxMs }: Point) => maxMs },
+  { word: 'replicationMs', colour: '--faint', dash: [2, 3], value: ({ replicationMs }: Point) => replicationMs },
 ];
 
 export function Charts() {
@@ -52,7 +53,8 @@ export function Charts() {
         lines={latency}
         points={points}
         say={f.duration}
-        gaps={w.latencyGaps}
+        tick={(ms) => (ms === 0 ? '0' : f.duration(ms))}
+        note={w.latencyNote}
       />
     </div>
   );

@@ -2,7 +2,7 @@
 import { effect, signal } from '@preact/signals';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { isHeard } from '../cluster.ts';
-import { leader, members, state } from '../live.ts';
+import { isLive, leader, members, state } from '../live.ts';
 import { keptSeconds } from './sparkline.ts';
 
 export interface Lag {
@@ -12,6 +12,7 @@ export interface Lag {
 /** Only the leader knows the lag, so this is null if the leader is unreachable. */
 export function lagOf(node: NodeId): Lag | null {
   const leading = members.value.find((member) => member.node === leader.value && isHeard(member));
+  if (leading?.node === node) return { entries: 0, ms: null };
   const link = leading?.view?.links.find(({ peer }) => peer === node);
   return link === undefined || link.lag === null ? null : { entries: link.lag, ms: link.lagMs ?? null };
 }
@@ -26,6 +27,9 @@ effect(() => {
   lagHistory.value = new Map(
     members
       .peek()
-      .map(({ node }) => [node, [...(before.get(node) ?? []), lagOf(node)?.entries ?? null].slice(-keptSeconds)]),
+      .map(({ node }) => [
+        node,
+        [...(before.get(node) ?? []), (isLive.peek() ? lagOf(node)?.entries : null) ?? null].slice(-keptSeconds),
+      ]),
   );
 });

@@ -12,7 +12,7 @@ export function Behind({ node }: { readonly node: NodeId }) {
   const f = format.value;
   const lag = lagOf(node);
   const lines = sparkline(lagHistory.value.get(node) ?? [], 40, 16);
-  if (lag === null) return <span class="faint">?</span>;
+  if (lag === null) return <span class="faint">{w.lagUnknown}</span>;
   return (
     <>
       {lines.length > 0 && (
@@ -23,36 +23,25 @@ export function Behind({ node }: { readonly node: NodeId }) {
         </svg>
       )}{' '}
       <span class="faint">
-        {w.lagOf(f.count(lag.entries))}
+        {lag.entries === 0 ? w.upToDate : w.lagOf(f.count(lag.entries))}
         {lag.ms !== null && lag.ms >= 1000 && ` ${w.lagTime(f.span(lag.ms))}`}
       </span>
     </>
   );
 }
 
-export function Nodes() {
-  const w = words.value;
-  const f = format.value;
-  return (
-    <section class="panel" aria-labelledby="nodes">
-      <div class="panel-head">
-        <h3 id="nodes">{w.cluster}</h3>
-        <a href="#network">{w.toNetwork}</a>
-      </div>
-      <ul class="nodes">
-        {members.value.map(({ node, standing, view }) => (
-          <li key={node}>
-            <b>
-              <NodeName node={node} />
-            </b>
-            <StandingMark standing={standing} />
-            <span class="behind">
-              <Behind node={node} />
-            </span>
-            <span class="faint number">{view === null ? '' : `L ${f.short(view.status.lamport)}`}</span>
-          </li>
-        ))}
-      </ul>
-    </section>
-  );
-}
+export const Nodes = () => (
+  <ul class="nodes" aria-label={words.value.cluster}>
+    {members.value.map(({ node, standing }) => (
+      <li key={node}>
+        <b>
+          <NodeName node={node} />
+        </b>
+        <StandingMark standing={standing} />
+        <span class="behind">
+          <Behind node={node} />
+        </span>
+      </li>
+    ))}
+  </ul>
+);

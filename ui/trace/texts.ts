@@ -9,10 +9,10 @@ import type { TraceWords } from './words.ts';
 
 /** Labels for events in the diagram, where there is little room and no column for context. The longest comes first. */
 const beside: Readonly<Record<Language, Readonly<Partial<Record<NodeEventName, readonly string[]>>>>> = {
-  en: { 'lost the leader': ['lost the leader', 'no leader'], cut: ['link cut'], connected: ['link up'] },
+  en: { 'lost the leader': ['lost the leader', 'no leader'], cut: ['lost contact'], connected: ['link up'] },
   es: {
     'lost the leader': ['perdió al líder', 'sin líder'],
-    cut: ['enlace cortado', 'enlace ✕'],
+    cut: ['perdió el contacto', 'sin contacto'],
     connected: ['enlazado'],
   },
 };
