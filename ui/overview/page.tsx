@@ -1,14 +1,26 @@
 /** The overview page: the nodes, the last incident, metrics, charts, messages, and a form to send one. */
+import { signal } from '@preact/signals';
+import type { ComponentType } from 'preact';
 import { Cards } from './cards.tsx';
 import { Charts } from './charts.tsx';
 import { Messages } from './messages.tsx';
 import { Nodes } from './nodes.tsx';
 import { SendBox } from './sendBox.tsx';
 
+/** The last incident needs the Incidents page's texts, so it loads after the first view. If that fails, its place stays empty. */
+const lastIncident = signal<ComponentType>(() => <p class="last-incident" />);
+import('../incidents/last.tsx')
+  .then(({ LastIncident }) => {
+    lastIncident.value = LastIncident;
+  })
+  .catch(() => undefined);
+
 export function OverviewPage() {
+  const LastIncident = lastIncident.value;
   return (
     <>
       <Nodes />
+      <LastIncident />
       <Cards />
       <Charts />
       <div class="columns">
