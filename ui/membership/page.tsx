@@ -6,6 +6,7 @@ import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterStep
 import { viewOf } from '../../http/cluster/clusterView.ts';
 import { leader, members, own, state, useSubscription } from '../live.ts';
 import { NodeName } from '../nodeName.tsx';
+import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
 import { format, wordsOf, words as wordsOfAll } from '../preferences.ts';
 import { Table } from '../table.tsx';
 import { copiedShare, cutOffIn, votersOf } from './parts.ts';

@@ -1,6 +1,7 @@
 /** The network page: the nodes, their roles and progress, the round-trip times between them, and fault injection. */
 import { ChaosPanel } from '../chaos/panel.tsx';
 import { useSubscription } from '../live.ts';
+import '../overview/page.tsx'; // Otherwise the bundler cuts the first page into more chunks, which compress worse.
 import { EventsPanel } from './events.tsx';
 import { Graph } from './graph.tsx';
 import { HeatMap, NodesTable } from './tables.tsx';

@@ -1,6 +1,7 @@
 /** The overview page: the nodes, the last incident, metrics, charts, messages, and a form to send one. */
 import { signal } from '@preact/signals';
 import type { ComponentType } from 'preact';
+import { useEffect } from 'preact/hooks';
 import { Cards } from './cards.tsx';
 import { Charts } from './charts.tsx';
 import { Messages } from './messages.tsx';
@@ -9,13 +10,12 @@ import { SendBox } from './sendBox.tsx';
 
 /** The last incident needs the Incidents page's texts, so it loads after the first view. If that fails, its place stays empty. */
 const lastIncident = signal<ComponentType>(() => <p class="last-incident" />);
-import('../incidents/last.tsx')
-  .then(({ LastIncident }) => {
-    lastIncident.value = LastIncident;
-  })
-  .catch(() => undefined);
+function loadLastIncident(): void {
+  import('../incidents/last.tsx').then(({ LastIncident }) => (lastIncident.value = LastIncident)).catch(() => {});
+}
 
 export function OverviewPage() {
+  useEffect(loadLastIncident, []);
   const LastIncident = lastIncident.value;
   return (
     <>
