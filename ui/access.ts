@@ -22,8 +22,11 @@ export const readablePrefixes = computed<readonly string[]>(() =>
 
 /** True while the user may read nothing at all. */
 export const needsSignIn = computed(() => readablePrefixes.value.length === 0);
-/** Set this to show the sign-in form to a user who could do without it. */
+/** True while the sign-in form is shown to a user who could do without it. */
 export const wantsSignIn = signal(false);
+export function showSignIn(): void {
+  wantsSignIn.value = true;
+}
 
 let asked = 0;
 let answered = 0;

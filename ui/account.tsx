@@ -1,7 +1,7 @@
 /** The controls for signing in and out: in the header, and next to whatever the user may not do. */
 import { useSignal } from '@preact/signals';
 import type { Grant } from '../http/auth/rights.ts';
-import { checkSession, may, session, tokenFor, wantsSignIn } from './access.ts';
+import { checkSession, may, session, showSignIn, tokenFor } from './access.ts';
 import { basePath } from './basePath.ts';
 import './live.ts'; // This keeps the shell in one chunk, which compresses better.
 import { words, wordsOf } from './preferences.ts';
@@ -11,14 +11,12 @@ const accountWords = dictionary(
   {
     signOut: 'Sign out',
     stillSignedIn: 'Signing out failed. Try again.',
-    otherToken: 'Use another token',
-    needsRight: (right: string) => `This needs a token with the “${right}” right.`,
-    lacksRight: (name: string, right: string) => `The token ${name} lacks the “${right}” right.`,
+    needsRight: (right: string) => `This needs a token with the “${right}” permission.`,
+    lacksRight: (name: string, right: string) => `The token ${name} lacks the “${right}” permission.`,
   },
   {
     signOut: 'Cerrar sesión',
     stillSignedIn: 'No se pudo cerrar la sesión. Inténtalo de nuevo.',
-    otherToken: 'Usar otro token',
     needsRight: (right: string) => `Hace falta un token con el permiso «${right}».`,
     lacksRight: (name: string, right: string) => `El token ${name} no tiene el permiso «${right}».`,
   },
@@ -29,12 +27,9 @@ export async function changeSession(path: '/session' | '/session/end', token?: s
   const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
   const request = { method: 'POST', headers, signal: AbortSignal.timeout(10_000) };
   const response = await fetch(basePath + path, request).catch(() => null);
-  if (response !== null) await checkSession();
+  // Browsers report a request as failed if its body is never read.
+  await response?.text().then(checkSession, checkSession);
   return response?.status ?? 0;
-}
-
-function showSignIn(): void {
-  wantsSignIn.value = true;
 }
 
 export function Account() {
@@ -68,7 +63,7 @@ export function MissingRight({ grant }: { readonly grant: Grant }) {
     <p class="warn">
       {session.value ? w.lacksRight(session.value.name, grant) : w.needsRight(grant)}{' '}
       <button type="button" onClick={showSignIn}>
-        {session.value ? w.otherToken : words.value.signIn}
+        {session.value ? words.value.otherToken : words.value.signIn}
       </button>
     </p>
   );

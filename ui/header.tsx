@@ -172,8 +172,8 @@ export function Header() {
         <h1>{words.value.title}</h1>
         {may('read') && <ConnectionState />}
         <Faults />
-        <Switches />
         {Account.value && <Account.value />}
+        <Switches />
       </div>
       {may('read') && <Identity />}
       {!needsSignIn.value && <Navigation />}

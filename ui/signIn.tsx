@@ -13,7 +13,7 @@ const signInWords = dictionary(
     hint: (forAll: boolean) =>
       `This node requires a token${forAll ? '' : ' for changes'}. You stay signed in for a week.`,
     mayNotRead: (name: string) =>
-      `The token ${name} lacks the “read” right that the dashboard needs. Use another token.`,
+      `The token ${name} lacks the “read” permission that the dashboard needs. Use another token.`,
     wrong: 'Invalid token.',
     silent: 'The node did not respond. Try again.',
     refused: (status: number) => `Signing in failed with HTTP ${status}. Check the node's log and any proxy before it.`,

@@ -167,9 +167,9 @@ export const words = dictionary(
     message: 'Message',
     sendIt: 'Send',
     sending: 'Sending…',
-    token: 'Token',
     signIn: 'Sign in',
-    tokenHint: 'This node requires a token for writes. It is kept only in this page.',
+    signInToWrite: 'This node requires a token for writes.',
+    otherToken: 'Use another token',
     sentAs: (id: string, lamport: string) => `Committed as id ${id}, Lamport ${lamport}`,
     mayNotWrite: (name: string, grant: string) =>
       `The token ${name} lacks the “${grant}” permission, so it cannot write here.`,
@@ -339,9 +339,9 @@ export const words = dictionary(
     message: 'Mensaje',
     sendIt: 'Enviar',
     sending: 'Enviando…',
-    token: 'Token',
     signIn: 'Iniciar sesión',
-    tokenHint: 'Este nodo requiere un token para escribir. Solo se guarda en esta página.',
+    signInToWrite: 'Este nodo requiere un token para escribir.',
+    otherToken: 'Usar otro token',
     sentAs: (id: string, lamport: string) => `Confirmado con id ${id}, Lamport ${lamport}`,
     mayNotWrite: (name: string, grant: string) =>
       `El token ${name} no tiene el permiso «${grant}», así que no puede escribir aquí.`,

@@ -14,7 +14,8 @@ const words = {
     signIn: 'Iniciar sesión',
   },
 };
-const style = ':root { color-scheme: light dark; font: 1.1rem/1.5 system-ui; margin: 20vh 1rem; text-align: center }';
+const style =
+  ':root { color-scheme: light dark; background: Canvas; font: 1.1rem system-ui; margin: 20vh 1rem; text-align: center }';
 export const signInPolicy = policyForStyle(style);
 
 /** Returns undefined if the refusal is not about the token, or the caller is a program. */

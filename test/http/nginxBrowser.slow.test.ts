@@ -104,7 +104,7 @@ for (const prefix of ['/', '/log/']) {
         await page.keyboard.press('Escape');
 
         const links = await page.getByRole('navigation', { name: 'Pages' }).getByRole('link').all();
-        assert.is(links.length, 6);
+        assert.is(links.length, 8);
         for (const link of links.reverse()) {
           await link.click();
           await link.and(page.locator('[aria-current]')).waitFor();
@@ -120,9 +120,14 @@ for (const prefix of ['/', '/log/']) {
 
         await page.goto(`${url}dashboard/#cluster`);
         await page.locator('.connection.live').waitFor();
-        await page.locator('.membership').waitFor();
+        await page.locator('section.membership').waitFor();
 
+        await Promise.all([page.waitForEvent('load'), page.getByRole('button', { name: 'Sign out' }).click()]);
         await page.goto(`${url}docs?lang=en`);
+        await page.getByRole('link', { name: 'Sign in' }).click();
+        await page.getByLabel('Token').fill(token);
+        await page.getByLabel('Token').press('Enter');
+        await page.waitForURL(`${url}docs?lang=en`);
         await page.locator('a[href$="openapi.json"]').click();
         await page.waitForURL(`${url}openapi.json`);
         const { servers } = await (await page.request.get(page.url())).json();

@@ -199,11 +199,10 @@ test('stays smooth while a cluster takes 50,000 messages a second, and its memor
 });
 
 test('retries a send like any client until its outcome is known, and keeps the text and key after an error', async () => {
-  const feed = await fakeFeed(aHello({ needsToken: true }));
+  const feed = await fakeFeed(aHello());
   await onPage(feed, async ({ page, faults }) => {
     const box = page.getByLabel('Message', { exact: true });
     await see(page, 'Live');
-    await page.getByLabel('Token').fill('secret');
     await box.fill("it's");
     const refused = { error: 'Not now', code: 'FORBIDDEN', outcome: 'not_done', hint: 'Ask somebody.' };
     feed.onPost = () => ({ status: 403, body: refused });
@@ -221,7 +220,7 @@ test('retries a send like any client until its outcome is known, and keeps the t
     assert.is(feed.posts.length, 3);
     for (const { body, headers } of feed.posts) {
       assert.equal(JSON.parse(body), ["it's"]);
-      assert.is(headers.authorization, 'Bearer secret');
+      assert.is(headers.authorization, undefined, 'the page holds no token');
     }
     assert.is(new Set(feed.posts.map(({ headers }) => headers['idempotency-key'])).size, 1);
     for (let i = 0; i < 11; i++) {

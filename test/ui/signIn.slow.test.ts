@@ -64,17 +64,26 @@ test(
   'says which right a control needs and takes another token, also where reading needs none',
   onPage('writes', '/dashboard#network', async (page) => {
     const kill = page.locator('.chaos .danger').first();
-    await page.getByText('This needs a token with the “admin” right.').waitFor();
+    await page.getByText('This needs a token with the “admin” permission.').waitFor();
     assert.ok(await kill.isDisabled());
     await page.locator('header').getByRole('button', { name: 'Sign in' }).click();
     await enter(page, rita.token);
-    await page.getByText('The token rita lacks the “admin” right.').waitFor();
+    await page.getByText('The token rita lacks the “admin” permission.').waitFor();
     assert.ok(await kill.isDisabled());
     await button(page, 'Use another token').click();
     await enter(page, anna.token);
     await untilTrue('the controls to be enabled', () => kill.isEnabled());
     await button(page, 'Sign out').click();
     await untilTrue('the controls to be disabled', () => kill.isDisabled());
+
+    await page.getByRole('link', { name: 'Overview' }).click();
+    const box = page.getByRole('textbox', { name: 'Message' });
+    assert.ok(await box.isDisabled());
+    await page.locator('.send').getByRole('button', { name: 'Sign in' }).click();
+    await enter(page, anna.token);
+    await box.fill('signed in');
+    await button(page, 'Send').click();
+    await page.getByText('Committed as id 1').waitFor();
   }),
 );
 

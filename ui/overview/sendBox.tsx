@@ -2,12 +2,12 @@
 
 import { signal, useSignal } from '@preact/signals';
 import type { Options, Position } from '../../client/index.ts';
-import { may, session } from '../access.ts';
+import { may, session, showSignIn } from '../access.ts';
 import { basePath } from '../basePath.ts';
 import { isLive, state } from '../live.ts';
 import { linkTo } from '../messages/address.ts';
 import { format, words } from '../preferences.ts';
-import { append, curlOf, optionsFor, type Sent, typed, type Unsent, unsent } from './send.ts';
+import { append, curlOf, type Sent, sendOptions, typed, type Unsent, unsent } from './send.ts';
 
 const historyMost = 10;
 
@@ -50,7 +50,6 @@ const newForm = () => ({
 });
 /** The state of each target's form is kept at module level, so that it survives a visit to another page. */
 const forms = new Map<string | null, ReturnType<typeof newForm>>();
-const token = signal('');
 function formOf({ stream }: Target): ReturnType<typeof newForm> {
   const form = forms.get(stream) ?? newForm();
   forms.set(stream, form);
@@ -65,7 +64,7 @@ async function send(target: Target): Promise<void> {
   if (form.draft.text !== message) form.draft = { text: message, key: newKey() };
   outcome.value = 'sending';
   const result = await target
-    .append(message, form.draft.key, optionsFor(token.value.trim()))
+    .append(message, form.draft.key, sendOptions)
     .then(({ id, lamport }): Sent => ({ kind: 'committed', id, lamport }), unsent);
   outcome.value = result;
   if (result.kind !== 'committed') return;
@@ -161,10 +160,8 @@ function History({ target }: { readonly target: Target }) {
 export function SendBox({ target = theLog() }: { readonly target?: Target }) {
   const { text, outcome } = formOf(target);
   const w = words.value;
-  const hello = state.hello.value;
-  const needsToken = hello?.needsToken === true && hello.signedIn !== true && session.value === null;
   const grant = target.stream === null ? 'write' : (`write:${target.stream}` as const);
-  const refusal = session.value !== null && !may(grant) && w.mayNotWrite(session.value.name, grant);
+  const refusal = !may(grant) && (session.value ? w.mayNotWrite(session.value.name, grant) : w.signInToWrite);
   const obstacle = refusal || target.obstacle;
   return (
     <section class="panel" aria-labelledby="send">
@@ -193,24 +190,6 @@ export function SendBox({ target = theLog() }: { readonly target?: Target }) {
             if (obstacle === false) void send(target);
           }}
         />
-        {needsToken && (
-          <>
-            <label for="token">{w.token}</label>
-            <input
-              id="token"
-              type="password"
-              autocomplete="off"
-              aria-describedby="token-hint"
-              value={token.value}
-              onInput={({ currentTarget }) => {
-                token.value = currentTarget.value;
-              }}
-            />
-            <p id="token-hint" class="faint">
-              {w.tokenHint}
-            </p>
-          </>
-        )}
         <div class="actions">
           <button
             type="submit"
@@ -220,6 +199,11 @@ export function SendBox({ target = theLog() }: { readonly target?: Target }) {
             {w.sendIt}
           </button>
           <CopyCurl target={target} />
+          {refusal && (
+            <button type="button" onClick={showSignIn}>
+              {session.value ? w.otherToken : w.signIn}
+            </button>
+          )}
         </div>
         {obstacle && <p class="warn">{obstacle}</p>}
         <div role="status">
