@@ -16,6 +16,8 @@ import { oldViewMs, type SeenNode } from './state.ts';
  * another stays up for longer than this is the link at fault, and not the node.
  */
 const provenMs = 2500;
+/** After a long pause, stale connections have to time out first, so one peer can get through long before another. */
+const provenAfterReturnMs = 15_000;
 const idsInEpoch = 65_536;
 
 /**
@@ -74,8 +76,10 @@ export const reaches = (view: LiveView | null | undefined, node: NodeId): boolea
 function isWitness({ self, nodes }: Facts, other: NodeId, node: NodeId): boolean {
   const [own, theirs] = [nodes.get(self), nodes.get(other)];
   if (!own || !theirs || reaches(own.view, node) || !reaches(theirs.view, node)) return false;
-  const since = Math.max(...[own, theirs].map(({ linkSinceMs, madeAtMs }) => linkSinceMs.get(node) ?? madeAtMs));
-  return Math.min(own.madeAtMs, theirs.madeAtMs) - since > provenMs;
+  const lostAt = own.linkSinceMs.get(node) ?? own.madeAtMs;
+  const reachedAt = theirs.linkSinceMs.get(node) ?? theirs.madeAtMs;
+  const neededMs = reachedAt - lostAt > 1000 ? provenAfterReturnMs : provenMs;
+  return Math.min(own.madeAtMs, theirs.madeAtMs) - Math.max(lostAt, reachedAt) > neededMs;
 }
 
 /**

@@ -121,8 +121,9 @@ Health('blames a link only after another node has kept reaching the peer for a w
   const blames = (page: Page): boolean => /but 8002 can: the node is up, so check the link/.test(page.health());
   const page = new Page().gets(10_000, { 8001: own, 8002: { links: down(8003) } });
   assert.not.ok(blames(page), 'the peer is dead');
-  assert.not.ok(blames(page.gets(2000, { 8001: own, 8002: {} })), 'it is back, and 8002 was the first to reconnect');
-  assert.ok(blames(page.gets(1000, { 8001: own, 8002: {} })));
+  assert.not.ok(blames(page.gets(10_000, { 8001: own, 8002: {} })), 'it is back, and 8002 was the first to reconnect');
+  assert.ok(blames(page.gets(6000, { 8001: own, 8002: {} })));
+  assert.ok(blames(new Page().gets(3000, { 8001: own, 8002: {} })), '8002 never lost it');
   assert.not.ok(blames(page.waits(5000).gets(200, { 8001: own, 8002: {} })), 'the serving node was paused');
   assert.not.ok(blames(new Page().gets(2800, { 8001: own })), 'the witness has stopped reporting');
 });
