@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { causeWords, sentence } from '../../http/incidents/words.ts';
-import { linkTo, longestMs, placeIn, textOf } from '../../ui/incidents/address.ts';
+import { linkTo, longestMs, nameOfOutage, placeIn, textOf } from '../../ui/incidents/address.ts';
 import { answerFor, nameOf, selectionIn } from '../../ui/incidents/answer.ts';
 import {
   barAt,
@@ -144,6 +144,11 @@ Answers("lead to an outage's card from its link and from each of its details", (
   }
   assert.is(selectionIn(view, { kind: 'writes', node: 8001, at: view.from + 31_000 }).outage, undefined);
   assert.is(selectionIn(view, { kind: 'outage', node: null, at: view.from }).outage, undefined);
+});
+
+Answers('tell apart two outages that began at the same time', () => {
+  const outages = [8001, 8002].map((node) => ({ ...view.outages[0]!, cause: { kind: 'died', node } as const }));
+  for (const outage of outages) assert.is(selectionIn({ ...view, outages }, nameOfOutage(outage)).outage, outage);
 });
 
 Answers('exist in both languages', () => {

@@ -63,7 +63,9 @@ async function selectDetail(page: Page, wanted: RegExp): Promise<void> {
     await cards[tries++ % cards.length]?.click({ timeout: 5000 }).catch(() => {}); // New data may have replaced the card.
     return undefined;
   };
-  await until(`a card with the detail ${wanted}`, unfoldNext, 30_000, 100);
+  await until(`a card with the detail ${wanted}`, unfoldNext, 30_000, 100).catch(async (error: Error) => {
+    throw new Error(`${error.message}; after ${tries} clicks the page said: ${await page.locator('main').innerText()}`);
+  });
   await detail.click();
 }
 

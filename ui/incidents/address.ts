@@ -9,6 +9,7 @@
  *   …/writes-8001@2026-12-21T03:00:31.000Z                  selects the write latency at 8001 at that time
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import type { Outage } from '../../http/incidents/view.ts';
 
 export const minuteMs = 60_000;
 /** Nodes keep their history for this long. */
@@ -76,9 +77,14 @@ export function textOf({ asked, chosen }: Place): string {
   return `/${short(asked.from)}/${short(asked.to)}${what ?? ''}`;
 }
 
-export const nameOfOutage = ({ from }: { readonly from: number }): Chosen => ({ kind: 'outage', node: null, at: from });
+/** The node tells apart two outages that began at the same time. */
+export const nameOfOutage = ({ from, cause }: Outage): Chosen => ({
+  kind: 'outage',
+  node: 'node' in cause ? cause.node : null,
+  at: from,
+});
 /** A link to an outage's card, with half a minute of context on each side. */
-export function linkTo(outage: { readonly from: number; readonly to: number }): string {
+export function linkTo(outage: Outage): string {
   const second = (at: number): number => Math.round(at / 1000) * 1000;
   const asked = spanOf(second(outage.from - 30_000), second(outage.to + 30_000));
   return `#incidents${textOf({ asked, chosen: nameOfOutage(outage) })}`;

@@ -2,7 +2,7 @@
 import { explain } from '../../http/incidents/judge.ts';
 import type { Incident, IncidentsView, NodePast, Outage, Slice } from '../../http/incidents/view.ts';
 import type { Calls } from '../../http/incidents/waits.ts';
-import type { Chosen } from './address.ts';
+import { type Chosen, nameOfOutage } from './address.ts';
 import { isCall } from './drawing.ts';
 
 export interface Answer {
@@ -58,9 +58,10 @@ export function selectionIn(view: IncidentsView | null, chosen: Chosen | null): 
   if (view === null || chosen === null) return { answer: null, detail: undefined, outage: undefined };
   const { kind, at } = chosen;
   if (kind === 'outage') {
+    const awayMs = (one: Outage): number => Math.abs(one.from - at) + (nameOfOutage(one).node === chosen.node ? 0 : 10);
     const [outage] = view.outages
       .filter(({ from, to }) => from - coarseMs <= at && at <= to + movesMs)
-      .sort((a, b) => Math.abs(a.from - at) - Math.abs(b.from - at));
+      .sort((a, b) => awayMs(a) - awayMs(b));
     return { answer: null, detail: undefined, outage };
   }
   const answer = answerFor(view, chosen);
