@@ -51,9 +51,9 @@ const signedIn = (token: string, hash: string, body: (page: Page) => Promise<voi
     await page.getByLabel('Token').fill(token);
     await page.keyboard.press('Enter');
     await body(page);
-    // The browser logs every refusal, such as that for a trimmed message.
+    // The browser logs every refusal, such as that for a trimmed message, and a reload cancels requests.
     assert.equal(
-      faults.filter((fault) => !/status of 4\d\d|\/live|\/session /.test(fault)),
+      faults.filter((fault) => !/status of 4\d\d|\/live|ERR_ABORTED/.test(fault)),
       [],
     );
     await close();

@@ -116,9 +116,10 @@ export class Browser {
       await this.#load(this.#destination, signal);
       this.#destination = null;
     } else {
+      const { older, newer } = this.#near;
       await this.#dropRemoved(signal);
-      if (this.isFollowing.peek() || this.#near.newer || this.#rows.length === 0) await this.#loadNewer(signal);
-      if (this.#near.older && this.window.peek()?.start === null) await this.#loadOlder(signal);
+      if (this.isFollowing.peek() || newer || this.#rows.length === 0) await this.#loadNewer(signal);
+      if (older && this.window.peek()?.start === null) await this.#loadOlder(signal);
     }
     this.error.value = null;
   }

@@ -1,6 +1,6 @@
 /** The Messages page: the tree of streams, and the messages of the whole log or of one stream. It does not need the feed. */
 import { computed } from '@preact/signals';
-import { useEffect, useMemo } from 'preact/hooks';
+import { useLayoutEffect, useMemo } from 'preact/hooks';
 import { connect, type ListedStream } from '../../client/index.ts';
 import { may } from '../access.ts';
 import { place } from '../address.ts';
@@ -109,10 +109,10 @@ function logLength(): number | undefined {
 function Messages({ stream, id }: ReturnType<typeof placeIn>) {
   const w = wordsOf(messageWords);
   const browser = useMemo(() => new Browser(() => sourceOf(stream)), []);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (id !== null) browser.jumpTo(id);
   }, [id]);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const leaving = new AbortController();
     void browser.run(leaving.signal, () => document.hidden);
     return () => leaving.abort();
@@ -152,10 +152,7 @@ function Messages({ stream, id }: ReturnType<typeof placeIn>) {
         {isMissing && <p class="empty">{w.noStream}</p>}
         {error && !isMissing && (
           <p class="warn" role="alert">
-            ⚠ {w.readFailed}{' '}
-            <span lang="en">
-              {error.message}. {error.hint}
-            </span>
+            ⚠ {w.readFailed} <span lang="en">({[error.message, error.hint].join(' ').trim()})</span>
           </p>
         )}
         {found === null && <List browser={browser} stream={stream} />}

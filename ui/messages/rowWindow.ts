@@ -71,15 +71,15 @@ export const manyLines = (content: string): string =>
 const unseen = /[\u0000-\u001f\u007f-\u009f\u061c\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g;
 const numberOf = (c: string): string => `⟨U+${c.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}⟩`;
 
-/**
- * Whether the content is truncated. We count UTF-8 bytes in a loop, because a Blob per row cost more than all other rendering.
- */
-export function isCut({ content, bytes }: Pick<MessageView, 'content' | 'bytes'>): boolean {
-  let here = 0;
-  for (let i = 0; i < content.length && here < bytes; i++) {
-    const code = content.charCodeAt(i);
+export const isCut = ({ content, bytes }: Pick<Row, 'content' | 'bytes'>): boolean => bytesIn(content) < bytes;
+
+/** Counts UTF-8 bytes in a loop, because encoding each message cost more than all other work on it. */
+export function bytesIn(text: string): number {
+  let bytes = 0;
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
     // Each half of a surrogate pair counts two bytes, for a total of four.
-    here += code < 0x80 ? 1 : code < 0x800 || (code >= 0xd800 && code <= 0xdfff) ? 2 : 3;
+    bytes += code < 0x80 ? 1 : code < 0x800 || (code >= 0xd800 && code <= 0xdfff) ? 2 : 3;
   }
-  return here < bytes;
+  return bytes;
 }

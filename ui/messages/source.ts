@@ -3,7 +3,7 @@ import type { LogError, Message, Session, StreamReadOptions } from '../../client
 import { judged } from '../rings.ts';
 import { offsetOf } from './address.ts';
 import { hexOf, textIn, withQuotedValues } from './content.ts';
-import type { Row } from './rowWindow.ts';
+import { bytesIn, type Row } from './rowWindow.ts';
 
 export interface Page {
   /** Whole messages, oldest first. There may be fewer than were asked for, even if older ones exist. */
@@ -22,7 +22,6 @@ export interface Source {
 
 /** After this long, the page says that the node does not answer. It keeps trying. */
 const timeoutMs = 5000;
-const encoder = new TextEncoder();
 
 /** Returns the error if it has this code, and throws it otherwise. */
 function only(code: string, error: unknown): LogError {
@@ -39,7 +38,7 @@ export function logSource(log: Session<string>, isReported: (id: number) => bool
     seen,
     physicalSeconds: time.getTime() / 1000,
     content: text,
-    bytes: encoder.encode(text).length,
+    bytes: bytesIn(text),
     violation: isReported(id),
   });
   /** Reads up to the first gap in the ids, and returns that gap too. */
@@ -92,9 +91,13 @@ export function streamSource(log: Session<string>, name: string): Source {
     const rows: Row[] = [];
     for await (const { offset, value } of log.stream<string | Uint8Array>(name).read({ ...options, timeoutMs })) {
       const id = Number.parseInt(offset, 10);
-      const [data, text] = typeof value === 'string' ? [encoder.encode(value), value] : [value, textIn(value)];
-      const content = text === null ? { content: hexOf(data), data } : { content: text };
-      if (rows.push({ id, lamport: id, bytes: data.length, violation: false, ...content }) === count) break;
+      const text = typeof value === 'string' ? value : (textIn(value) ?? value);
+      const content =
+        typeof text === 'string'
+          ? { content: text, bytes: bytesIn(text) }
+          : { content: hexOf(text), bytes: text.length, data: text };
+      rows.push({ id, lamport: id, violation: false, ...content });
+      if (rows.length === count) break;
     }
     return rows;
   }
