@@ -9,7 +9,7 @@
  * Peers cannot distinguish a dead process from a dead network, so without a node's own history we only say that it was not heard.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
-import { covers, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
+import { covers, eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsBetween, cutsOf, isAccountedFor, lengthOf, linkFailures, slackMs, sum, withoutMajority } from './reach.ts';
 import type { Absence, Cause, NodePast, PastEvent } from './view.ts';
 
@@ -22,8 +22,8 @@ export const unknown: Cause = { kind: 'unknown' };
 
 const within = ({ at, until, ms = 0 }: PastEvent): Span => ({ from: at, to: Math.max(until ?? at, at + ms) });
 export const lasting = (node: NodePast, kind: PastEvent['kind'], during: Span): PastEvent | undefined =>
-  node.events
-    .filter((event) => event.kind === kind && overlap(within(event), during) >= 0)
+  eventsOf(node, kind)
+    .filter((event) => overlap(within(event), during) >= 0)
     .sort((a, b) => (b.ms ?? 0) - (a.ms ?? 0))[0];
 
 /** Why the leader `lost` stopped leading at `during.from`, and why there was no leader until `during.to`. */

@@ -25,9 +25,10 @@ function detailsOf({ kind, at, node, voters, format, first_id, bytes, seconds }:
   if (kind === 'archive_limited' && seconds !== undefined) return { kind, seconds };
   if (kind === 'retention_set' && bytes !== undefined && seconds !== undefined) return { kind, bytes, seconds };
   if (kind !== 'voters' || !voters) return null;
-  // A node also records the voters when it starts, and that is not a change.
+  // A node also records the voters when it starts and when the cluster forms, and neither is a change.
   const isStart = node.events.some((event) => event.kind === 'started' && Math.abs(event.at - at) <= 5);
-  return isStart ? null : { kind: 'voters_changed', voters };
+  const before = node.events.findLast((event) => event.kind === 'voters' && event.at < at);
+  return isStart || `${before?.voters ?? voters}` === `${voters}` ? null : { kind: 'voters_changed', voters };
 }
 
 /** The setting that an event is about. */
@@ -68,8 +69,10 @@ export function changesIn(heard: readonly NodePast[]): readonly Incident[] {
   const calls = all.filter((one) => one.kind === 'admin_call');
   const changes = committed.map(({ first, details, seenBy }): Incident => {
     const { call } = calls.find(({ revision }) => revision !== undefined && revision === first.revision) ?? {};
-    const automatic = first.automatic || first.kind === 'archive_on';
-    const origin = call === undefined ? automatic && { automatic } : { call };
+    const isFounding =
+      first.kind === 'format' && heard.some(({ since }) => Math.abs(first.at - (since ?? 0)) <= spreadMs);
+    const automatic = first.automatic || isFounding || first.kind === 'archive_on';
+    const origin = call === undefined ? automatic && { automatic: true } : { call };
     return { ...happened(details, first.at, [...seenBy]), to: first.until ?? first.at, ...origin };
   });
   const isListed = ({ revision }: Sighting): boolean =>

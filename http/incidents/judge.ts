@@ -31,7 +31,11 @@ export function judge(histories: readonly NodePast[], from: number, until: numbe
     ...problemsIn(nodes, end),
     ...heard.flatMap((node) => [...waitsAt(known, node, 'writes', end), ...waitsAt(known, node, 'reads', end)]),
   ];
-  const significant = incidents.filter((one) => isSignificant(one, incidents)).sort(byTime);
+  // These copies all have one shape, which makes comparing thousands of them with each other many times faster.
+  const causes = incidents
+    .filter(({ cause }) => cause.kind !== 'unknown')
+    .map(({ from, to, cause }) => ({ from, to, cause }));
+  const significant = incidents.filter((one) => isSignificant(one, causes)).sort(byTime);
   const isAsked = (one: Span): boolean => overlap(one, { from, to: until }) >= 0;
   return {
     known_until: until,
@@ -48,12 +52,15 @@ const minIncidentMs = 250;
 /** The same threshold for lost links. It is higher because busy processes miss a few of each other's heartbeats. */
 const longCutMs = 1000;
 
-function isSignificant(incident: Incident, all: readonly Incident[]): boolean {
+function isSignificant(incident: Incident, all: readonly (Span & { readonly cause: Cause })[]): boolean {
+  const during = { from: incident.from, to: incident.to };
   const explains = (is: (cause: Cause) => boolean): boolean =>
-    all.some((one) => {
-      const cause = one.cause.kind === 'no_leader' ? one.cause.because : one.cause;
-      return overlap(one, incident) >= 0 && is(cause);
-    });
+    all.some(
+      (one) =>
+        one.from <= during.to &&
+        one.to >= during.from &&
+        is(one.cause.kind === 'no_leader' ? one.cause.because : one.cause),
+    );
   const { node } = { node: null, ...incident };
   switch (incident.kind) {
     case 'node_paused':

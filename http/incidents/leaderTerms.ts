@@ -6,7 +6,7 @@
  * resumes. If the nodes that would know are unreachable, the period is left out.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
-import type { LeaderTerm, NodePast, PastEvent } from './view.ts';
+import type { EventKind, LeaderTerm, NodePast, PastEvent } from './view.ts';
 
 export interface Span {
   readonly from: number;
@@ -27,11 +27,20 @@ export const isHeard = (node: NodePast | undefined): node is NodePast & { readon
 export const covers = (node: NodePast | undefined, at: number): node is NodePast & { readonly since: number } =>
   isHeard(node) && node.since !== null && node.since <= at;
 
+const indexes = new WeakMap<NodePast, Map<string, readonly PastEvent[]>>();
+/** The node's events of one or two kinds. They are cached, because every delay asks for them. */
+export function eventsOf(node: NodePast, one: EventKind, other = one): readonly PastEvent[] {
+  const index = indexes.get(node) ?? new Map<string, readonly PastEvent[]>();
+  const events = index.get(one + other) ?? node.events.filter(({ kind }) => kind === one || kind === other);
+  indexes.set(node, index.set(one + other, events));
+  return events;
+}
+
 /** The voters at a given time. If no node has recorded them, all nodes count as voters. */
 export function votersAt(nodes: readonly NodePast[], at: number): readonly NodeId[] {
   let newest: PastEvent | undefined;
-  for (const { events } of nodes) {
-    const last = events.findLast((event) => event.kind === 'voters' && event.at <= at);
+  for (const node of nodes) {
+    const last = eventsOf(node, 'voters').findLast((event) => event.at <= at);
     if (last && last.at >= (newest?.at ?? Number.NEGATIVE_INFINITY)) newest = last;
   }
   return newest?.voters ?? nodes.map(({ id }) => id);

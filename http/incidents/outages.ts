@@ -2,7 +2,8 @@
  * Groups incidents into outages, and gives each outage one cause and a measure of its harm. Pure, so browsers run it too.
  *
  * A fault is something wrong with a node, a disk or a link. A symptom is what clients notice: a period without a leader, or slow
- * calls. An outage consists of symptoms that overlap, and of the faults that caused them.
+ * calls. An outage consists of a fault and the symptoms that it caused. Coinciding in time is not enough, because on a busy machine
+ * brief delays would chain unrelated outages together.
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { unheard, unknown } from './causes.ts';
@@ -14,6 +15,10 @@ import type { Cause, Harm, Incident, NodePast, Outage } from './view.ts';
 const handBackMs = 40_000;
 /** Only a fault that began this close to the loss of the majority belongs to it. An earlier fault is an outage of its own. */
 const togetherMs = 3000;
+/** Brief delays this soon after an outage count as part of the recovery. */
+const recoveryMs = 3000;
+/** No call waits longer than this. */
+const longestWaitMs = 60_000;
 /** An outage is major if a call failed, or if clients were held up for this long. */
 const majorMs = 1000;
 
@@ -21,6 +26,9 @@ const isWait = (one: Incident): one is Extract<Incident, { failed: number }> =>
   one.kind === 'writes' || one.kind === 'reads';
 const isSymptom = (one: Incident): boolean => one.kind === 'no_leader' || isWait(one);
 const lengthOf = (one: Incident): number => ('max_ms' in one ? one.max_ms : one.to - one.from);
+/** Whether it was over within a second, and cost neither a call nor the leader. */
+const isBlip = (one: Incident): boolean =>
+  one.kind !== 'no_leader' && one.kind !== 'node_away' && lengthOf(one) < majorMs && !(isWait(one) && one.failed > 0);
 export const hullOf = (spans: readonly Span[]): Span => ({
   from: Math.min(...spans.map(({ from }) => from)),
   to: Math.max(...spans.map(({ to }) => to)),
@@ -55,10 +63,19 @@ function explains(fault: Incident, symptom: Incident): boolean {
   return cause.kind === own.kind || (fault.kind === 'node_away' && cause.kind !== 'cut_off');
 }
 
+const sameCause = (a: Cause, b: Cause): boolean => a.kind === b.kind && `${culpritsOf(a)}` === `${culpritsOf(b)}`;
+
 function belongTogether(a: Incident, b: Incident): boolean {
-  if (overlap(a, b) < -slackMs) return false;
-  if (isSymptom(a)) return isSymptom(b) || explains(b, a);
-  return isSymptom(b) ? explains(a, b) : Math.abs(a.from - b.from) <= slackMs;
+  // A slow call may be recorded only after it has ended, so its wait began earlier.
+  const began = (one: Incident): number => one.from - (isWait(one) && isWait(a) !== isWait(b) ? one.max_ms : 0);
+  if (Math.max(began(a), began(b)) - Math.min(a.to, b.to) > slackMs) return false;
+  return follows(a, b) || follows(b, a);
+}
+function follows(one: Incident, other: Incident): boolean {
+  const { cause } = one;
+  if (cause.kind === 'no_leader') return other.kind === 'no_leader' && Math.round(lengthOf(other)) === cause.ms;
+  if (!isSymptom(one)) return one.kind === other.kind && Math.abs(one.from - other.from) <= slackMs;
+  return isSymptom(other) ? isWait(one) && isWait(other) && sameCause(cause, other.cause) : explains(other, one);
 }
 
 /** If the incident is a leadership transfer to a node that has just recovered, this is the fault that it recovered from. */
@@ -70,7 +87,7 @@ function recoveredFrom(one: Incident, all: readonly Incident[]): Incident | unde
   const ousted = all.findLast((gap) => gap.kind === 'no_leader' && gap.lost === cause.to && gap.from < one.from);
   return (
     faults.findLast((fault) => ousted && belongTogether(fault, ousted)) ??
-    faults.findLast((fault) => culpritsOf(rootOf(fault)).includes(cause.to))
+    faults.findLast((fault) => !isBlip(fault) && culpritsOf(rootOf(fault)).includes(cause.to))
   );
 }
 
@@ -79,22 +96,49 @@ export function outagesIn(nodes: readonly NodePast[], incidents: readonly Incide
   const groups = new Map<Incident, Incident[]>();
   let recent: readonly Incident[] = [];
   for (const one of incidents) {
-    recent = recent.filter(({ to }) => to >= one.from - slackMs);
+    recent = recent.filter(({ to }) => to >= one.from - longestWaitMs);
     const related = [...recent.filter((other) => belongTogether(other, one)), recoveredFrom(one, incidents)];
     const group = [...new Set(related.map((other) => (other && groups.get(other)) ?? []))].flat().concat(one);
     for (const member of group) groups.set(member, group);
     recent = [...recent, one];
   }
-  return [...new Set(groups.values())].map((group) => outageOf(nodes, group.sort(byTime))).sort(byTime);
+  const all = [...new Set(groups.values())].map((group) => group.sort(byTime));
+  const outages = all
+    .filter((group) => !group.every(isBlip))
+    .map((core) => {
+      const { to } = spanOf(core);
+      const wake = [...core.filter(isSymptom), { from: to, to: to + recoveryMs }];
+      return { core, wake: wake.map((one) => hullOf([one])), blips: [] as Incident[] };
+    });
+  // Blips go with the outage in whose wake they happened. The others are joined where they overlap.
+  const rest: Incident[][] = [];
+  for (const group of all.filter((one) => one.every(isBlip)).sort((a, b) => hullOf(a).from - hullOf(b).from)) {
+    const { from } = hullOf(group);
+    const host = outages.findLast(({ wake }) => wake.some((one) => one.from <= from && from <= one.to));
+    const last = rest.at(-1);
+    if (host) host.blips.push(...group);
+    else if (last && from <= hullOf(last).to) last.push(...group);
+    else rest.push(group);
+  }
+  return [
+    ...outages.map(({ core, blips }) => outageOf(nodes, core, blips)),
+    ...rest.map((core) => outageOf(nodes, core, [])),
+  ].sort(byTime);
 }
 
 export const byTime = (a: Span, b: Span): number => a.from - b.from || a.to - b.to;
 
-function outageOf(nodes: readonly NodePast[], details: readonly Incident[]): Outage {
-  // Waits are only known to the second, and a transfer of leadership comes after the recovery.
-  const exact = details.filter((one) => !isWait(one) && one.cause.kind !== 'handed_over');
-  const gaps = details.filter(({ kind }) => kind === 'no_leader');
-  const span = hullOf([exact, gaps, details].find(({ length }) => length > 0) ?? details);
+/** Waits are only known to the second, and a transfer of leadership comes after the recovery, so they count only if they must. */
+function spanOf(core: readonly Incident[]): Span {
+  const exact = core.filter((one) => !isWait(one) && one.cause.kind !== 'handed_over');
+  const gaps = core.filter(({ kind }) => kind === 'no_leader');
+  return hullOf([exact, gaps].find(({ length }) => length > 0) ?? core);
+}
+
+function outageOf(nodes: readonly NodePast[], core: readonly Incident[], blips: readonly Incident[]): Outage {
+  const details = [...core, ...blips].sort(byTime);
+  const span = spanOf(core);
+  const gaps = core.filter((one) => one.kind === 'no_leader' && overlap(one, span) >= 0);
   const waits = details.filter(isWait);
   const harm: Harm = {
     leaderless_ms: Math.round(sum(gaps.map(lengthOf))),
@@ -104,9 +148,9 @@ function outageOf(nodes: readonly NodePast[], details: readonly Incident[]): Out
   };
   return {
     ...span,
-    goes_on: details.some(({ goes_on }) => goes_on),
+    goes_on: core.some(({ goes_on }) => goes_on),
     severity: harm.failed > 0 || heldUpMs(harm) >= majorMs ? 'major' : 'minor',
-    cause: causeOf(details),
+    cause: causeOf(core),
     harm,
     missing: nodes.filter((node) => !covers(node, span.from)).map(({ id }) => id),
     details,

@@ -43,9 +43,26 @@ function diedAt(nodes: readonly NodePast[], id: NodeId, { from, to }: Span): num
   return seen.length === 0 ? from : Math.max(from, Math.min(...seen.map(({ at, ms = 0 }) => at - ms)));
 }
 
+/** Caches a result for each history and peer. Every delay asks for these, and a week may have thousands of delays. */
+function cached(): (node: NodePast, peer: NodeId, until: number, find: () => readonly Span[]) => readonly Span[] {
+  const results = new WeakMap<NodePast, Map<NodeId, readonly Span[]>>();
+  return (node, peer, until, find) => {
+    const known = results.get(node) ?? new Map<NodeId, readonly Span[]>();
+    const spans = known.get(peer) ?? find();
+    results.set(node, known.set(peer, spans));
+    if (until === Infinity) return spans;
+    return spans
+      .filter(({ from }) => from < until)
+      .map((span) => (span.to === Infinity ? { ...span, to: until } : span));
+  };
+}
+const [knownCuts, knownFailures] = [cached(), cached()];
+
 /** The periods in which the node had no connection to `peer`, for whatever reason. A period that is still open ends at `until`. */
-export function cutsOf({ events, id }: NodePast, peer: NodeId, until = Number.POSITIVE_INFINITY): readonly Span[] {
-  if (id === peer) return [];
+export const cutsOf = (node: NodePast, peer: NodeId, until = Infinity): readonly Span[] =>
+  knownCuts(node, peer, until, () => findCuts(node, peer));
+
+function findCuts({ events }: NodePast, peer: NodeId): readonly Span[] {
   const cuts: Span[] = [];
   let since: number | null = null;
   for (const { kind, peer: of, at, ms = 0 } of events) {
@@ -56,14 +73,14 @@ export function cutsOf({ events, id }: NodePast, peer: NodeId, until = Number.PO
       since = null;
     } else if (kind === 'link_down' && of === peer) since ??= at - ms;
   }
-  if (since !== null && since < until) cuts.push({ from: since, to: until });
+  if (since !== null) cuts.push({ from: since, to: Infinity });
   return cuts;
 }
 
 /** The same, as recorded by either end. */
-export function cutsBetween(a: NodePast, b: NodePast, until = Number.POSITIVE_INFINITY): readonly Span[] {
+export function cutsBetween(a: NodePast, b: NodePast): readonly Span[] {
   const all: Span[] = [];
-  for (const cut of [...cutsOf(a, b.id, until), ...cutsOf(b, a.id, until)].sort((x, y) => x.from - y.from)) {
+  for (const cut of [...cutsOf(a, b.id), ...cutsOf(b, a.id)].sort((x, y) => x.from - y.from)) {
     const last = all.at(-1);
     if (last && cut.from - last.to <= slackMs) all[all.length - 1] = { ...last, to: Math.max(last.to, cut.to) };
     else all.push(cut);
@@ -72,12 +89,15 @@ export function cutsBetween(a: NodePast, b: NodePast, until = Number.POSITIVE_IN
 }
 
 /** The periods in which the link itself was at fault. */
-export function linkFailures(nodes: readonly NodePast[], a: NodePast, b: NodePast, until?: number): readonly Span[] {
+export const linkFailures = (nodes: readonly NodePast[], a: NodePast, b: NodePast, until = Infinity): readonly Span[] =>
+  knownFailures(a, b.id, until, () => findFailures(nodes, a, b));
+
+function findFailures(nodes: readonly NodePast[], a: NodePast, b: NodePast): readonly Span[] {
   const absences = [...a.absences, ...b.absences].sort((x, y) => x.from - y.from);
-  return cutsBetween(a, b, until).flatMap((cut) => {
+  return cutsBetween(a, b).flatMap((cut) => {
     const parts: Span[] = [];
     let { from } = cut;
-    for (const absence of absences.filter((one) => overlap(one, cut) > 0)) {
+    for (const absence of absences.filter((one) => overlap(one, cut) > -reconnectMs && one.from < cut.to)) {
       const isAtStart = absence.from <= from + slackMs;
       if (!isAtStart && lengthOf(absence) < slackMs) continue; // A brief stall does not interrupt a failure.
       if (!isAtStart) parts.push({ from, to: absence.from });
@@ -94,7 +114,9 @@ export function linkFailures(nodes: readonly NodePast[], a: NodePast, b: NodePas
 export function isAccountedFor(nodes: readonly NodePast[], node: NodePast, during: Span): boolean {
   const isWitness = (other: NodePast): boolean =>
     other.events.some(({ kind, peer, at }) => kind === 'link_up' && peer === node.id && at <= during.from) &&
-    ![...cutsOf(other, node.id), ...other.absences].some((gap) => overlap(gap, during) > shortMs);
+    ![...cutsOf(other, node.id), ...other.absences].some(
+      (gap) => overlap(gap, during) > Math.min(reconnectMs, lengthOf(during) / 2),
+    );
   return covers(node, during.from) || nodes.some(isWitness);
 }
 
@@ -118,9 +140,16 @@ export function withoutMajority(
   const voters = votersAt(nodes, during.from);
   const isDuring = (span: Span): boolean => overlap(span, during) > 0;
   const cuts = nodes.flatMap((node) =>
-    voters.flatMap((id) => cutsOf(node, id).flatMap((cut) => (isDuring(cut) ? { ...cut, ends: [node.id, id] } : []))),
+    voters.flatMap((id) =>
+      cutsOf(node, id)
+        .filter(isDuring)
+        .map((cut) => ({ ...cut, ends: [node.id, id] })),
+    ),
   );
-  const times = [...cuts, ...nodes.flatMap(({ absences }) => absences)].flatMap(({ from, to }) => [from, to]);
+  const times = [...cuts, ...nodes.flatMap(({ absences }) => absences.filter(isDuring))].flatMap(({ from, to }) => [
+    from,
+    to,
+  ]);
   const edges = [...new Set(times.filter((at) => at > during.from && at < during.to))].sort((a, b) => a - b);
   return [during.from, ...edges].flatMap((from, i) => {
     const down = voters.filter((id) => isDown(nodes, id, from));

@@ -184,6 +184,7 @@ export interface Outage {
 }
 /** Calls are writes and linearizable reads. A call that reached no running node cannot be counted. */
 export interface Harm {
+  /** Between the outage's `from` and `to`. */
   readonly leaderless_ms: number;
   /** 0 if no call waited longer than usual. */
   readonly longest_wait_ms: number;

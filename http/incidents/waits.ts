@@ -6,7 +6,7 @@
  */
 import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { lasting, tooFewRunning, unknown, whyIsolated } from './causes.ts';
-import { overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
+import { eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsOf, linkFailures } from './reach.ts';
 import type { Calls, Cause, Delay, Incident, LeaderTerm, NodePast, Slice, Waits } from './view.ts';
 
@@ -68,19 +68,19 @@ function reasonsFor({ nodes, leaders, vacancies }: Known, node: NodePast, during
   const add = (cause: Cause, explainsMs: number): void => {
     if (explainsMs > 0) reasons.push({ cause, explainsMs });
   };
-  for (const absence of node.absences) {
+  for (const absence of node.absences.filter((one) => overlap(one, during) > 0)) {
     const ms = Math.round(absence.to - absence.from);
     if (absence.kind === 'paused') add({ kind: 'paused', node: node.id, ms }, overlap(absence, during));
     // A starting node already accepts requests while it is still reading its log.
     else add({ kind: 'started', node: node.id }, overlap(absence, during));
   }
-  for (const { at, kind } of node.events) {
+  for (const { at, kind } of eventsOf(node, 'started', 'stopping')) {
     if (kind === 'started')
       add({ kind: 'started', node: node.id }, overlap({ from: at, to: metLeader(node, at) }, during));
     if (kind === 'stopping')
       add({ kind: 'stopped', node: node.id }, overlap({ from: at, to: stoppedBy(node, at) }, during));
   }
-  for (const { from, to, cause } of vacancies) {
+  for (const { from, to, cause } of vacancies.filter((one) => overlap(one, during) > 0)) {
     const own = cause.kind === 'paused' && cause.node === node.id; // The node's own pause was already added above.
     if (!own) add({ kind: 'no_leader', ms: Math.round(to - from), because: cause }, overlap({ from, to }, during));
   }
@@ -104,8 +104,10 @@ function reasonsFor({ nodes, leaders, vacancies }: Known, node: NodePast, during
 function isolationOf(nodes: readonly NodePast[], node: NodePast, during: Span): Span | null {
   const voters = votersAt(nodes, during.from).filter((id) => id !== node.id);
   const cuts = voters.flatMap((id) => {
-    const [longest] = [...cutsOf(node, id, during.to)].sort((a, b) => overlap(b, during) - overlap(a, during));
-    return longest && overlap(longest, during) > 0 ? [longest] : [];
+    const [longest] = cutsOf(node, id)
+      .filter((cut) => overlap(cut, during) > 0)
+      .sort((a, b) => overlap(b, during) - overlap(a, during));
+    return longest ?? [];
   });
   // The cuts must overlap. One cut after another is just a rolling restart.
   const from = Math.max(during.from, ...cuts.map((cut) => cut.from));
@@ -127,14 +129,16 @@ function underLeader(nodes: readonly NodePast[], node: NodePast, leader: NodeId,
   const leading = pastOf(nodes, leader);
   const { cause, ms: explainsMs } = tooFewRunning(nodes, time);
   reasons.push({ cause, explainsMs });
-  for (const cut of leading ? linkFailures(nodes, node, leading, time.to) : []) {
+  for (const whole of leading ? linkFailures(nodes, node, leading) : []) {
+    if (overlap(whole, time) <= 0) continue;
+    const cut = { from: whole.from, to: Math.min(whole.to, time.to) };
     const isCut = (peer: NodePast): boolean =>
-      linkFailures(nodes, node, peer, time.to).some((other) => overlap(other, cut) > (cut.to - cut.from) / 2);
+      linkFailures(nodes, node, peer).some((other) => overlap(other, cut) > (cut.to - cut.from) / 2);
     const peers = nodes.filter(isCut).map(({ id }) => id);
     reasons.push({ cause: { kind: 'cut_off', node: node.id, peers }, explainsMs: overlap(cut, time) });
   }
   if (leader !== node.id)
-    for (const absence of leading?.absences ?? []) {
+    for (const absence of leading?.absences.filter((one) => overlap(one, time) > 0) ?? []) {
       const ms = Math.round(absence.to - absence.from);
       if (absence.kind === 'paused')
         reasons.push({ cause: { kind: 'paused', node: leader, ms }, explainsMs: overlap(absence, time) });
@@ -146,7 +150,7 @@ function underLeader(nodes: readonly NodePast[], node: NodePast, leader: NodeId,
   }
   const { peer, ms } = slowLink(nodes, node, leader, time);
   // Frames that were stuck in a broken connection arrive late once it recovers. That is not a slow link.
-  if (!cutsOf(node, peer, time.to).some((cut) => overlap(cut, time) > 0))
+  if (!cutsOf(node, peer).some((cut) => overlap(cut, time) > 0))
     reasons.push({ cause: { kind: 'link_slow', node: node.id, peer, ms }, explainsMs: writesInTurn * ms });
   return reasons;
 }
@@ -161,11 +165,9 @@ function slowLink(
   time: Span,
 ): { readonly peer: NodeId; readonly ms: number } {
   const slowTo = (peer: NodeId): number =>
-    node.events.reduce(
-      (most, { kind, peer: of, at, until = at, ms = 0 }) =>
-        kind === 'link_slow' && of === peer && overlap({ from: at - ms, to: until }, time) >= 0
-          ? Math.max(most, ms)
-          : most,
+    eventsOf(node, 'link_slow').reduce(
+      (most, { peer: of, at, until = at, ms = 0 }) =>
+        of === peer && overlap({ from: at - ms, to: until }, time) >= 0 ? Math.max(most, ms) : most,
       0,
     );
   if (node.id !== leader) return { peer: leader, ms: slowTo(leader) };
@@ -174,10 +176,9 @@ function slowLink(
   return links.sort((a, b) => a.ms - b.ms)[Math.floor(voters.length / 2) - 1] ?? { peer: leader, ms: 0 };
 }
 
-function isFull({ events }: NodePast, during: Span): boolean {
-  const then = events.findLast(
-    ({ kind, at }) => at <= during.from && (kind === 'disk_full' || kind === 'disk_has_room'),
-  );
+function isFull(node: NodePast, during: Span): boolean {
+  const events = eventsOf(node, 'disk_full', 'disk_has_room');
+  const then = events.findLast(({ at }) => at <= during.from);
   return (
     then?.kind === 'disk_full' ||
     events.some(({ kind, at }) => kind === 'disk_full' && at > during.from && at <= during.to)

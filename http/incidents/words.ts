@@ -56,7 +56,8 @@ export const english: Words = {
     link_lost: (one) => `${one.node} and ${one.peer} were disconnected for ${lasted(one)}`,
     voters_changed: ({ voters }) => `the voters are now ${nodes(voters)}`,
     upgraded: ({ node, release }) => `${node} now runs release ${release}`,
-    format_agreed: ({ format }) => `the log now uses format ${format}`,
+    format_agreed: ({ format, automatic }) =>
+      `${automatic ? 'the new cluster chose log' : 'the log now uses'} format ${format}`,
     trimmed: ({ first_id, automatic }) =>
       `messages before ${first_id} were removed from the disks${automatic ? ' by retention' : ''}`,
     retention_set: (one) => `retention was set to ${limitsOf(one).join(' or ') || 'keep everything'}`,

@@ -8,7 +8,7 @@ import type { Cause, Incident, Judgement, Outage } from '../../http/incidents/vi
 import { sentence } from '../../http/incidents/words.ts';
 import { heartbeatMs, RecordedCluster } from '../support/recordedCluster.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
-import { seeds } from '../support/seeds.ts';
+import { someOf } from '../support/seeds.ts';
 
 const Incidents = suite('incidents of a simulated cluster');
 
@@ -146,7 +146,7 @@ const faults: Readonly<Record<string, (town: RecordedCluster, ms: number) => Cau
   },
 };
 
-for (const seed of seeds(2))
+for (const seed of someOf([5, 1]))
   Incidents(
     `each fault is one outage with its true cause, however and whenever it is asked for (seed ${seed})`,
     async () => {

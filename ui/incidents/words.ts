@@ -29,7 +29,8 @@ const spanish: Words = {
     link_lost: (one) => `${one.node} y ${one.peer} no tuvieron conexión durante ${lasted(one)}`,
     voters_changed: ({ voters }) => `los votantes son ahora ${list(voters)}`,
     upgraded: ({ node, release }) => `${node} pasó a la versión ${release}`,
-    format_agreed: ({ format }) => `el registro pasó al formato ${format}`,
+    format_agreed: ({ format, automatic }) =>
+      `${automatic ? 'el clúster nuevo eligió el' : 'el registro pasó al'} formato ${format}`,
     trimmed: ({ first_id, automatic }) =>
       `${automatic ? 'la retención eliminó' : 'se eliminaron'} de los discos los mensajes anteriores al ${first_id}`,
     retention_set: (one) =>

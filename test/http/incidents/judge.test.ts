@@ -24,7 +24,7 @@ Judge('makes one outage of a freeze with all its effects, and ranks it above the
       ['minor', 'link_slow', 10_000, 2],
     ],
   );
-  assert.equal(ranked[0]?.harm, { leaderless_ms: 271, longest_wait_ms: 2001, waited: null, failed: 0 });
+  assert.equal(ranked[0]?.harm, { leaderless_ms: 263, longest_wait_ms: 2001, waited: null, failed: 0 });
 });
 
 Judge('explains a single slow request, or says that the cause is unknown', () => {
@@ -211,6 +211,59 @@ Judge('does not blame a leadership transfer on an earlier shutdown', () => {
   ];
   const found = judge(nodes, 4500, 10_000).incidents.map(({ cause }) => cause);
   assert.equal(found, [{ kind: 'handed_over', node: 2, to: 3 }]);
+});
+
+Judge('does not let brief delays chain two freezes into one outage', () => {
+  const delay = (from: number, to: number, max_ms: number) =>
+    ({ calls: 'writes', from, to, max_ms, failed: 0, waited: 1, waiting: 0, is_usual: false }) as const;
+  const pauses = [2000, 9000].map((from): Absence => ({ from, to: from + 2000, kind: 'paused' }));
+  const nodes = [
+    { ...past(1, [led(1, 500, 1, 3)], pauses), delays: pauses.map(({ from, to }) => delay(from, to, 2000)) },
+    { ...past(2, [led(2, 500, 1, 3)]), delays: [delay(3000, 10_000, 120)] },
+    past(3, [led(3, 500, 1, 3)]),
+  ];
+  assert.equal(
+    judge(nodes, 1000, 20_000).outages.map(({ from, to, cause }) => [from, to, cause.kind]),
+    pauses.map(({ from, to }) => [from, to, 'paused']),
+  );
+});
+
+Judge('blames no link for a stalled peer, even while it reconnects', () => {
+  const slow: PastEvent = { at: 2000, until: 2400, kind: 'link_slow', peer: 1, ms: 400 };
+  const cut: PastEvent[] = [
+    { at: 8500, kind: 'link_down', peer: 1, ms: 0 },
+    { at: 9800, kind: 'link_up', peer: 1 },
+  ];
+  const pauses: Absence[] = [
+    { from: 2010, to: 2390, kind: 'paused' },
+    { from: 5000, to: 8000, kind: 'paused' },
+  ];
+  const nodes = [
+    past(1, [led(1, 500, 1, 3)], pauses),
+    past(2, [led(2, 500, 1, 3)]),
+    past(3, [led(3, 500, 1, 3), slow, ...cut]),
+  ];
+  assert.equal(
+    judge(nodes, 1000, 20_000).incidents.map(({ kind }) => kind),
+    ['node_paused', 'node_paused'],
+  );
+});
+
+Judge('lists a repeated change each time, but not the voters of a new cluster or of a restart', () => {
+  const events: PastEvent[] = [
+    { at: 600, kind: 'voters', voters: [1, 2, 3] },
+    { at: 10_000, kind: 'archive_on' },
+    { at: 20_000, kind: 'archive_off' },
+    { at: 30_000, kind: 'archive_on' },
+    { at: 40_000, kind: 'started' },
+    { at: 40_000, kind: 'voters', voters: [1, 2, 4] },
+    { at: 40_100, kind: 'archive_on' },
+  ];
+  const nodes = [1, 2, 3].map((id) => past(id, events));
+  assert.equal(
+    judge(nodes, 0, 50_000).incidents.map(({ from, kind }) => [from, kind]),
+    events.slice(1, 4).map(({ at, kind }) => [at, kind]),
+  );
 });
 
 /** The sentences about writes at node 1 that took `ms` during the second that starts at 3000. */
