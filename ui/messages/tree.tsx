@@ -1,7 +1,9 @@
 /** The streams as a tree by prefix. It is one tab stop, and the arrow keys move within it, as in the ARIA tree pattern. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { readablePrefixes } from '../access.ts';
+import { nodeUrl } from '../log.ts';
 import { format, words, wordsOf } from '../preferences.ts';
+import { linkTo } from './address.ts';
 import { nameOf, rootsOf, stepTowards } from './levels.ts';
 import { treeWords } from './treeWords.ts';
 import { type Level, useLevel } from './useLevel.ts';
@@ -105,9 +107,8 @@ function Row({ entry, rate, parent, depth, selected }: Place & Level['rows'][num
     </>
   );
   if ('stream' in entry) {
-    const href = `#messages/stream/${name.split('/').map(encodeURIComponent).join('/')}`;
     return (
-      <a ref={link} href={href} role="treeitem" aria-selected={isOnPath} {...itemAt(depth)}>
+      <a ref={link} href={linkTo(name)} role="treeitem" aria-selected={isOnPath} {...itemAt(depth)}>
         {content([entry.closed && w.closed, entry.keep && w.kept])}
       </a>
     );
@@ -130,7 +131,7 @@ function Note(note: {
 }) {
   return (
     <div role="treeitem" class={note.isWarning ? 'warn' : 'faint'} {...itemAt(note.depth)} tabIndex={-1}>
-      {note.text} {note.command && <code>{note.command}</code>}
+      {note.text} {note.command && <code>{`${note.command} --urls ${nodeUrl}`}</code>}
     </div>
   );
 }

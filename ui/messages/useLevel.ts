@@ -18,6 +18,8 @@ export interface Level {
 /** Each listing costs the node a pass over all streams, so a page makes about one a second, however many folders are open. */
 let openLevels = 0;
 const pauseMs = (): number => Math.max(2, openLevels) * 1000;
+/** All levels refresh at the same moments, so that a folder's totals agree with its contents. The 100 ms allow for early timers. */
+const untilRefreshMs = (): number => pauseMs() + 100 - ((performance.now() + 100) % pauseMs());
 
 /** Lists the first entries, and after them the wanted one if it comes later. */
 async function list(prefix: string, limit: number, wanted: string | undefined, signal: AbortSignal) {
@@ -63,7 +65,7 @@ export function useLevel(prefix: string, limit: number, wanted: string | undefin
     openLevels++;
     void (async () => {
       await refresh().catch(fail);
-      for (await sleep(pauseMs(), stop.signal); !stop.signal.aborted; await sleep(pauseMs(), stop.signal))
+      for (await sleep(untilRefreshMs(), stop.signal); !stop.signal.aborted; await sleep(untilRefreshMs(), stop.signal))
         if (!document.hidden) await refresh().catch(fail);
     })();
     return () => {
