@@ -50,7 +50,7 @@ npm run bench -- --list      lists the scenarios
   --clients a,b   client counts for the scenarios single and limits (default: 1,16,64,256)
   --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
                   and keep (50,000,000)
-  --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500) and stream-table (100,000)
+  --streams N     stream count for stream-appends and group-… (default: 1,000), stream-readers (500), stream-table and page (100,000)
   --log-mb N      size of the log in MB, for stream-cold (default: 10,000) and archive (300)
   --gb N          makes archive run its long part instead: N GB pass through a retention limit of 1 GB (0.27 if N < 5)
   --dir FOLDER    where the nodes store their data, and so which disk is measured (default: the same as --out)
