@@ -1,5 +1,5 @@
 /**
- * Runs outages and observes them through a writer at each node, the nodes' logs, and two browser pages of node 1.
+ * Runs outages and observes them through a writer at each node, the nodes' logs, and browser pages of all three nodes.
  *
  * The pages' text is asserted. How closely the times agree depends on the machine, so that is only printed.
  * Set DASHBOARD_PICTURES to a folder to save screenshots.
@@ -10,6 +10,7 @@ import * as assert from 'uvu/assert';
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { sentence } from '../../http/incidents/words.ts';
 import { pause, printNote, type RealCluster, type RealNode, until } from '../support/realCluster.ts';
+import { type Faults, falseStatements, type Rendering, recordRenderings, takeRenderings } from './outageStatements.ts';
 
 /** Writes one message at a time, and records each latency. */
 class Writer {
@@ -89,11 +90,16 @@ export class OutageRecorder {
   readonly cluster: RealCluster;
   readonly overview: Page;
   readonly incidents: Page;
+  /** The overviews of nodes 1 and 3, and node 2's page, which alternates between Network and Cluster. */
+  readonly pages: readonly [Page, Page, Page];
   readonly #writers: ReadonlyMap<number, Writer>;
+  #faults: Faults = {};
+  #count = 0;
 
-  constructor(cluster: RealCluster, overview: Page, incidents: Page) {
+  constructor(cluster: RealCluster, pages: readonly [Page, Page, Page], incidents: Page) {
     this.cluster = cluster;
-    this.overview = overview;
+    this.pages = pages;
+    this.overview = pages[0];
     this.incidents = incidents;
     this.#writers = new Map(cluster.nodes.map((node) => [node.id, new Writer(node)]));
   }
@@ -101,6 +107,21 @@ export class OutageRecorder {
   async begin(): Promise<void> {
     await pageSays(this.overview, '.cards', /Write latency\s+\d/);
     await this.overview.evaluate(keepLeaders);
+    for (const page of this.pages) await recordRenderings(page);
+  }
+  /** Declares the faults of the current outage. The pages' statements are checked against them. */
+  causes(faults: Faults): void {
+    this.#faults = faults;
+  }
+  /** Waits until the health line matches, and checks that it keeps doing so in every rendering while `meanwhile` runs. */
+  async keepsSaying(page: Page, wanted: RegExp, meanwhile: () => Promise<unknown>): Promise<void> {
+    await pageSays(page, '.health', wanted);
+    const first = await page.evaluate<number>('renderings.length');
+    await meanwhile();
+    for (const { health } of await page.evaluate<Rendering[]>(`renderings.slice(${first})`)) {
+      // On a busy machine the feed has gaps, after which the page rightly says that it does not know.
+      if (!/Checking…|Health unknown/.test(health)) assert.match(health, wanted, `the page went on to say: ${health}`);
+    }
   }
   async end(): Promise<void> {
     await Promise.all([...this.#writers.values()].map((writer) => writer.stop()));
@@ -109,15 +130,25 @@ export class OutageRecorder {
   /** Runs an outage. Afterwards the Incidents page for that period must list `explained`, and show it when it is selected. */
   async outage(name: string, explained: RegExp, act: () => Promise<void>): Promise<IncidentsView> {
     const page = this.incidents;
+    await this.pages[1].evaluate(`location.hash = '${this.#count++ % 3 === 2 ? 'cluster' : 'network'}'`);
     const from = Date.now();
+    await Promise.all(this.pages.map(takeRenderings));
     await act();
     await this.cluster.ready(1, 2);
+    await pageSays(this.overview, '.health', /Healthy/);
+    await pageSays(this.pages[1], '.connection', /Live/);
+    await pageSays(this.pages[2], '.health', /Healthy/);
+    const renderings = await Promise.all(this.pages.map(takeRenderings));
     const to = Date.now();
     const view = await until(`what is known of ${name}`, () => this.#knownOf(from, to), 30_000, 250);
     printNote(`${name}:`);
     for (const one of view.incidents) printNote(`  ${one.from - from} to ${one.to - from} ms: ${sentence(one)}`);
     this.#compare(view);
     await this.#judgeOverview();
+    for (const [i, rendered] of renderings.entries())
+      assert.equal(falseStatements(i + 1, rendered, this.#faults, view), [], `${name}, on the page of node ${i + 1}`);
+    printNote(`  ${renderings.flat().length} different renderings checked`);
+    this.#faults = {};
 
     const span = [from - 500, view.to].map((at) => new Date(at).toISOString()).join('/');
     await page.evaluate(`location.hash = '#incidents/${span}'`);
@@ -125,6 +156,23 @@ export class OutageRecorder {
     await pageSays(page, '.why', explained);
     await picture(page, name);
     return view;
+  }
+
+  /** Waits for a moment without slow writes. Overlapping symptoms would put the next outage on the previous one's card. */
+  async calm(): Promise<void> {
+    const isCalm = async (): Promise<true | undefined> => {
+      const view = (await this.cluster.node(1).call('/incidents?since=2s')).json as unknown as IncidentsView;
+      return view.outages.every(({ harm }) => harm.longest_wait_ms + harm.leaderless_ms === 0) || undefined;
+    };
+    await until('the previous outage to end', isCalm, 90_000, 250);
+  }
+  /** Checks the last outage afterwards: its card must rank first, and must not blame a link that the test left alone. */
+  async cardSays(headline: RegExp): Promise<void> {
+    const card = this.incidents.locator('.outage').first();
+    await pageSays(this.incidents, '.outage:first-child strong', headline);
+    if (!(await card.locator('.details').isVisible())) await card.getByRole('button').first().click();
+    assert.not.match(await card.innerText(), /ongoing|cut off/);
+    await pageSays(this.overview, '.last-incident', headline);
   }
 
   /** Switches the Incidents page back to following the current time. */

@@ -1,4 +1,4 @@
-/** Ten outages of real processes as the dashboard shows them, during and afterwards (outageStory.ts). */
+/** Thirteen outages of real processes as the dashboard shows them, during and afterwards (outageStory.ts). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Cause, Incident, IncidentsView } from '../../http/incidents/view.ts';
@@ -10,7 +10,7 @@ import { pause, untilTrue, withRunningCluster } from '../support/realCluster.ts'
 import { reasonAgainstTracing, refuseRoom, slowSyncs } from '../torture/root/tracing.ts';
 import { OutageRecorder, pageSays, picture } from './outageStory.ts';
 
-const Outages = suite('ten outages');
+const Outages = suite('thirteen outages');
 const test = hasBrowser() ? Outages : Outages.skip;
 
 const causesOf = ({ incidents }: IncidentsView, kind: Incident['kind']): readonly Cause[] =>
@@ -28,14 +28,16 @@ test('are shown as what they are, each with its cause', async () => {
   builtPage();
   await withRunningCluster({ cables: true }, (cluster) =>
     inBrowser(async (browser) => {
-      const pageOf = async (hash: string) =>
-        (await visitOf(browser, `http://127.0.0.1:${cluster.node(1).port}/dashboard?lang=en#${hash}`)).page;
-      const story = new OutageRecorder(cluster, await pageOf('overview'), await pageOf('incidents'));
+      const pageOf = async (id: number, hash: string) =>
+        (await visitOf(browser, `http://127.0.0.1:${cluster.node(id).port}/dashboard?lang=en#${hash}`)).page;
+      const pages = [await pageOf(1, 'overview'), await pageOf(2, 'network'), await pageOf(3, 'overview')] as const;
+      const story = new OutageRecorder(cluster, pages, await pageOf(1, 'incidents'));
       try {
         await story.begin();
         await cluster.leads(3);
         await silences(story);
         if (allowed(reasonAgainstTracing())) await disks(story);
+        await blackouts(story);
         await comingsAndGoings(story);
       } finally {
         await story.end();
@@ -47,6 +49,7 @@ test('are shown as what they are, each with its cause', async () => {
 async function silences(story: OutageRecorder): Promise<void> {
   const { cluster, overview } = story;
   const frozen = await story.outage('a leader that is frozen', /No leader for .*: 3 stalled for/, async () => {
+    story.causes({ down: [3] });
     cluster.pause(3);
     await pause(2000);
     await pageSays(overview, 'main', /Node 1 cannot reach 3, last update/);
@@ -60,6 +63,7 @@ async function silences(story: OutageRecorder): Promise<void> {
 
   const cutOff = /Writes at 1 took .*: 1 was cut off from 3/;
   const deaf = await story.outage('a leader that one follower does not hear', cutOff, async () => {
+    story.causes({ links: [[1, 3]] });
     const lift = cluster.silence(3, 1);
     await pause(2500);
     lift();
@@ -68,6 +72,7 @@ async function silences(story: OutageRecorder): Promise<void> {
   says(deaf, 'writes', { kind: 'cut_off', node: 1, peers: [3] });
 
   const cut = await story.outage('a follower that is cut off from its leader alone', cutOff, async () => {
+    story.causes({ links: [[1, 3]] });
     const lift = cluster.trouble({ cut: true }, 3, 1);
     await pause(2500);
     await pageSays(overview, 'main', /Node 1 has had no leader for .*, but 2 reports 3 as the leader/);
@@ -84,6 +89,12 @@ async function silences(story: OutageRecorder): Promise<void> {
     'a leader that is cut off from both',
     /No leader for .*: 3 was cut off from 1 and 2/,
     async () => {
+      story.causes({
+        links: [
+          [1, 3],
+          [2, 3],
+        ],
+      });
       const lift = cluster.trouble({ cut: true }, 3);
       await pause(2000);
       lift();
@@ -96,6 +107,7 @@ async function silences(story: OutageRecorder): Promise<void> {
     'a link that is slow',
     /Writes at 1 took .*: round trips between 1 and 3 took up to/,
     async () => {
+      story.causes({ links: [[1, 3]] });
       const lift = cluster.trouble({ delayMs: 150 }, 3, 1);
       await pause(4000);
       lift();
@@ -112,6 +124,7 @@ async function disks(story: OutageRecorder): Promise<void> {
     'a disk that syncs slowly',
     /Writes at \d took .*: disk writes on 3 took up to/,
     async () => {
+      story.causes({ disks: [3] });
       const tracer = await slowSyncs(pid, 300);
       await pause(3000);
       await tracer.detach();
@@ -121,6 +134,7 @@ async function disks(story: OutageRecorder): Promise<void> {
   assert.ok(slow.incidents.some((one) => one.kind === 'disk_slow' && one.node === 3));
 
   const full = await story.outage('a full disk', /No leader for .*: the disk on 3 was full/, async () => {
+    story.causes({ disks: [3] });
     const tracer = await refuseRoom(pid);
     await cluster.leader(1, 2);
     await tracer.detach();
@@ -130,12 +144,64 @@ async function disks(story: OutageRecorder): Promise<void> {
   says(full, 'no_leader', { kind: 'disk_full', nodes: [3] });
 }
 
+/** Outages in which no node can serve a write, or in which the page loses its own node. */
+async function blackouts(story: OutageRecorder): Promise<void> {
+  const { cluster, overview, pages } = story;
+  const silent = /Health unknown Node \d is not responding/;
+  await story.calm();
+  await story.outage('both followers paused', /No leader for .*: there was no majority without 1 and 2/, async () => {
+    story.causes({ down: [1, 2] });
+    for (const id of [1, 2]) cluster.pause(id);
+    await story.keepsSaying(pages[2], /No majority Of 3 voters, these are unavailable to node 3: 1, 2/, async () => {
+      await pageSays(overview, '.health', silent);
+      // No write has ended, so this can only be the one that is still waiting.
+      await pageSays(pages[2], '[aria-labelledby=latency] .legend', /maximum [\d.]+ sec/);
+      await picture(pages[2], 'no majority meanwhile');
+    });
+    for (const id of [1, 2]) cluster.resume(id);
+    await cluster.leads(3);
+  });
+  await story.cardSays(/no majority without 1 and 2, which had stalled/);
+
+  await story.calm();
+  await story.outage('all nodes killed', /No leader for .*: there was no majority/, async () => {
+    story.causes({ down: cluster.ids });
+    await Promise.all(cluster.ids.map((id) => cluster.kill(id)));
+    for (const page of pages) await pageSays(page, '.health', silent);
+    await picture(overview, 'all killed meanwhile');
+    cluster.start();
+    await cluster.leads(3);
+  });
+  await story.cardSays(/no majority without 1, 2 and 3, which had crashed or been killed/);
+
+  const backlog = 20_000;
+  await story.calm();
+  await story.outage("the page's own node killed", /1 crashed or was killed/, async () => {
+    story.causes({ down: [1] });
+    await cluster.kill(1);
+    await story.keepsSaying(overview, silent, async () => {
+      const body = JSON.stringify(Array(backlog / 2).fill('missed'));
+      for (const id of [2, 3]) assert.is((await cluster.node(id).call('/messages', { body })).status, 200);
+      await pageSays(pages[2], '.health', /Degraded Node 3 cannot reach 1/);
+    });
+    cluster.start(1);
+    await pageSays(overview, '.cards', /Messages received\s+2\d,\d{3}/);
+  });
+  await story.cardSays(/1 crashed or was killed/);
+  // The three writers cannot exceed 300 messages per second. The backlog would add at least 2,000.
+  const chart = await overview.locator('[aria-labelledby=throughput] .picture').getAttribute('aria-label');
+  assert.match(chart ?? '', /now \d{1,3}\/s, maximum \d{1,3}\/s/);
+  await pageSays(overview, '.nodes', /3\s+★ leader\s+up to date/);
+  await picture(overview, 'own node back');
+}
+
 async function comingsAndGoings(story: OutageRecorder): Promise<void> {
   const { cluster, overview, incidents } = story;
   const killed = await story.outage(
     'a leader that is killed',
     /No leader for .*: 3 crashed or was killed/,
     async () => {
+      story.causes({ down: [3] });
       await cluster.kill(3);
       await pageSays(overview, 'header', /Leader\s*★ 2/);
       await story.follow();
@@ -150,6 +216,7 @@ async function comingsAndGoings(story: OutageRecorder): Promise<void> {
   says(killed, 'node_away', { kind: 'died', node: 3 });
 
   const restarted = await story.outage('a rolling restart', /No leader for .*: 3 was shut down/, async () => {
+    story.causes({ down: cluster.ids });
     for (const id of cluster.ids) {
       await cluster.kill(id, 'SIGTERM');
       cluster.start(id);
