@@ -1,11 +1,7 @@
 /** Builds a client from the caller's options. */
-import type { OpenSocket } from './appendSocket.ts';
 import { plainText } from './codec.ts';
-import type { Consume } from './consumer.ts';
-import type { listings } from './listings.ts';
 import { Nodes } from './nodes.ts';
-import type { Transport } from './request.ts';
-import { Client } from './session.ts';
+import { Client, type Platform } from './session.ts';
 import type { Codec, Log, Options } from './types.ts';
 
 export interface Connect {
@@ -22,14 +18,6 @@ export interface Connect {
    * @param urls The base URL of one or more nodes, such as `http://127.0.0.1:8001`. The client fails over between them.
    */
   <T>(urls: string | readonly string[], options: Options & { readonly codec: Codec<T> }): Log<T>;
-}
-
-/** What differs between the entry points. A bundler leaves out what an entry point does not name. */
-export interface Platform {
-  readonly openSocket: OpenSocket;
-  readonly transport: Transport;
-  /** The calls that the entry point for browsers leaves out. */
-  readonly full?: typeof listings & { readonly consume: Consume };
 }
 
 export const connectBy =

@@ -1,11 +1,14 @@
 /** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
-import type { Platform } from './connect.ts';
+import type { OpenSocket } from './appendSocket.ts';
+import type { Consume } from './consumer.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
+import type { listings } from './listings.ts';
 import { SessionPosition } from './memory.ts';
 import { checkedMessage, Received } from './message.ts';
 import type { Nodes } from './nodes.ts';
 import { Reader, type Source } from './reader.ts';
 import { StreamReplica } from './replica.ts';
+import type { Transport } from './request.ts';
 import { Stream, type StreamParts } from './stream.ts';
 import { appendAll, deleteStream, type StreamSource } from './streamCalls.ts';
 import { readStream } from './streamReader.ts';
@@ -37,6 +40,14 @@ import type {
 } from './types.ts';
 import { within } from './waiting.ts';
 import { type Busy, Writer } from './writer.ts';
+
+/** What differs between the entry points. A bundler leaves out what an entry point does not name. */
+export interface Platform {
+  readonly openSocket: OpenSocket;
+  readonly transport: Transport;
+  /** The calls that the entry point for browsers leaves out. */
+  readonly full?: typeof listings & { readonly consume: Consume };
+}
 
 /** What all sessions of a client have in common. */
 export interface Shared<T> extends Platform {

@@ -76,7 +76,7 @@ export const words = dictionary(
     allWell: 'The cluster has a leader, and all nodes are reachable.',
     asOf: (node: number, time: string) => `Node ${node} is not responding. Showing its data as of ${time}.`,
     tooFew: (node: number, missing: string, all: number) =>
-      `Of ${all} voters, these are unavailable to node ${node}: ${missing}.`,
+      `Node ${node} lacks the votes of ${missing} (there are ${all} voters).`,
     lagging: (node: number, time: string) => `Node ${node} is ${time} behind the leader`,
     archiveFails: 'Uploads to the archive are failing: see Cluster',
     split: 'The nodes disagree about the leader',
@@ -248,7 +248,7 @@ export const words = dictionary(
     allWell: 'El clúster tiene líder y todos los nodos están accesibles.',
     asOf: (node: number, time: string) => `El nodo ${node} no responde. Se muestran sus datos de las ${time}.`,
     tooFew: (node: number, missing: string, all: number) =>
-      `De ${all} votantes, estos no están disponibles para el nodo ${node}: ${missing}.`,
+      `Al nodo ${node} le faltan los votos de ${missing} (hay ${all} votantes).`,
     lagging: (node: number, time: string) => `El nodo ${node} lleva ${time} de retraso respecto al líder`,
     archiveFails: 'Las subidas al archivo están fallando: consulta Clúster',
     split: 'Los nodos no coinciden en quién es el líder',

@@ -14,28 +14,31 @@ import { isHeard, leaderTermsIn, overlap, pastOf, type Span } from './leaderTerm
 import { byTime, hullOf, outagesIn } from './outages.ts';
 import { problemsIn } from './problems.ts';
 import { lengthOf, reconciled, sum, withoutMajority } from './reach.ts';
+import { atOnce, flatMapped, type Steps } from './steps.ts';
 import type { Cause, Incident, IncidentsView, Judgement, LeaderTerm, NodePast, Slice } from './view.ts';
 import { type Calls, delayOf, type Known, waitsAt, whyWaited } from './waits.ts';
 
 type Vacancy = Extract<Incident, { kind: 'no_leader' }>;
 
-export function judge(histories: readonly NodePast[], from: number, until: number): Judgement {
+export const judge = (histories: readonly NodePast[], from: number, until: number): Judgement =>
+  atOnce(judging(histories, from, until));
+
+/** A bad week takes seconds to judge, so a node does it in steps. */
+export function* judging(histories: readonly NodePast[], from: number, until: number): Steps<Judgement> {
   const nodes = reconciled(histories);
   const heard = nodes.filter(isHeard);
   const end = Math.max(until, ...heard.map((node) => node.until ?? until));
-  const leaders = leaderTermsIn(nodes, end);
-  const vacancies = leaders.flatMap((term, i) => vacancyIn(nodes, leaders, term, i, end));
+  const leaders = yield* leaderTermsIn(nodes, end);
+  const vacancies = yield* flatMapped(leaders, (term, i) => vacancyIn(nodes, leaders, term, i, end));
   const known: Known = { nodes, leaders, vacancies };
-  const incidents = [
-    ...vacancies,
-    ...problemsIn(nodes, end),
-    ...heard.flatMap((node) => [...waitsAt(known, node, 'writes', end), ...waitsAt(known, node, 'reads', end)]),
-  ];
+  const incidents = [...vacancies, ...problemsIn(nodes, end)];
+  for (const node of heard)
+    for (const calls of ['writes', 'reads'] as const) incidents.push(...(yield* waitsAt(known, node, calls, end)));
   // These copies all have one shape, which makes comparing thousands of them with each other many times faster.
   const causes = incidents
     .filter(({ cause }) => cause.kind !== 'unknown')
     .map(({ from, to, cause }) => ({ from, to, cause }));
-  const significant = incidents.filter((one) => isSignificant(one, causes)).sort(byTime);
+  const significant = (yield* flatMapped(incidents, (one) => (isSignificant(one, causes) ? [one] : []))).sort(byTime);
   const isAsked = (one: Span): boolean => overlap(one, { from, to: until }) >= 0;
   return {
     known_until: until,
@@ -43,7 +46,7 @@ export function judge(histories: readonly NodePast[], from: number, until: numbe
       .map((term) => ({ ...term, from: Math.max(from, term.from), to: Math.min(until, term.to) }))
       .filter((term) => term.to > term.from),
     incidents: [...significant, ...changesIn(heard)].filter(isAsked).sort(byTime),
-    outages: outagesIn(nodes, significant).filter(({ details }) => isAsked(hullOf(details))),
+    outages: (yield* outagesIn(nodes, significant)).filter(({ details }) => isAsked(hullOf(details))),
   };
 }
 

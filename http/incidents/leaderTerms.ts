@@ -6,6 +6,7 @@
  * resumes. If the nodes that would know are unreachable, the period is left out.
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
+import { flatMapped, type Steps } from './steps.ts';
 import type { EventKind, LeaderTerm, NodePast, PastEvent } from './view.ts';
 
 export interface Span {
@@ -98,9 +99,11 @@ const ownEnd = (own: NodePast | undefined, epoch: Epoch): number =>
   own?.events.find(({ kind, epoch: of }) => of === epoch && (kind === 'steps_down' || kind === 'lost_leader'))?.at ??
   Number.POSITIVE_INFINITY;
 
-export function leaderTermsIn(nodes: readonly NodePast[], until: number): readonly LeaderTerm[] {
+export function* leaderTermsIn(nodes: readonly NodePast[], until: number): Steps<readonly LeaderTerm[]> {
   const rises = termStartsIn(nodes);
-  const terms = rises.flatMap((rise, i) => piecesOf(nodes, rise, Math.min(rises[i + 1]?.at ?? until, until)));
+  const terms = yield* flatMapped(rises, (rise, i) =>
+    piecesOf(nodes, rise, Math.min(rises[i + 1]?.at ?? until, until)),
+  );
   return joined(terms);
 }
 

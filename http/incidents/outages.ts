@@ -9,6 +9,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { unheard, unknown } from './causes.ts';
 import { covers, overlap, type Span } from './leaderTerms.ts';
 import { slackMs, sum } from './reach.ts';
+import { flatMapped, type Steps } from './steps.ts';
 import type { Cause, Harm, Incident, NodePast, Outage } from './view.ts';
 
 /** A preferred leader that has returned gets its leadership back within this time. That transfer belongs to the same outage. */
@@ -92,7 +93,7 @@ function recoveredFrom(one: Incident, all: readonly Incident[]): Incident | unde
 }
 
 /** `incidents` are sorted by time, and include no administrative changes. */
-export function outagesIn(nodes: readonly NodePast[], incidents: readonly Incident[]): readonly Outage[] {
+export function* outagesIn(nodes: readonly NodePast[], incidents: readonly Incident[]): Steps<readonly Outage[]> {
   const groups = new Map<Incident, Incident[]>();
   let recent: readonly Incident[] = [];
   for (const one of incidents) {
@@ -101,6 +102,7 @@ export function outagesIn(nodes: readonly NodePast[], incidents: readonly Incide
     const group = [...new Set(related.map((other) => (other && groups.get(other)) ?? []))].flat().concat(one);
     for (const member of group) groups.set(member, group);
     recent = [...recent, one];
+    yield;
   }
   const all = [...new Set(groups.values())].map((group) => group.sort(byTime));
   const outages = all
@@ -119,11 +121,10 @@ export function outagesIn(nodes: readonly NodePast[], incidents: readonly Incide
     if (host) host.blips.push(...group);
     else if (last && from <= hullOf(last).to) last.push(...group);
     else rest.push(group);
+    yield;
   }
-  return [
-    ...outages.map(({ core, blips }) => outageOf(nodes, core, blips)),
-    ...rest.map((core) => outageOf(nodes, core, [])),
-  ].sort(byTime);
+  const parts = [...outages, ...rest.map((core) => ({ core, blips: [] }))];
+  return (yield* flatMapped(parts, ({ core, blips }) => [outageOf(nodes, core, blips)])).sort(byTime);
 }
 
 export const byTime = (a: Span, b: Span): number => a.from - b.from || a.to - b.to;

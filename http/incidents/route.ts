@@ -1,15 +1,17 @@
 /** `GET /incidents`: what happened to the cluster in a given period and why, as far as the reachable nodes know. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context } from 'koa';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { Refusal } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { parametersOf } from '../request/query.ts';
 import { contextMs } from './incidentHistory.ts';
-import { judge } from './judge.ts';
+import { judging } from './judge.ts';
 import { isHeard, pastOf, type Span } from './leaderTerms.ts';
 import { hullOf } from './outages.ts';
 import { historyRequest, pastIn } from './recalled.ts';
 import { spanIn } from './span.ts';
+import type { Steps } from './steps.ts';
 import type { IncidentsView, NodePast } from './view.ts';
 
 type Needs = Pick<Edge, 'node' | 'incidentHistory'>;
@@ -19,6 +21,7 @@ const noticedMs = 350;
 const roundTrips = 3;
 /** Each round at least doubles the period, so this many cover the whole history. */
 const maxRounds = 16;
+const turnMs = 2;
 
 export async function getIncidents(edge: Needs, ctx: Context): Promise<void> {
   const query = parametersOf(ctx.req.url ?? '', ['from', 'to', 'since']);
@@ -60,11 +63,22 @@ export async function investigate(
     const nodes = histories.map((one) =>
       isHeard(one) ? { ...one, slices: pastOf(first, one.id)?.slices ?? [], until } : one,
     );
-    const judgement = judge(nodes, asked.from, Math.max(asked.from, Math.min(asked.to, known)));
+    const judgement = await inTurns(judging(nodes, asked.from, Math.max(asked.from, Math.min(asked.to, known))));
     const { from, to } = hullOf([period, ...judgement.outages.map(({ details }) => hullOf(details))]);
     const [earlier, later] = [period.from - from, to - period.to].map((ms) => (ms > contextMs / 2 ? to - from : 0));
     if ((!earlier && !later) || round === maxRounds) return { ...asked, nodes, ...judgement };
     period = { from: from - (earlier ?? 0), to: to + (later ?? 0) };
     histories = await collect(period);
+  }
+}
+
+/** Lets the node work between steps. A leader that was busy for longer would miss its heartbeats, and cause an election. */
+async function inTurns<Result>(steps: Steps<Result>): Promise<Result> {
+  for (let began = performance.now(); ; ) {
+    const { done, value } = steps.next();
+    if (done) return value;
+    if (performance.now() - began < turnMs) continue;
+    await nextTurn();
+    began = performance.now();
   }
 }

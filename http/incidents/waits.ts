@@ -8,6 +8,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import { lasting, tooFewRunning, unknown, whyIsolated } from './causes.ts';
 import { eventsOf, overlap, pastOf, type Span, votersAt } from './leaderTerms.ts';
 import { cutsOf, linkFailures } from './reach.ts';
+import type { Steps } from './steps.ts';
 import type { Calls, Cause, Delay, Incident, LeaderTerm, NodePast, Slice, Waits } from './view.ts';
 
 export type { Calls };
@@ -206,10 +207,11 @@ function delaysOf({ delays, slices }: NodePast, calls: Calls): readonly Delay[] 
 }
 
 /** The periods in which a node's clients waited longer than usual. Consecutive delays with the same cause are merged. */
-export function waitsAt(known: Known, node: NodePast, calls: Calls, until: number): readonly Incident[] {
+export function* waitsAt(known: Known, node: NodePast, calls: Calls, until: number): Steps<readonly Incident[]> {
   const found: Incident[] = [];
   for (const delay of delaysOf(node, calls)) {
     if (delay.from >= until) continue;
+    yield;
     const { max_ms, failed, waited } = delay;
     const cause = whyWaited(known, node, delay);
     if (cause.kind === 'unknown' && delay.is_usual) continue;

@@ -4,6 +4,7 @@
  */
 import type { Epoch, NodeId } from '../../actors/protocol/epoch.ts';
 import { outagesIn } from '../../http/incidents/outages.ts';
+import { atOnce } from '../../http/incidents/steps.ts';
 import type { IncidentsView, NodePast, PastEvent, Slice, Waits } from '../../http/incidents/view.ts';
 
 export const threeOClock = Date.UTC(2026, 11, 20, 3);
@@ -185,4 +186,4 @@ const example: Omit<IncidentsView, 'outages'> = {
     },
   ],
 };
-export const exampleIncidents: IncidentsView = { ...example, outages: outagesIn(nodes, example.incidents) };
+export const exampleIncidents: IncidentsView = { ...example, outages: atOnce(outagesIn(nodes, example.incidents)) };

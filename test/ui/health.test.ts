@@ -81,7 +81,7 @@ Health('says "no majority" when the followers are gone, whether or not the leade
     const page = new Page().gets(200, { 8001: { status, links: down(8002, 8003) } });
     assert.match(
       page.gets(1200, { 8001: { status, links: down(8002, 8003) } }).health(),
-      /^noMajority: Of 3 voters, these are unavailable to node 8001: 8002, 8003\./,
+      /^noMajority: Node 8001 lacks the votes of 8002, 8003 \(there are 3 voters\)\./,
     );
   }
 });
