@@ -152,7 +152,7 @@ async function blackouts(story: OutageRecorder): Promise<void> {
   await story.outage('both followers paused', /No leader for .*: there was no majority without 1 and 2/, async () => {
     story.causes({ down: [1, 2] });
     for (const id of [1, 2]) cluster.pause(id);
-    await story.keepsSaying(pages[2], /No majority Of 3 voters, these are unavailable to node 3: 1, 2/, async () => {
+    await story.keepsSaying(pages[2], /No majority Node 3 lacks the votes of 1, 2 /, async () => {
       await pageSays(overview, '.health', silent);
       // No write has ended, so this can only be the one that is still waiting.
       await pageSays(pages[2], '[aria-labelledby=latency] .legend', /maximum [\d.]+ sec/);
