@@ -28,9 +28,9 @@ const besidesLive = ({ faults }: Visit): readonly string[] =>
   faults.filter(
     (fault) => !/\/live|\/session net::|load resource: net::|\/messages\?\S* net::ERR_ABORTED$/.test(fault),
   );
-/** Also ignores the 503s that a page gets if it reconnects while its node is starting or has no leader yet. */
+/** Also ignores the retries while the page's node is down, and the 503s while it is starting or has no leader yet. */
 const besidesStart = (visit: Visit): readonly string[] =>
-  besidesLive(visit).filter((fault) => !/load resource: .* status of 503/.test(fault));
+  besidesLive(visit).filter((fault) => !/\/incidents\?\S* net::|load resource: .* status of 503/.test(fault));
 const withinMs = 60_000;
 
 /** Waits until exactly one page shows the leader badge, and returns its index. Briefly, none or two may show it. */

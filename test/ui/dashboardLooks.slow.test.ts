@@ -190,7 +190,7 @@ const states: readonly State[] = [
         ],
       });
       await page.locator('.banner.bad').waitFor(); // Appears once the nodes have disagreed for a while.
-      await page.getByText(/is full.*cannot reach 8002.*has a different disk/).waitFor();
+      await page.getByText(/está lleno.*no tiene conexión con 8002.*tiene otro disco/).waitFor();
     },
   },
   {

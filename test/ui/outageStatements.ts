@@ -77,7 +77,7 @@ export function falseStatements(
       () => true,
     ],
     [
-      /^✕ No majority Of 3 voters, these are unavailable to node \d: (\d), (\d)\./g,
+      /^✕ No majority Node \d lacks the votes of (\d), (\d) \(there are 3 voters\)\./g,
       (...ids) => ids.every((id) => apart.includes(id)),
     ],
     [/^◔ Electing a leader/g, () => leaderChanged || wasAway(self) || apart.length > 1],
