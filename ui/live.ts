@@ -211,7 +211,9 @@ export function startFeed(): void {
     void catchUp();
   });
   effect(() => {
-    if (showsMessages.value && state.hello.peek() !== null) owe();
+    if (!showsMessages.value) return;
+    if (state.hello.peek() !== null) owe();
+    else import('./backlog.ts').catch(() => {}); // This loads while the feed connects. `catchUp` handles a failure.
   });
   const beat = (): void => {
     state.now.value = Date.now();
