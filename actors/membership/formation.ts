@@ -8,6 +8,8 @@
  * node with an empty data directory that meets an existing cluster joins as a learner. It does not vote until the configuration
  * in the log names its disk (R31), even if its id is already a voter with another disk.
  *
+ * This is an actor of its own because it elects nothing, and because its one decision spans all links.
+ *
  * - The lowest id persists the cluster id and roster before it proposes them. The first proposal that a node accepts binds it
  *   permanently.
  * - Every member of the same cluster is accepted, voter or not; quorums are counted elsewhere (R27). Peers with a connection

@@ -25,6 +25,7 @@ const pages = [
   'docs/configuration.md',
   'docs/consumers.md',
   'docs/dashboard.md',
+  'docs/kubernetes.md',
   'docs/operations.md',
   'docs/proxy.md',
   'docs/security.md',
@@ -57,19 +58,17 @@ const blocks = (text: string, ...languages: readonly string[]): string[] =>
 
 // --------------------------------------------------------------------------------------------------------- tables
 
-const cell = (text: string): string => text.replaceAll('|', '\\|').replaceAll('<', '\\<');
-
-function errorTable(): string {
-  const rows = Object.entries(errors)
-    .sort(([, a], [, b]) => a.status - b.status)
-    .map(([code, entry]) => `| \`${code}\` | ${entry.status} | ${cell(entry.error)} | ${cell(entry.hint)} |`);
-  return ['| code | status | error | hint |', '| --- | --- | --- | --- |', ...rows].join('\n');
+function errorList(): string {
+  const all = Object.entries(errors);
+  const statuses = [...new Set(all.map(([, { status }]) => status))].sort((a, b) => a - b);
+  const codesOf = (wanted: number) => all.filter(([, { status }]) => status === wanted).map(([code]) => `\`${code}\``);
+  return statuses.map((status) => `- ${status}: ${codesOf(status).join(', ')}`).join('\n');
 }
 
 const Tables = suite('docs');
 
-Tables('list every error code with its status, title and hint, sorted by status', () => {
-  assert.is(between(api, 'errors'), errorTable());
+Tables('list every error code under its status', () => {
+  assert.is(between(api, 'errors'), errorList());
 });
 
 Tables('list exactly the options of npm start', () => {
@@ -85,7 +84,7 @@ Tables('list exactly the options of npm start', () => {
 });
 
 const routesOf = (page: string): string[] =>
-  [...page.matchAll(/^\| `(?:GET|POST) (\/[^`]*)` \|/gm)].map(([, path = '']) => path);
+  [...page.matchAll(/(?<=^\|.*)`(?:GET|POST) (\/[^`]*)`/gm)].map(([, path = '']) => path);
 
 Tables('list exactly the routes that exist', () => {
   const listed = routesOf(api);

@@ -7,6 +7,17 @@
  *   npm run model -- lifecycle --voters 123 --change 145 --losses 1
  *   npm run model -- --help                             all options and rules
  *
+ * The checker finds a shortest counterexample. `in any reachable state` marks a complete search, and `up to the bound` an
+ * incomplete one. Each model's `cases.ts` has the smallest world for each rule. The simulator covers what the models leave out:
+ * formation, leadership transfer, runs (R10e), slow nodes and encodings.
+ *
+ * Breaking rules also shows why they exist:
+ *
+ * - Two pairs of rules are redundant, so either rule of a pair is enough. A sender waits for GREETED, and GREETED resolves only
+ *   sends on older connections. A wiped disk is refused, and would otherwise be treated as damaged.
+ * - A wiped disk cannot heal like a damaged one: its promises are gone, and 14 steps later so is a committed entry (R25).
+ * - A damaged node waits until the leader's barrier is committed (R-D3). Only lost promises make that necessary, but it is free.
+ *
  * It exits with 0 if nothing was violated, with 1 after printing a counterexample, and with 2 if the arguments are invalid.
  */
 

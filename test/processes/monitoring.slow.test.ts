@@ -288,9 +288,8 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
 
 Monitoring('documents every metric that real nodes export', async () => {
   await withRunningCluster({}, async (cluster) => {
-    const listed = [...monitoringText('README.md').matchAll(/^\| `((?:dlog|process)_\w+)` \|/gm)].map(
-      ([, name]) => name,
-    );
+    const [, section = ''] = monitoringText('README.md').split('<!-- metrics -->');
+    const listed = [...section.matchAll(/`(\w+)`/g)].map(([, name]) => name);
     await cluster.node(1).post('one');
     for (const node of cluster.nodes) {
       const { body } = await node.call('/metrics', { headers: { accept: 'text/plain' } });

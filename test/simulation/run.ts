@@ -7,6 +7,17 @@
  *             write must commit, the replicas must converge, every call must return, and then the leader must not change.
  *   history   The responses that clients received are checked against the final logs (healedCluster.ts).
  *
+ * Seeds also choose which features a run uses:
+ *
+ * - One run in four has AUTO_VOTE. Most of those lose any disks at any time, and must heal by themselves, or stay down if a
+ *   majority is gone.
+ * - Two runs in five use named streams. Half of those add consumer groups, with poison messages and with workers that crash,
+ *   pause and repeat calls.
+ * - A third of the runs that trim also archive, to a bucket that fails, loses answers and applies writes late. Checkpoints,
+ *   copies and chunks are scaled down to a few kilobytes.
+ *
+ * Nodes start from segment summaries as real ones do, so rot can survive a restart unnoticed. The report calls that "hidden rot".
+ *
  * The same seed and options give the same run, event for event. The hash in the result verifies that.
  */
 

@@ -1,6 +1,13 @@
 /**
  * `npm run torture`: runs real nodes under real faults, records everything that clients observe, and checks the history.
  *
+ * - All nodes must recover after each fault, and a healthy cluster must acknowledge a write within 45 seconds.
+ * - Users of named streams race conditional appends, append to several streams at once, act as producers, and follow streams and
+ *   prefixes. At the end, every stream is read from every node. A run fails if any kind of stream call never succeeded.
+ * - Workers are killed, and paused past their lease. Each job must get one result in its stream's order, or a dead letter if it
+ *   always fails.
+ * - Tellers transfer money between replicas. The sum must never change, and no balance may be negative.
+ *
  * See `--help`. It writes a JSON file and a chart to `results/`. If anything was violated, it exits with code 1 and also keeps
  * the nodes' data and logs there. The seed reproduces the fault schedule and the clients' choices, but not the machine's timing.
  */

@@ -15,7 +15,7 @@ export const maxFrameBytes = maxBatchBytes + 4096;
 /** The maximum number of writes in one FORWARD. */
 export const maxForwarded = 20_000;
 
-/** Sent once, as the first frame on a connection. It identifies the sender of all later frames. */
+/** Sent once, as the first frame on a connection. It identifies the sender of all later frames. Only PINGs carry positions. */
 export interface Hello {
   readonly kind: 'hello';
   readonly version: number;

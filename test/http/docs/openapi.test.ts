@@ -179,7 +179,7 @@ Routes('that are missing on one side are reported in a sentence', () => {
 });
 
 Routes('are also listed in docs/api.md', () => {
-  const rows = [...textOf('docs/api.md').matchAll(/^\| `((?:GET|POST|PATCH|PUT|DELETE) \/[^` ]*)` \|/gm)].map(
+  const rows = [...textOf('docs/api.md').matchAll(/(?<=^\|.*)`((?:GET|POST|PATCH|PUT|DELETE) \/[^` ]*)`/gm)].map(
     ([, route = '']) => route,
   );
   assert.equal([...rows].sort(), [...callsOf(operationsOf(true))].sort());

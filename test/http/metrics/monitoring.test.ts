@@ -66,12 +66,14 @@ Metrics(
   }),
 );
 Metrics(
-  'are listed in the page about monitoring, in the words that nodes use',
+  'are listed in the page about monitoring, by type',
   inExposition((_, families) => {
-    const rows = [...families.values()].map(({ name, type, help }) => `| \`${name}\` | ${type} | ${help} |`);
-    const table = ['| metric | type | description |', '| --- | --- | --- |', ...rows.sort()].join('\n');
+    const all = [...families.values()];
+    const namesOf = (wanted: string) => all.filter(({ type }) => type === wanted).map(({ name }) => `\`${name}\``);
+    const types = [...new Set(all.map(({ type }) => type))].sort();
+    const list = types.map((type) => `- **${type}s**: ${namesOf(type).sort().join(', ')}`).join('\n');
     const [, listed = ''] = /<!-- metrics -->\n([\s\S]*?)\n<!-- \/metrics -->/.exec(monitoringText('README.md')) ?? [];
-    assert.is(listed, table);
+    assert.is(listed, list);
   }),
 );
 Metrics('begin at 0 for everything that a node counts', () => {
