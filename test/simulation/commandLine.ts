@@ -86,12 +86,9 @@ export const parseArguments = (
     };
   });
 
-/** Returns the command that replays this seed. */
-export function replayCommand(
-  seed: string,
-  { nodes, faults, calm, streams, groups, archive }: Partial<SimulateOptions>,
-): string {
-  const more = [
+/** Returns the arguments that, together with the seed, determine a run. */
+export function runArguments({ nodes, faults, calm, streams, groups, archive }: Partial<SimulateOptions>): string[] {
+  return [
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(faults === undefined ? [] : [`--faults '${faults.join(',')}'`]),
     ...(calm ? ['--calm'] : []),
@@ -99,5 +96,10 @@ export function replayCommand(
     ...(groups ? ['--groups'] : []),
     ...(archive ? ['--archive'] : []),
   ];
+}
+
+/** Returns the command that replays this seed. */
+export function replayCommand(seed: string, options: Partial<SimulateOptions>): string {
+  const more = runArguments(options);
   return `SEED=${seed} npm run simulate${more.length > 0 ? ` -- ${more.join(' ')}` : ''}`;
 }

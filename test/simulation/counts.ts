@@ -16,8 +16,10 @@ export interface Counts extends StreamCounts, GroupCounts, ArchiveCounts {
   unknown: number;
   reads: number;
   tails: number;
-  /** The number of committed voter configurations. Joint consensus commits two per change. */
+  /** The number of committed configuration entries, including those for trims and format upgrades. */
   configurations: number;
+  /** Completed voter changes: a joint configuration followed by a settled one. */
+  voterChanges: number;
 }
 
 export const noCounts: Readonly<Counts> = {
@@ -33,6 +35,7 @@ export const noCounts: Readonly<Counts> = {
   reads: 0,
   tails: 0,
   configurations: 0,
+  voterChanges: 0,
   ...noStreamCounts,
   ...noGroupCounts,
   ...noArchiveCounts,

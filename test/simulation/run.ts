@@ -461,6 +461,9 @@ class Run implements FaultContext {
         reads,
         tails,
         configurations: cluster.invariants.configurations.length,
+        voterChanges: cluster.invariants.configurations.filter(
+          ({ isSettled }, i, all) => isSettled && all[i - 1]?.isSettled === false,
+        ).length,
         ...this.#streams?.counts,
         ...this.#workers?.counts,
         ...this.#archive?.counts,

@@ -12,7 +12,7 @@ import { invariants as historyInvariants } from '../history/checkers.ts';
 import { groupInvariants } from '../history/groupCheckers.ts';
 import { streamInvariants } from '../history/streamCheckers.ts';
 import { invariants } from '../support/invariants.ts';
-import { parseArguments, replayCommand, type SimulateOptions, usage } from './commandLine.ts';
+import { parseArguments, replayCommand, runArguments, type SimulateOptions, usage } from './commandLine.ts';
 import { distributeSeeds, isJob, runInProcess, serveParent, startWorker } from './player.ts';
 import { type Result, runSimulation } from './run.ts';
 import { Totals } from './totals.ts';
@@ -66,9 +66,10 @@ function finish(totals: Totals, wanted: SimulateOptions, violation: Result | nul
   if (violation) printViolation(violation, wanted);
   if (wanted.json !== undefined) {
     const { seed, hash, broken } = violation ?? { seed: null, hash: null, broken: [] };
+    const asked = { from: wanted.from, jobs: wanted.jobs, options: runArguments(wanted) };
     writeFileSync(
       wanted.json,
-      `${JSON.stringify({ from: wanted.from, ...totals.json, violation: violation && { seed, hash, broken } }, null, 2)}\n`,
+      `${JSON.stringify({ ...asked, ...totals.json, violation: violation && { seed, hash, broken } }, null, 2)}\n`,
     );
   }
   process.exit(violation ? 1 : 0);

@@ -64,7 +64,7 @@ export class Totals {
       `archive      ${n('timelines')} timelines, ${n('chunks')} chunks (${n('expiredChunks')} expired), ${n('deltas')} deltas, ` +
         `${n('bucketFaults')} faults, ${n('downloads')} downloads, ${n('historyReads')} reads at random places ` +
         `(${n('readsUnavailable')} more got 503), ${n('restores')} restores`,
-      `voters       ${n('configurations')} configurations`,
+      `voters       ${n('voterChanges')} changes, among ${n('configurations')} configuration entries`,
       `faults       ${named(this.#faults, faultNames) || 'none'}`,
       `failpoints   ${named(this.#failpoints, [...this.#failpoints.keys()].sort()) || 'none'}`,
     ];

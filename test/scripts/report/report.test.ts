@@ -172,13 +172,24 @@ Data('about overload are given only if it caused no election', () => {
 });
 
 Data('from a simulation campaign are written into the page, unless it found a violation', () => {
-  const figures = { from: 7, seeds: 1200, coreSeconds: 3590, simulatedHours: 12.6, crashes: 1, powerCuts: 2 };
-  const more = { partitions: 3, elections: 4, acknowledged: 56789, reads: 6 };
+  const figures = { from: 7, seeds: 1200, coreSeconds: 10_790, simulatedHours: 12.6, crashes: 1, powerCuts: 2 };
+  const features = { voterChanges: 8, streamWrites: 9, leases: 10, chunks: 11, restores: 12 };
+  const asked = { jobs: 2, options: ['--archive'] };
+  const more = { partitions: 3, elections: 4, acknowledged: 56789, reads: 6, ...features, ...asked };
   const campaign = campaignIn(JSON.stringify({ ...figures, ...more, violation: null }));
   const page = 'a\n<!-- campaign -->\nold\n<!-- /campaign -->\nz';
   assert.match(
     toldIn(page, campaign),
-    /^a\n<!-- campaign -->\n[^<]*, 60 minutes[^<]*\n1,200 seeds, 13 sim[^<]* 56,789 ack[^<]*\n<!-- \/campaign -->\nz$/,
+    /^a\n<!-- campaign -->\n[^<]* 180 minutes of CPU time[^<]*\n1,200 seeds, 13 sim[^<]* 56,789 ack[^<]*\n<!-- \/campaign -->\nz$/,
+  );
+  assert.match(toldIn(page, campaign), '`npm run simulate -- --from 7 --seeds 1200 --jobs 2 --archive`');
+  assert.match(
+    toldIn(page, campaign),
+    /8 voter changes.* 9 stream writes, 10 consumer leases,\s11 archive chunks and 12 restores/,
+  );
+  assert.match(
+    messageOf(() => campaignIn(JSON.stringify({ ...figures, ...more, leases: undefined, violation: null }))),
+    'lacks leases: run another campaign',
   );
   assert.match(
     messageOf(() => toldIn('a', campaign)),
