@@ -1,8 +1,9 @@
 /**
- * `node dist/scripts/demo/picture.js [folder]`: retakes the screenshots overview.png, failover.png and incidents.png in
- * docs/pictures. It starts three nodes, writes to them and kills the leader. It captures the space-time diagram from the last
- * message before the failover to the first one after it and, once the leader is back, the incidents page.
+ * `node dist/scripts/demo/picture.js [folder]`: retakes the dashboard's screenshots in docs/pictures. It starts three nodes, writes
+ * to their log and to some streams, and kills the leader. It captures the space-time diagram from the last message before the
+ * failover to the first one after it and, once the leader is back, the incidents page and the election's statechart.
  */
+import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
@@ -27,16 +28,26 @@ const eventsAfter = 3;
 /** Tall enough that nothing has to be scrolled. */
 const viewport = { width: 900, height: 2_000 };
 const screen = { width: 1_280, height: 900 };
+const shortScreen = { width: 1_280, height: 720 };
 const texts = [
   'order 4711 paid',
   'temperature in hall 3 is 21.4 °C',
   '{"cart": 88, "add": "coffee"}',
   'user ana signed in',
 ];
+const chat = ['Tea at four?', 'Yes, in the kitchen', 'I will bring biscuits', 'The kettle is on', 'On my way'];
+const people = ['ana', 'ben', 'chen'];
 const writtenForMs = 25_000;
 const margin = 10;
 /** The same calculation as in the diagram (ui/trace/diagram.tsx). */
 const heightFor = (events: number): number => 60 + 19 * events;
+
+/** Saves a screenshot with a palette of 256 colours, which looks the same and is much smaller. */
+function savePng(ffmpeg: string, screenshot: Buffer, path: string): void {
+  const palette = 'split[a][b];[a]palettegen=reserve_transparent=0[p];[b][p]paletteuse=dither=none';
+  const args = ['-v', 'error', '-y', '-f', 'png_pipe', '-i', '-', '-vf', palette, '-update', '1', path];
+  execFileSync(ffmpeg, args, { input: screenshot });
+}
 
 /** Writes a few messages per second to each node, until the returned function is called. */
 function keepWriting(cluster: Cluster): () => Promise<void> {
@@ -51,6 +62,28 @@ function keepWriting(cluster: Cluster): () => Promise<void> {
     isOn = false;
     await Promise.all(writing);
   };
+}
+
+/** Writes to streams in several folders, and captures one of them beside the tree while the writes go on. */
+async function shootStreams(url: string, page: Page): Promise<Buffer> {
+  for (let i = 0; i < 40; i++) {
+    const appends = [
+      { stream: 'chat/tea', values: [{ from: people[i % people.length], text: chat[i % chat.length] }] },
+      { stream: `orders/${4_700 + (i % 12)}`, values: [{ total: 10 + i }] },
+      { stream: `sensors/hall-${1 + (i % 3)}`, values: [21.4, 21.5, 21.3] },
+      ...(i % 4 === 0 ? [{ stream: 'chat/general', values: [{ from: 'ana', text: 'Good morning' }] }] : []),
+      ...(i % 8 === 0 ? [{ stream: 'chat/rules', keep: true, values: ['Be kind'] }] : []),
+    ];
+    const request = { method: 'POST', headers: { 'Content-Type': 'application/json' } };
+    const response = await fetch(`${url}/v1/append`, { ...request, body: JSON.stringify({ appends }) });
+    const answer = await response.text();
+    if (!response.ok) throw new Unusable(`the streams cannot be written: ${response.status} ${answer}`);
+    if (i === 0) await page.evaluate(`location.hash = 'messages/stream/chat/tea'`);
+    await pause(250);
+  }
+  await page.locator('.stream-tree [aria-selected=true]').waitFor();
+  await page.locator('.rows.stream .content', { hasText: 'biscuits' }).first().waitFor();
+  return page.screenshot();
 }
 
 async function breakIt(cluster: Cluster): Promise<number> {
@@ -93,7 +126,7 @@ function quietFrom(events: readonly string[], from: number): number {
 
 async function frame(page: Page): Promise<void> {
   const events = await eventsOf(page);
-  const lost = events.findIndex((event) => / cut, /.test(event));
+  const lost = events.findIndex((event) => / lost contact/.test(event));
   const leads = events.findIndex((event, at) => at > lost && / leads, /.test(event));
   if (lost < 0 || leads < 0) throw new Unusable('the diagram shows no failover');
   const first = Math.max(0, lost - eventsBefore);
@@ -104,15 +137,15 @@ async function frame(page: Page): Promise<void> {
   await pause(500);
 }
 
-async function shoot(page: Page, path: string): Promise<void> {
+async function shoot(page: Page): Promise<Buffer> {
   const box = await page.locator('.trace-page .drawn').boundingBox();
   if (box === null) throw new Unusable('the diagram is not on the page');
   const { x, y, width, height } = box;
-  await page.screenshot({ path, clip: { x: x - margin, y, width: width + 2 * margin, height: height + margin } });
+  return page.screenshot({ clip: { x: x - margin, y, width: width + 2 * margin, height: height + margin } });
 }
 
 /** Kills the leader and restarts it while clients keep writing, then captures the incident. */
-async function shootIncident(cluster: Cluster, page: Page, path: string): Promise<void> {
+async function shootIncident(cluster: Cluster, page: Page): Promise<Buffer> {
   const stop = keepWriting(cluster);
   await pause(25_000); // Keep the slow startup out of the picture.
   const leader = (await settled(cluster, withinMs)) ?? 0;
@@ -128,18 +161,22 @@ async function shootIncident(cluster: Cluster, page: Page, path: string): Promis
     .click();
   await page.mouse.move(0, 0);
   await pause(500);
-  await page.locator('.incidents').screenshot({ path });
+  return page.locator('.incidents').screenshot();
 }
 
 async function take(folder: string, say: (line: string) => void): Promise<void> {
-  const tools = toolsFor(false);
+  const tools = toolsFor(true);
   if (!('chromium' in tools)) throw new Unusable(tools.join('\n'));
   const cluster = await startCluster({ nodes: 3, port: null, wan: false });
   const browser = await openBrowser(tools.chromium, false).catch(async (error) => {
     await cluster.end();
     throw error;
   });
-  const taken = (name: string): string => join(folder, `${name}.png`);
+  const save = (name: string, screenshot: Buffer): void => {
+    const path = join(folder, `${name}.png`);
+    savePng(tools.ffmpeg ?? 'ffmpeg', screenshot, path);
+    say(`${path}: ${Math.ceil(statSync(path).size / 1_000)} kB`);
+  };
   const open = async (hash: string, size = screen): Promise<Page> => {
     const page = await browser.newPage({ viewport: size, colorScheme: 'light' });
     await page.goto(`${cluster.nodes[0]?.url}/dashboard?lang=en#${hash}`);
@@ -149,7 +186,7 @@ async function take(folder: string, say: (line: string) => void): Promise<void> 
     const overview = await open('overview');
     const stop = keepWriting(cluster);
     await pause(writtenForMs);
-    await overview.screenshot({ path: taken('overview') });
+    save('overview', await overview.screenshot());
     await stop();
     await overview.close();
 
@@ -157,13 +194,21 @@ async function take(folder: string, say: (line: string) => void): Promise<void> 
     await trace.locator('.space-time').waitFor();
     const killed = await breakIt(cluster);
     await frame(trace);
-    await shoot(trace, taken('failover'));
+    save('failover', await shoot(trace));
     await trace.close();
 
     await cluster.nodes.find(({ id }) => id !== killed)?.chaos('revive', { node: killed });
-    await shootIncident(cluster, await open('incidents'), taken('incidents'));
-    for (const name of ['overview', 'failover', 'incidents'])
-      say(`${taken(name)}: ${Math.ceil(statSync(taken(name)).size / 1_000)} kB`);
+    const actors = await open('actors/election', shortScreen);
+    await actors.locator('.node-choice button').nth(1).click(); // The second node will take over, and then step down.
+    const incidents = await open('incidents');
+    save('incidents', await shootIncident(cluster, incidents));
+    await incidents.close();
+
+    await actors.getByRole('img', { name: 'Statechart of election' }).waitFor();
+    save('actors', await actors.screenshot());
+    await actors.close();
+
+    save('messages', await shootStreams(cluster.nodes[0]?.url ?? '', await open('messages', shortScreen)));
   } finally {
     await browser.close();
     await cluster.end();
