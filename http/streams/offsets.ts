@@ -6,8 +6,8 @@ const suffix = `_${'0'.repeat(digits)}`;
 
 export const offsetText = (offset: Lamport): string => String(offset).padStart(digits, '0') + suffix;
 
-/** Returns undefined unless the text has the form of `offsetText`. */
+/** Returns undefined unless the text has the form of `offsetText`. Requests encode `offset + 1`, which must be a safe integer. */
 export function parseOffset(text: string): Lamport | undefined {
   const offset = /^\d{16}_0{16}$/.test(text) ? Number(text.slice(0, digits)) : Number.NaN;
-  return Number.isSafeInteger(offset) ? offset : undefined;
+  return Number.isSafeInteger(offset + 1) ? offset : undefined;
 }
