@@ -35,12 +35,14 @@ export const nameOfChunk = ({ timeline, firstIndex, nextId, lamport }: ChunkName
 export const nameOfDelta = ({ timeline, firstIndex, lastIndex }: DeltaName): string =>
   deltasOf(timeline) + digits(firstIndex, lastIndex);
 
-/** Both return null for other names, such as the folder markers that some tools create. */
+/** Both return null for other names, such as the folder markers that some tools create, or a copy in a subfolder. */
 export function parseChunkName(timeline: string, name: string): ChunkName | null {
   const [, firstIndex, nextId, lamport] = /\/chunks\/(\d{16})-(\d{16})-(\d{16})$/.exec(name)?.map(Number) ?? [];
-  return firstIndex && nextId && lamport !== undefined ? { timeline, firstIndex, nextId, lamport } : null;
+  const chunk = firstIndex && nextId && lamport !== undefined ? { timeline, firstIndex, nextId, lamport } : null;
+  return chunk && nameOfChunk(chunk) === name ? chunk : null;
 }
 export function parseDeltaName(timeline: string, name: string): DeltaName | null {
   const [, firstIndex, lastIndex] = /\/deltas\/(\d{16})-(\d{16})$/.exec(name)?.map(Number) ?? [];
-  return firstIndex && lastIndex ? { timeline, firstIndex, lastIndex } : null;
+  const delta = firstIndex && lastIndex ? { timeline, firstIndex, lastIndex } : null;
+  return delta && nameOfDelta(delta) === name ? delta : null;
 }

@@ -204,7 +204,7 @@ export function decodeBlock({ blocks, end }: Head, at: number, bytes: Buffer): B
   const batches: Batch[] = [];
   let next = block.firstIndex;
   for (let offset = 0; offset < bytes.length; ) {
-    const batch = decodeBatch(bytes.subarray(offset, offset + batchLengthAt(bytes, offset)), false);
+    const batch = decodeBatch(bytes.subarray(offset, offset + batchLengthAt(bytes, offset)));
     if (batch === 'malformed' || batch.baseIndex !== next) return 'malformed';
     batches.push(batch);
     next = batch.endIndex + 1;

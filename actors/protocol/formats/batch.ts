@@ -210,7 +210,7 @@ export function batchLengthAt(bytes: Buffer, at: number): number {
 
 /**
  * Decodes a batch from a disk or a peer, checking its length, checksum, version and header fields. With `deep` it also checks
- * every write. Batches from peers need that; batches on disk were checked when they arrived.
+ * every write. Batches from peers and the archive need that; batches on disk were checked when they arrived.
  */
 export function decodeBatch(bytes: Buffer, deep = true): Batch | 'malformed' {
   if (bytes.length === 0 || batchLengthAt(bytes, 0) !== bytes.length) return 'malformed';
