@@ -95,8 +95,10 @@ export class StreamReader {
   }
   /** The stream's last message before the chunk that holds its message at `offset`. */
   *#link(archive: ArchiveState, id: StreamId, offset: Lamport): Task<{ readonly previous: Lamport }> {
-    const entries = yield* this.#entries(yield* this.#chunks.find(archive, 'lamport', offset), id);
-    return { previous: entries?.previous ?? 0 };
+    const chunk = yield* this.#chunks.find(archive, 'lamport', offset);
+    const previous = (yield* this.#entries(chunk, id))?.previous ?? 0;
+    if (previous < offset) return { previous };
+    throw new ArchiveError('corrupt', `the stream index of ${chunk.name} leads in a circle at offset ${offset}`);
   }
 
   *#entries(chunk: Chunk, id: StreamId): Task<StreamEntries | undefined> {

@@ -28,8 +28,8 @@ export function chunksIn(bytes: Buffer, { crc, tail }: Entry): StreamChunk[] | '
   const from = new ByteReader(Buffer.from(bytes));
   const contents: Buffer[] = [];
   while (from.left > 0) contents.push(from.bytes());
-  const steps = operationCodec.decode(contents);
-  const step = steps === 'malformed' ? undefined : steps[0];
+  const steps = from.ok ? operationCodec.decode(contents) : 'malformed';
+  const step = steps !== 'malformed' && steps.length === 1 ? steps[0] : undefined;
   if (step?.head.kind === 'copy' && step.messages[0]) return decodeChunks(step.messages[0]);
   if (step?.head.kind !== 'append') return 'malformed';
   const { head, messages } = step;

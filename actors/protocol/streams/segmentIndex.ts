@@ -11,7 +11,7 @@
  */
 import { crc32 } from 'node:zlib';
 import type { Lamport } from '../epoch.ts';
-import type { Batch } from '../formats/batch.ts';
+import { type Batch, maxBatchBytes } from '../formats/batch.ts';
 import { ByteReader, ByteWriter } from '../formats/bytes.ts';
 import { streamWritesOf } from './logged.ts';
 import type { StreamId } from './rows.ts';
@@ -133,10 +133,24 @@ export function decodeDirectory(start: Buffer, bounds: IndexBounds): Block[] | '
   const blocks: Block[] = [];
   while (from.left > 0) {
     const block = { firstId: from.varint(), fileOffset, bytes: from.varint(), crc: from.u32() };
+    if (block.bytes === 0) from.fail();
     blocks.push(block);
     fileOffset += block.bytes;
   }
   return from.done ? blocks : 'malformed';
+}
+
+/** Readers compute the size of a read from these numbers, so the entries must be in order, and none larger than a batch. */
+function areSound(numbers: readonly number[]): boolean {
+  for (let [i, lastTail, lastEnd] = [0, 0, 0]; i < numbers.length; i += numbersInEntry) {
+    const tail = numbers[i] as Lamport;
+    const fileOffset = numbers[i + 1] as number;
+    const bytes = numbers[i + 2] as number;
+    if (tail <= lastTail || fileOffset < lastEnd || bytes === 0 || bytes > maxBatchBytes) return false;
+    lastTail = tail;
+    lastEnd = fileOffset + bytes;
+  }
+  return numbers.length > 0 && numbers.length % numbersInEntry === 0;
 }
 
 export function findInBlock(bytes: Buffer, { crc }: Block, id: StreamId): StreamEntries | undefined | 'malformed' {
@@ -145,7 +159,10 @@ export function findInBlock(bytes: Buffer, { crc }: Block, id: StreamId): Stream
   while (from.left > 0) {
     const [found, previous, length] = [from.varint(), from.varint(), from.varint()];
     if (length > from.left) return 'malformed';
-    if (found === id) return { previous, numbers: Array.from({ length }, () => from.varint()) };
+    if (found === id) {
+      const numbers = Array.from({ length }, () => from.varint());
+      return from.ok && areSound(numbers) ? { previous, numbers } : 'malformed';
+    }
     for (let left = length; left > 0; left--) from.varint();
   }
   return from.done ? undefined : 'malformed';

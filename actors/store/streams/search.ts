@@ -29,11 +29,12 @@ export function search(range: StreamRange, placeOf: PlaceOf, lookUp: LookUp, don
       if (!entries) return onMiss();
       const found = backFrom ? newest(range, segment, entries, later) : oldest(range, segment, entries, later);
       if (backFrom && isEnough(range, found)) done(found);
-      else goBack(entries.previous, found);
+      else goBack(entries.previous, found, at);
     });
-  const goBack = (from: Lamport, later: Located[]): void => {
+  // Each step must reach an earlier segment, so that even a wrong index cannot lead in a circle.
+  const goBack = (from: Lamport, later: Located[], before = Number.POSITIVE_INFINITY): void => {
     const at = from > after ? placeOf(from) : -1;
-    if (at < 0) done(later);
+    if (at < 0 || at >= before) done(later);
     else visit(at, later, () => done(later));
   };
   if (backFrom) {
