@@ -5,6 +5,8 @@
  *   FUZZ_SEED=7 npm test -- fuzz                 different inputs
  *   FUZZ_SEED=7 FUZZ_PATH=12:0 npm test -- fuzz  only the shrunk failing input
  *   FUZZ_SECONDS=20 …                            the time limit per property, after which its remaining runs are skipped
+ *
+ * run.ts repeats one file on fresh seeds.
  */
 import fc from 'fast-check';
 
@@ -21,11 +23,23 @@ const runs = wholeNumber('FUZZ', FUZZ, runsByDefault);
 export const seed = wholeNumber('FUZZ_SEED', FUZZ_SEED, 1);
 const seconds = wholeNumber('FUZZ_SECONDS', FUZZ_SECONDS, 8);
 
+/** What a test file did. It sends this to run.ts, if that started it. */
+export interface Effort {
+  readonly inputs: number;
+  readonly cpuSeconds: number;
+}
+let inputs = 0;
+process.once('beforeExit', () => {
+  const { user, system } = process.cpuUsage();
+  process.send?.({ inputs, cpuSeconds: (user + system) / 1e6 } satisfies Effort);
+});
+
 /** Checks a property, or throws with the seed, path and smallest failing input. `share` scales the number of runs. */
 export function holds<T>(property: fc.IProperty<T>, share?: number): void;
 export function holds<T>(property: fc.IAsyncProperty<T>, share?: number): Promise<void>;
 export function holds<T>(property: fc.IRawProperty<T>, share = 1): Promise<void> | void {
-  return fc.assert(property as fc.IAsyncProperty<T>, {
+  const counted = (property as fc.IPropertyWithHooks<T>).beforeEach(() => void inputs++);
+  return fc.assert(counted, {
     seed,
     numRuns: Math.max(1, Math.ceil(runs * share)),
     includeErrorInReport: true,
@@ -73,6 +87,23 @@ export const anyDamage: fc.Arbitrary<Damage> = fc.oneof(
   record({ kind: fc.constant('drop' as const), at: part, length: run }),
   record({ kind: fc.constant('insert' as const), at: part, bytes: few }),
 );
+
+const ones = fc.integer({ min: 1, max: 7 }).map((length) => new Uint8Array(length).fill(0xff));
+/** Up to three damages. Some turn a varint or a fixed-width number into a huge one, such as a length that no input could have. */
+export const someDamages: fc.Arbitrary<Damage[]> = fc.array(
+  fc.oneof(
+    { weight: 3, arbitrary: anyDamage },
+    { weight: 2, arbitrary: record({ kind: fc.constant('flip' as const), at: part, bit: fc.nat(7) }) },
+    {
+      weight: 2,
+      arbitrary: record({ kind: fc.constantFrom('insert' as const, 'set' as const), at: part, bytes: ones }),
+    },
+  ),
+  { minLength: 1, maxLength: 3 },
+);
+export const anyBytes: fc.Arbitrary<Buffer> = fc
+  .array(fc.oneof(fc.nat(2), fc.nat(255)), { maxLength: 60, size: 'max' })
+  .map((bytes) => Buffer.from(bytes));
 
 export function damaged(bytes: Uint8Array, damages: readonly Damage[]): Buffer {
   let out: Buffer = Buffer.from(bytes);

@@ -1,0 +1,145 @@
+/** Generates every kind of stream operation and request, with fields that reach the limits of their encodings. */
+import fc from 'fast-check';
+import { type Batch, encodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { encodeWrite } from '../../actors/protocol/formats/write.ts';
+import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
+import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
+import { noMessage, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
+import type { Step } from '../../actors/protocol/streams/steps.ts';
+import { offsetText, parseOffset } from '../../http/streams/offsets.ts';
+import { anyBytes, record, wholeText } from './property.ts';
+
+const largest = Number.MAX_SAFE_INTEGER;
+/** Small numbers and a few names are frequent, so that one step often refers to what another has created. */
+export const number = fc.oneof(
+  { weight: 4, arbitrary: fc.nat(6) },
+  { weight: 1, arbitrary: fc.maxSafeNat() },
+  { weight: 1, arbitrary: fc.constantFrom(127, 128, 2 ** 31, 2 ** 32, largest - 1, largest) },
+);
+const text = fc.oneof(
+  { weight: 12, arbitrary: fc.constantFrom('a', 'p/b', 'p/*', 'application/json') },
+  { weight: 1, arbitrary: fc.constant('x'.repeat(maxTextBytes)) },
+  { weight: 1, arbitrary: wholeText.filter((each) => Buffer.byteLength(each) <= maxTextBytes) },
+);
+const flag = fc.boolean();
+const maybe = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.option(value, { freq: 2 });
+const list = <T>(value: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(value, { maxLength: 2 });
+const kind = <const K extends string>(name: K): fc.Arbitrary<K> => fc.constant(name);
+
+const fork = record({ source: number, upTo: number, first: number, offset: number, subOffset: number });
+const lifetime = { ttlSeconds: maybe(number), expiresAt: maybe(text), keep: flag };
+const settings = record({ contentType: text, ...lifetime, fork: maybe(fork) });
+const producerFields = { id: text, epoch: number, sequence: number };
+const producer = maybe(record(producerFields));
+const copy = record({ upTo: number, parts: list(record({ at: number, last: number })) });
+const extent = { first: number, tail: number, count: number, bytes: number };
+const state = { isClosed: flag, isDeleted: flag, seq: maybe(text), copy: maybe(copy) };
+const row = record({ id: number, name: text, settings, ...extent, ...state });
+const group = record({ id: number, name: text, streams: text, leaseMs: number, backoffMs: number, tries: number });
+const position = record({
+  group: number,
+  stream: number,
+  offset: number,
+  count: number,
+  failures: number,
+  singleTo: number,
+  isBackingOff: fc.constantFrom(false, true, 'forArchive' as const),
+  error: maybe(text),
+  lease: maybe(record({ number, size: number, worker: text })),
+});
+export const receipt = record({ stream: number, lease: number, offset: number, count: number });
+
+/** A new kind of head does not compile until it has a generator here. */
+type Draws<Head extends { readonly kind: string }> = { readonly [K in Head['kind']]: fc.Arbitrary<Head> };
+
+const appended = { name: text, close: flag, producer, seq: maybe(text) };
+const operations: Draws<Operation> = {
+  append: record({
+    kind: kind('append'),
+    ...appended,
+    id: number,
+    previous: number,
+    earlier: number,
+    settings: maybe(settings),
+  }),
+  delete: record({ kind: kind('delete'), id: number, removed: list(number) }),
+  touch: record({ kind: kind('touch'), id: number }),
+  forget: record({ kind: kind('forget'), id: number, producer: text }),
+  refused: record({
+    kind: kind('refused'),
+    reason: fc.constantFrom(...refusalReasons),
+    name: text,
+    stream: maybe(record({ id: number, tail: number, isClosed: flag })),
+    producer,
+  }),
+  copy: record({ kind: kind('copy') }),
+  copied: record({ kind: kind('copied'), id: number, copy }),
+  checkpoint: record({
+    kind: kind('checkpoint'),
+    groups: list(group),
+    streams: list(
+      record({ row, producers: list(record({ ...producerFields, writtenAt: number })), positions: list(position) }),
+    ),
+  }),
+  group: record({ kind: kind('group'), row: group, isFromNow: flag }),
+  ungroup: record({ kind: kind('ungroup'), id: number }),
+  position: record({ kind: kind('position'), position }),
+};
+
+/** Whatever offset a client can name must survive the way to the leader. */
+const offset = number.map((each) => parseOffset(offsetText(each)) ?? null);
+const resolved = maybe(record({ source: number, upTo: number }));
+const requests: Draws<StreamRequest> = {
+  create: record({
+    kind: kind('create'),
+    name: text,
+    contentType: maybe(text),
+    ...lifetime,
+    fork: maybe(record({ source: text, offset: maybe(offset), subOffset: number, resolved })),
+    close: flag,
+  }),
+  append: record({
+    kind: kind('append'),
+    ...appended,
+    contentType: maybe(text),
+    ifMissing: maybe(record({ keep: flag })),
+    expected: maybe(fc.oneof(offset, fc.constant(noMessage))),
+  }),
+  delete: record({ kind: kind('delete'), name: text }),
+  touch: record({ kind: kind('touch'), id: number }),
+  putGroup: record({
+    kind: kind('putGroup'),
+    name: text,
+    streams: text,
+    isFromNow: flag,
+    settings: record({ leaseMs: maybe(number), backoffMs: maybe(number), tries: maybe(number) }),
+  }),
+  deleteGroup: record({ kind: kind('deleteGroup'), group: number }),
+  claim: record({ kind: kind('claim'), group: number, worker: text, max: number }),
+  ack: record({ kind: kind('ack'), group: number, receipt }),
+  renew: record({ kind: kind('renew'), group: number, receipt }),
+  postpone: record({ kind: kind('postpone'), group: number, receipt }),
+  fail: record({ kind: kind('fail'), group: number, receipt, error: maybe(text) }),
+};
+
+const stepsOf = <Head extends { readonly kind: string }>(draws: Draws<Head>): fc.Arbitrary<Step<Head>[]> =>
+  fc.array(
+    fc.tuple(fc.oneof(...Object.values<fc.Arbitrary<Head>>(draws)), list(anyBytes)).map(([head, messages]) => ({
+      head,
+      messages: ['create', 'append', 'copy'].includes(head.kind) ? messages : [],
+    })),
+    { minLength: 1, maxLength: 3 },
+  );
+export const operationSteps = stepsOf(operations);
+export const requestSteps = stepsOf(requests);
+export const appendStep = record({ head: operations.append, messages: list(anyBytes) });
+export const chunks = list(record({ at: number, previous: number, earlier: number, messages: list(anyBytes) }));
+
+/** A batch with one write, whose first content has the index and Lamport time `at`. */
+export function streamsBatch(steps: readonly Step<Operation>[], at = 1): Batch {
+  const contents = operationCodec.encode(steps);
+  const [tag, count] = [{ origin: 1, boot: 1, n: at }, contents.length];
+  const bytes = encodeWrite({ tag, stream: 'messages', seen: 0, physicalSeconds: 1, contents });
+  const header = { epoch: 1, type: 'streams', baseIndex: at, baseLamport: at, firstId: 1, count } as const;
+  return encodeBatch(header, [{ bytes, tag, count }]);
+}

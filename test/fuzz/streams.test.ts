@@ -1,0 +1,116 @@
+/** Fuzzes the encodings of stream operations, requests and copies. Bytes are malformed, or the one encoding of what they yield. */
+import { deepStrictEqual } from 'node:assert';
+import { crc32 } from 'node:zlib';
+import fc from 'fast-check';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { decodeBatch } from '../../actors/protocol/formats/batch.ts';
+import { ByteWriter } from '../../actors/protocol/formats/bytes.ts';
+import { decodeChunks, encodeChunks } from '../../actors/protocol/streams/chunks.ts';
+import { chunksIn } from '../../actors/protocol/streams/entries.ts';
+import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
+import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
+import { operationCodec } from '../../actors/protocol/streams/operations.ts';
+import { requestCodec } from '../../actors/protocol/streams/requests.ts';
+import { SegmentIndex } from '../../actors/protocol/streams/segmentIndex.ts';
+import { anyBytes, damaged, holds, someDamages } from './property.ts';
+import { appendStep, chunks, operationSteps, requestSteps, streamsBatch } from './streamDraws.ts';
+
+const Streams = suite('fuzz: stream operations');
+
+const writes = fc.oneof(
+  operationSteps.map((steps) => operationCodec.encode(steps)),
+  requestSteps.map((steps) => requestCodec.encode(steps)),
+);
+
+function isMalformedOrExact(contents: readonly Buffer[]): void {
+  const [operations, requests] = [operationCodec.decode(contents), requestCodec.decode(contents)];
+  if (operations !== 'malformed') deepStrictEqual(operationCodec.encode(operations), contents);
+  if (requests !== 'malformed') deepStrictEqual(requestCodec.encode(requests), contents);
+  assert.ok(operations === 'malformed' || requests === 'malformed', 'a request has passed for an operation');
+}
+
+Streams('every operation, request and copy decodes to what was encoded', () =>
+  holds(
+    fc.property(operationSteps, requestSteps, chunks, (operations, requests, copied) => {
+      deepStrictEqual(operationCodec.decode(operationCodec.encode(operations)), operations);
+      deepStrictEqual(requestCodec.decode(requestCodec.encode(requests)), requests);
+      deepStrictEqual(decodeChunks(encodeChunks(copied)), copied);
+    }),
+    5,
+  ),
+);
+
+Streams('a damaged write is malformed, or the encoding of what it yields', () =>
+  holds(
+    fc.property(writes, fc.nat(), someDamages, (write, n, damages) =>
+      isMalformedOrExact(write.map((content, i) => (i === n % write.length ? damaged(content, damages) : content))),
+    ),
+    10,
+  ),
+);
+
+Streams('so are random bytes after the code of any kind', () => {
+  const code = fc.oneof(fc.nat(12), fc.integer({ min: 100, max: 112 }));
+  holds(
+    fc.property(code, fc.nat(2), anyBytes, fc.array(anyBytes, { maxLength: 1 }), (kind, count, fields, rest) =>
+      isMalformedOrExact([Buffer.from([kind, count, ...fields]), ...rest]),
+    ),
+    5,
+  );
+});
+
+Streams('a text above the limit is malformed', () => {
+  const name = 'x'.repeat(maxTextBytes + 1);
+  assert.is(requestCodec.decode(requestCodec.encode([{ head: { kind: 'delete', name }, messages: [] }])), 'malformed');
+});
+
+Streams('a damaged or random part of a copy is malformed, or the encoding of what it yields', () => {
+  const changed = fc.tuple(chunks, someDamages).map(([all, damages]) => damaged(encodeChunks(all), damages));
+  holds(
+    fc.property(fc.oneof(changed, anyBytes), (bytes) => {
+      const read = decodeChunks(bytes);
+      if (read !== 'malformed') deepStrictEqual(encodeChunks(read), bytes);
+    }),
+    5,
+  );
+});
+
+Streams('a located write fails its checksum if it is damaged, and yields only whole messages if that is repaired', () =>
+  holds(
+    fc.property(appendStep, someDamages, (step, damages) => {
+      const framed = (contents: readonly Buffer[]): Buffer =>
+        contents.reduce((out, content) => out.bytes(content), new ByteWriter()).finish();
+      const original = framed(operationCodec.encode([step]));
+      const bytes = damaged(original, damages);
+      const entry = { tail: 100, fileOffset: 0, bytes: bytes.length };
+      assert.is(chunksIn(bytes, { ...entry, crc: crc32(original) }) !== 'malformed', bytes.equals(original));
+      const read = chunksIn(bytes, { ...entry, crc: crc32(bytes) });
+      if (read === 'malformed') return;
+      const messages = framed(read[0]?.messages ?? []);
+      deepStrictEqual(bytes.subarray(bytes.length - messages.length), messages);
+    }),
+    5,
+  ),
+);
+
+Streams('a damaged batch with a repaired checksum is malformed, or can be applied and indexed', () =>
+  holds(
+    fc.property(operationSteps, operationSteps, someDamages, (earlier, steps, damages) => {
+      const original = streamsBatch(steps, 7).bytes;
+      const bytes = Buffer.concat([original.subarray(0, 8), damaged(original.subarray(8), damages)]);
+      bytes.writeUInt32BE(bytes.length, 0);
+      assert.is(decodeBatch(bytes) !== 'malformed', bytes.equals(original));
+      bytes.writeUInt32BE(crc32(bytes.subarray(8)), 4);
+      const batch = decodeBatch(bytes);
+      if (batch === 'malformed') return;
+      const streams = new CommittedStreams();
+      streams.commit(streamsBatch(earlier));
+      assert.is(streams.commit(batch).length, batch.type === 'streams' ? batch.writeCount : 0);
+      new SegmentIndex().add(batch, 0);
+    }),
+    3,
+  ),
+);
+
+Streams.run();
