@@ -68,11 +68,7 @@ const es: Words = {
 };
 
 const en: Words = {
-  title: [
-    'distributed-log',
-    'Three nodes, one log, one order',
-    'All of this happens in real processes of this machine',
-  ],
+  title: ['distributed-log', 'Three nodes, one log, one order', 'Everything you see is a real process on this machine'],
   leads: 'leader',
   follows: 'follower',
   chooses: 'no leader',
@@ -81,24 +77,23 @@ const en: Words = {
   typed: 'Hello from a follower',
   text: 'order',
 
-  three: (leader) => `Each column is the dashboard of one node. ${leader} leads: the highest id.`,
+  three: (leader) => `Each column is the dashboard of one node. ${leader} leads, because it has the highest id.`,
   typing: (node) => `We write at ${node}, a follower. The leader acknowledges once a majority has it on disk.`,
-  everywhere: (id) => `Acknowledged as id ${id}: at all three nodes, with the same Lamport time.`,
-  streaming: 'Now three clients write, one at each node. The three logs grow alike.',
+  everywhere: (id) => `It got id ${id}. All three nodes show it with the same Lamport time.`,
+  streaming: 'Now three clients write, one at each node. The three logs stay identical.',
   spaceTime: 'The space-time diagram: every arrow is a frame, and arrives at a higher Lamport time.',
-  before: (leader) => `The clients go on writing. Now we kill the leader, ${leader}, as abruptly as kill -9.`,
-  killed: (leader) => `${leader} is dead. The other two notice, and elect.`,
-  recovered: (successor, gap) =>
-    `Now ${successor} leads. For ${gap} no write was acknowledged; then they went on by themselves.`,
-  reviving: (leader) => `We start ${leader} again. It reads its disk and gets from the others what it lacks.`,
+  before: (leader) => `The clients keep writing. Now we kill the leader, ${leader}, as abruptly as kill -9.`,
+  killed: (leader) => `${leader} is dead. The other two notice and elect a new leader.`,
+  recovered: (successor, gap) => `Now ${successor} leads. Writes paused for ${gap}, and then resumed on their own.`,
+  reviving: (leader) => `We restart ${leader}. It reads its disk and fetches what it missed.`,
   back: (leader, successor) => `It has caught up. ${leader} has the highest id, so ${successor} hands over to it.`,
-  failover: 'The same in the diagram. The election is purple; the yellow band says who leads.',
-  actors: 'Inside, each node is a tree of actors. Here the election: one leader and two followers.',
+  failover: 'Here is the failover in the diagram. The election is purple, and the leader is yellow.',
+  actors: 'Inside, each node is a tree of actors. This is the election: one leader and two followers.',
   balance: (confirmed, messages) => [
     `${confirmed} writes acknowledged`,
     `All three nodes hold the same ${messages} messages, in the same order`,
   ],
-  faults: (lost, doubled, violations) => `Lost: ${lost} · Doubled: ${doubled} · Causality violations: ${violations}`,
+  faults: (lost, doubled, violations) => `Lost: ${lost} · Duplicated: ${doubled} · Causality violations: ${violations}`,
 };
 
 export const words: Readonly<Record<Language, Words>> = { es, en };
