@@ -43,7 +43,7 @@ import {
   wholeOf,
   withPrevious,
 } from './indexDraws.ts';
-import { anyBytes, anyDamage, anyText, damaged, holds, part, record, someDamages } from './property.ts';
+import { anyBytes, anyDamage, anyText, damaged, damageInPlace, holds, part, record, someDamages } from './property.ts';
 import { operationSteps, streamsBatch } from './streamDraws.ts';
 
 const Archive = suite('fuzz: archive');
@@ -101,6 +101,16 @@ Archive('a damaged object returns at most some of its first batches', () =>
       const found = batchesIn(changed);
       assert.equal(hexOf(found), hexOf(batches.slice(0, found.length)));
       assert.is(found.length === batches.length, changed.subarray(0, bytes.length).equals(bytes));
+    }),
+  ),
+);
+
+Archive('a damaged head is malformed', () =>
+  holds(
+    fc.property(objects, damageInPlace, ({ bytes }, damage) => {
+      const head = bytes.subarray(0, headEndOf(bytes));
+      const changed = damaged(head, [damage]);
+      assert.is(decodeHead(changed) === 'malformed', !changed.equals(head));
     }),
   ),
 );

@@ -25,13 +25,13 @@ export interface History {
   readonly streams: readonly Stream[];
 }
 
-/** An append names a stream and a number of messages. Each message is the text of its own offset. */
+/** An append names a stream and a number of messages. Each message is its own offset, padded so that damage often hits one. */
 export function historyOf(plan: readonly (readonly (readonly [number, number])[])[][]): History {
   const streams = new Map<number, Stream>();
   let at = 1;
   const append = ([name, length]: readonly [number, number]) => {
     const stream = streams.get(name) ?? { id: at, chunks: [], tail: at, count: 0 };
-    const messages = Array.from({ length }, (_, i) => Buffer.from(`${at + 1 + i}`));
+    const messages = Array.from({ length }, (_, i) => Buffer.from(`${at + 1 + i}`.padStart(20)));
     const before = { previous: stream.tail, earlier: stream.count };
     stream.chunks.push({ at, ...before, messages });
     streams.set(name, Object.assign(stream, { tail: at + length, count: stream.count + length }));
