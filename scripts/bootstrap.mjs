@@ -172,6 +172,7 @@ async function install() {
   // On Windows, npm is a batch file, which only the shell can run.
   const found = process.platform === 'win32' ? ['cmd.exe', '/d', '/c', 'npm'] : ['npm'];
   const args = ['ci', '--include=dev', '--include=optional', '--ignore-scripts', '--loglevel=error', '--no-progress'];
+  args.push('--global=false', '--prefix', root); // `npm install -g` from git passes its own settings on to this script.
   await step(
     'installing packages (npm ci, once, about 10 s)',
     [[[...(ownNpm ? [process.execPath, npm] : found), ...args]]],
