@@ -39,7 +39,7 @@ const Page = suite('docs/consumers.md');
       for (const [i, one] of (shown.match(receiptPattern) ?? []).entries())
         receipts.set(one, stdout.match(receiptPattern)?.[i]);
     }
-    assert.equal((await node.call('/v1/stream/invoices/17')).json, [{ due: 30 }]);
+    assert.equal((await node.call('/v1/stream/postage/17')).json, [{ due: 4 }]);
   }),
 );
 

@@ -69,7 +69,6 @@ run('show what a cluster really answers', async () => {
     await cluster.leads(3); // The pages assume this leader.
     const tokens = new Map<string, string>();
     for (const { command, output } of shown) {
-      if (command.includes('/relation/')) await fill(cluster, command);
       if (output.includes('"NO_LEADER"')) {
         for (const id of [2, 3]) await cluster.kill(id);
         await untilTrue('1 to know', async () => (await cluster.node(1).health())?.status === 503);
@@ -78,10 +77,10 @@ run('show what a cluster really answers', async () => {
         for (const node of cluster.nodes) await node.messages();
       }
       const line = typed(command, cluster, tokens);
-      const found = await answerTo(line, (text) => mask(text, command) === mask(output, command));
+      const found = await answerTo(line, (text) => mask(text) === mask(output));
       const [shownToken, realToken] = [output, found].map((text) => /^Lamport-Time: (\d+)/m.exec(text)?.[1]);
       if (shownToken !== undefined && realToken !== undefined) tokens.set(shownToken, realToken);
-      assert.is(mask(found, command), mask(output, command), line);
+      assert.is(mask(found), mask(output), line);
     }
   });
 });
@@ -98,19 +97,7 @@ async function answerTo(line: string, isAsShown: (text: string) => boolean): Pro
   return found;
 }
 
-/** Masks what varies between runs: the relation of two messages sent at once, and whether a node led briefly. */
-const mask = (text: string, command: string): string =>
-  command.includes('/relation/')
-    ? text.replace(/before|after|concurrent/, 'some relation')
-    : masked(text).replace(/("latency_measurements":)\[.*?\]/, '$1[]');
-
-/** Appends messages until the ids that the command mentions exist. */
-async function fill(cluster: RealCluster, command: string): Promise<void> {
-  const newest = Math.max(...[...command.matchAll(/\/(\d+)/g)].map(([, id]) => Number(id)));
-  for (;;) {
-    const { id } = (await cluster.node(1).post('more')).json as { id: number };
-    if (id >= newest) return;
-  }
-}
+/** Also masks the latency samples, which a node has only if it led briefly. */
+const mask = (text: string): string => masked(text).replace(/("latency_measurements":)\[.*?\]/, '$1[]');
 
 Readme.run();
