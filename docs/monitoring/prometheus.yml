@@ -1,6 +1,6 @@
 # Scrapes the three local nodes that `npm start` runs:
 #
-#   cd docs/monitoring && prometheus --web.listen-address=127.0.0.1:9090
+#   cd docs/monitoring && prometheus --config.file=prometheus.yml --storage.tsdb.path=data --web.listen-address=127.0.0.1:9090
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
