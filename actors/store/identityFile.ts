@@ -100,7 +100,7 @@ export class IdentityFile {
     hasSegments: boolean,
   ): IdentityOutcome {
     if (first === 'unsupported' || second === 'unsupported') {
-      const message = 'the identity was written by a newer version of this program';
+      const message = 'the identity was written by a newer version of this program: start the node with that version';
       return { kind: 'failed', error: { kind: 'failed', message } };
     }
     const slots = [first, second].filter((slot): slot is Slot => typeof slot === 'object');

@@ -356,7 +356,7 @@ export class Recovery {
   }
 
   #unsupported({ segment, offset }: Place): void {
-    const message = `${segmentName(segment)} at ${offset} was written by a newer version of this program`;
+    const message = `${segmentName(segment)} at ${offset} was written by a newer version of this program: start the node with that version`;
     this.#done({ kind: 'failed', error: { kind: 'failed', message } });
   }
 }
