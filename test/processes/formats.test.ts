@@ -9,35 +9,30 @@
  *
  * `2`, `3` and `4` were written by versions 0.3.0, 0.6.0 and 0.7.0: one node, killed with -9, to which the session `kept` had
  * sent `line 1` to `line 600` in two streams. In `3` and `4`, messages before 400 are trimmed; a key checkpoint holds their keys.
+ *
+ * `5` was written by version 0.8.0, with `test/formats/save.ts`, which says what it holds. It has an archive of version 1.
  */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { gunzipSync } from 'node:zlib';
+import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import { connect } from '../../client/node.ts';
-import { withCluster } from '../support/realCluster.ts';
-import { someOf } from '../support/seeds.ts';
+import { run } from '../command/running.ts';
+import { folderOf, unpacked, unpackFolder } from '../formats/folders.ts';
+import { exchange, historyOf, type Recording, settingsOf, withFieldsOf } from '../formats/recording.ts';
+import { urlsOf } from '../support/operator.ts';
+import { type RealCluster, type RealNode, withCluster } from '../support/realCluster.ts';
+import { slow, someOf } from '../support/seeds.ts';
+import { postJson } from '../support/shopLoad.ts';
+import { drain, forwards, ok, valuesOf } from '../support/wholeReads.ts';
 
 const Formats = suite('stored data of earlier releases');
-
-const formats = fileURLToPath(new URL('../../../test/formats', import.meta.url));
-const unpacked = (path: string): Buffer => gunzipSync(readFileSync(`${path}.gz`));
-
-function unpackFolder(from: string, to: string): void {
-  mkdirSync(to, { recursive: true });
-  for (const name of readdirSync(from)) {
-    const file = name.replace(/\.gz$/, '');
-    writeFileSync(join(to, file), unpacked(join(from, file)));
-  }
-}
 
 Formats(
   'version 1, with several leaders, truncated entries and lagging nodes, is complete everywhere and writable',
   async () => {
-    const folder = join(formats, '1');
+    const folder = folderOf(1);
     const whole = unpacked(join(folder, 'messages.ndjson'));
     await withCluster({ nodes: 5 }, async (cluster) => {
       const ids = [1, 4, 5];
@@ -57,7 +52,7 @@ for (const version of someOf([2, 3, 4]))
   Formats(
     `version ${version} is complete, keeps a session's keys, and the session resumes in the newest format`,
     async () => {
-      const folder = join(formats, `${version}`);
+      const folder = folderOf(version);
       await withCluster({ nodes: 1 }, async (cluster) => {
         const node = cluster.node(1);
         unpackFolder(join(folder, '1'), node.dataDir);
@@ -81,5 +76,77 @@ for (const version of someOf([2, 3, 4]))
       });
     },
   );
+
+const recording: Recording = JSON.parse(String(unpacked(join(folderOf(5), 'recording.json'))));
+
+const mustMatch = (actual: unknown, recorded: unknown, what: string): void =>
+  assert.equal(withFieldsOf(recorded, actual), recorded, what);
+
+/** Gives the node the saved archive. Its clock is set to an hour after the recording, or its history would expire in a week. */
+function withSavedArchive(cluster: RealCluster): RealNode {
+  const node = cluster.node(1);
+  const archive = join(cluster.folder, 'archive');
+  unpackFolder(join(folderOf(5), 'archive'), archive);
+  const setClock = `const { now } = Date; Date.now = () => now() + ${recording.period.to + 3_600_000 - Date.now()};`;
+  node.env.ARCHIVE_URL = pathToFileURL(archive).href;
+  node.env.NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(setClock)}`;
+  return node;
+}
+
+/** Asserts that the node answers as the one that wrote the data did, and that its groups and producers can continue. */
+async function continuesRecording(node: RealNode): Promise<void> {
+  for (const { path, request, answer } of recording.exchanges)
+    mustMatch((await exchange(node, path, request)).answer, answer, `${JSON.stringify(request)} to ${path}`);
+  for (const [name, messages] of Object.entries(recording.contents))
+    mustMatch(await forwards(node, name), messages, name);
+
+  const rest = async (group: string): Promise<unknown[]> => (await drain(node, group)).map(({ value }) => value);
+  await ok(postJson(node, '/v1/groups/open-leased/ack', { receipt: recording.receipt }));
+  assert.equal(await rest('open-leased'), [[4], 'atomic']);
+  const headers = { 'Producer-Id': 'till', 'Producer-Epoch': '3', 'Producer-Seq': '2' };
+  for (const name of ['trimmed', 'indexed', 'open']) {
+    assert.equal(await rest(`${name}-acked`), ['three', [4], 'atomic']);
+    await ok(node.call(`/v1/stream/${name}/produced`, { body: '["2"]', headers }));
+    assert.equal(await valuesOf(node, `${name}/produced`), ['0', '1', '2']);
+  }
+}
+
+Formats('version 5 keeps its messages, keys, streams, groups, settings and incident history', async () => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    const node = withSavedArchive(cluster);
+    unpackFolder(join(folderOf(5), '1'), node.dataDir);
+    cluster.start();
+    await cluster.ready();
+    mustMatch(await settingsOf(node), recording.settings, 'the settings');
+    mustMatch(await historyOf(node, recording.period), recording.history, 'the incident history');
+    await continuesRecording(node);
+
+    // Without the archive, only its copy in the log can supply the kept stream.
+    await node.kill('SIGTERM');
+    node.env.ARCHIVE_URL = undefined;
+    cluster.start();
+    await cluster.ready();
+    await ok(node.call('/cluster', { method: 'PATCH', body: '{"archive":"off"}' }));
+    assert.is((await node.call('/v1/stream/trimmed/json')).json.code, 'OFFSET_GONE');
+    assert.equal(await valuesOf(node, 'trimmed/kept'), ['kept 1', 'kept 2', 'atomic']);
+  });
+});
+
+slow(Formats)('the archive of version 5 passes verification, and restores all of that but the history', async () => {
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    const node = withSavedArchive(cluster);
+    const url = node.env.ARCHIVE_URL as string;
+    for (const words of [
+      ['verify', url],
+      ['restore', url, node.dataDir],
+    ]) {
+      const { code, err } = await run(urlsOf([node]), ['archive', ...words], { env: { NODE_ID: '1' } });
+      assert.is(code, 0, err);
+    }
+    cluster.start();
+    await cluster.ready();
+    await continuesRecording(node);
+  });
+});
 
 Formats.run();

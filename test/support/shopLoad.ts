@@ -12,6 +12,7 @@ export interface Envelope {
   readonly value: unknown;
 }
 export interface Lease {
+  readonly receipt: string;
   readonly messages: readonly (Envelope & { readonly receipt: string })[];
 }
 

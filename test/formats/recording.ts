@@ -1,0 +1,70 @@
+/** What a node answered just before its folder was saved (`recording.json.gz`), and how to ask another node the same. */
+import type { IncidentsView } from '../../http/incidents/view.ts';
+import type { HttpAnswer, HttpCall, RealNode } from '../support/realCluster.ts';
+import type { Envelope } from '../support/shopLoad.ts';
+import { ok } from '../support/wholeReads.ts';
+
+export interface Exchange {
+  readonly path: string;
+  readonly request: Pick<HttpCall, 'method' | 'headers'> & { readonly body?: string };
+  readonly answer: { readonly status: number; readonly headers: object; readonly body: unknown };
+}
+
+export interface Recording {
+  /** When the node ran, in Unix milliseconds. */
+  readonly period: { readonly from: number; readonly to: number };
+  /** Reads, and retries of earlier writes. None of them changes anything. */
+  readonly exchanges: readonly Exchange[];
+  /** All messages of each stream or prefix. */
+  readonly contents: Readonly<Record<string, readonly Envelope[]>>;
+  readonly settings: unknown;
+  readonly history: unknown;
+  /** The receipt of the last message in the lease that was still open. */
+  readonly receipt: string;
+}
+
+const isRecorded = (header: string): boolean => /^(?:stream-(?!cursor)|producer-|content-type$|log-id$)/.test(header);
+
+function bodyOf(answer: HttpAnswer): unknown {
+  const { status, headers, body } = answer;
+  if (body.length === 0) return null;
+  if (status >= 400) return { code: answer.json.code }; // The wording of an error may change.
+  const isLines = headers['content-type']?.includes('ndjson');
+  return isLines ? JSON.parse(`[${String(body).trim().split('\n').join()}]`) : answer.json;
+}
+
+export async function exchange(node: RealNode, path: string, request: Exchange['request'] = {}): Promise<Exchange> {
+  const answer = await node.call(path, request);
+  const headers = Object.fromEntries(Object.entries(answer.headers).filter(([name]) => isRecorded(name)));
+  return { path, request, answer: { status: answer.status, headers, body: bodyOf(answer) } };
+}
+
+/** The settings that the log holds for the cluster. */
+export async function settingsOf(node: RealNode): Promise<unknown> {
+  const { format, first_id, keep, archive } = (await ok(node.call('/cluster'))).json;
+  return { format: (format as { readonly agreed: number }).agreed, first_id, keep, archive };
+}
+
+/** The node's incident history in that period. Slices are merged as they age, so only their sum is returned. */
+export async function historyOf(node: RealNode, { from, to }: Recording['period']): Promise<unknown> {
+  const { nodes } = (await ok(node.call(`/incidents?from=${from}&to=${to}`))).json as unknown as IncidentsView;
+  const { events = [], absences = [], delays = [], slices = [] } = nodes[0] ?? {};
+  const writes = slices.reduce((sum, slice) => sum + slice.writes.done, 0);
+  // The response also covers what came later, if an outage lasted beyond the period.
+  const ended = (span: { readonly to: number }): boolean => span.to <= to;
+  return {
+    events: events.filter(({ at }) => at <= to),
+    absences: absences.filter(ended),
+    delays: delays.filter(ended),
+    writes,
+  };
+}
+
+/** Returns `actual` without the fields that `recorded` lacks, because a later release may add fields. */
+export function withFieldsOf(recorded: unknown, actual: unknown): unknown {
+  if (typeof recorded !== 'object' || typeof actual !== 'object' || !recorded || !actual) return actual;
+  if (Array.isArray(actual)) return actual.map((item, i) => withFieldsOf(Reflect.get(recorded, i), item));
+  return Object.fromEntries(
+    Object.entries(recorded).map(([name, value]) => [name, withFieldsOf(value, Reflect.get(actual, name))]),
+  );
+}

@@ -1,0 +1,189 @@
+/**
+ * `node dist/test/formats/save.js` saves a data folder of the newest log format for the tests, with its archive and with the
+ * answers of the node that wrote it. Run it once for each format, when that is released.
+ *
+ *   segment 1: trimmed and deleted, so only the archive has it
+ *   segment 2: full, with a summary and a stream index; holds the checkpoint that the trim wrote, and the copy of the kept stream
+ *   segment 3: open when the node is killed with -9; the archive has its newest writes in deltas
+ */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { gzipSync } from 'node:zlib';
+import * as assert from 'uvu/assert';
+import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
+import { entriesIn } from '../../http/incidents/historyFormat.ts';
+import {
+  longTimeouts,
+  pause,
+  type RealCluster,
+  type RealNode,
+  untilTrue,
+  withCluster,
+} from '../support/realCluster.ts';
+import type { Envelope, Lease } from '../support/shopLoad.ts';
+import { forwards } from '../support/wholeReads.ts';
+import { filesIn, folderOf, packFolder } from './folders.ts';
+import { type Exchange, exchange, historyOf, type Recording, settingsOf } from './recording.ts';
+
+type Headers = Readonly<Record<string, string>>;
+
+class Writer {
+  readonly #node: RealNode;
+  /** The writes that are safe to repeat. */
+  readonly repeatable: Exchange[] = [];
+
+  constructor(node: RealNode) {
+    this.#node = node;
+  }
+
+  async send(method: string, path: string, body?: unknown, headers: Headers = {}): Promise<Exchange> {
+    const text = typeof body === 'string' ? body : JSON.stringify(body);
+    const sent = await exchange(this.#node, path, { method, headers, ...(text !== undefined && { body: text }) });
+    assert.ok(sent.answer.status < 300, `${method} ${path}: ${JSON.stringify(sent.answer)}`);
+    if (headers['Idempotency-Key'] ?? headers['Producer-Id']) this.repeatable.push(sent);
+    return sent;
+  }
+  stream(method: string, name: string, body?: unknown, headers?: Headers): Promise<Exchange> {
+    return this.send(method, `/v1/stream/${name}`, body, headers);
+  }
+  async claim(group: string, max = 1): Promise<Lease> {
+    return (await this.send('POST', `/v1/groups/${group}/claim`, { worker: 'w1', max })).answer.body as Lease;
+  }
+  async fail(group: string): Promise<void> {
+    const { messages } = await this.claim(group);
+    await this.send('POST', `/v1/groups/${group}/fail`, { receipt: messages[0]?.receipt, error: 'out of tea' });
+  }
+
+  /** Fills the current segment with a stream that compresses well, and deletes that stream. */
+  async endSegment(): Promise<void> {
+    await this.stream('PUT', 'padding', []);
+    for (let i = 0; i < 5; i++) await this.stream('POST', 'padding', ['.'.repeat(3_400_000)]);
+    await this.stream('DELETE', 'padding');
+  }
+
+  /** Writes streams of every kind below `name/`, a group of every kind on them, and some messages. Returns an open receipt. */
+  async writeEverything(name: string): Promise<string> {
+    const key = (what: string): Headers => ({ 'Idempotency-Key': `${name}-${what}` });
+    await this.send('POST', '/', { message: `${name}: plain, ¡olé! 🍵` });
+    await this.send('POST', '/', { message: `${name}: keyed` }, key('message'));
+    await this.send('POST', '/messages', [`${name}: one`, `${name}: two`], key('batch'));
+
+    await this.stream('PUT', `${name}/json`, [{ text: 'tea' }, 2, 'three']);
+    await this.stream('POST', `${name}/json`, [[4]], { ...key('append'), 'Stream-Seq': 'b' });
+    const binary = { method: 'PUT', body: Buffer.of(0, 255, 128, 10), headers: { 'Content-Type': 'image/png' } };
+    assert.is((await this.#node.call(`/v1/stream/${name}/binary`, binary)).status, 201);
+    await this.stream('PUT', `${name}/closed`, ['first']);
+    await this.stream('POST', `${name}/closed`, ['last'], { 'Stream-Closed': 'true' });
+    await this.stream('PUT', `${name}/source`, ['shared']);
+    await this.stream('PUT', `${name}/fork`, ['own'], { 'Stream-Forked-From': `/v1/stream/${name}/source` });
+    await this.stream('POST', `${name}/source`, ['after the fork']);
+    await this.stream('DELETE', `${name}/source`, undefined, key('delete'));
+    await this.stream('PUT', `${name}/produced`, []);
+    for (const seq of ['0', '1']) {
+      const producer = { 'Producer-Id': 'till', 'Producer-Epoch': '3', 'Producer-Seq': seq };
+      await this.stream('POST', `${name}/produced`, [seq], producer);
+    }
+    await this.stream('PUT', `${name}/ttl`, ['for a day'], { 'Stream-TTL': '86400' });
+    await this.stream('PUT', `${name}/expiring`, ['for long'], { 'Stream-Expires-At': '2999-01-01T00:00:00Z' });
+    await this.stream('PUT', `${name}/kept`, ['kept 1', 'kept 2'], { 'Stream-Keep': 'true' });
+    const appends = ['json', 'kept'].map((to) => ({ stream: `${name}/${to}`, values: ['atomic'] }));
+    await this.send('POST', '/v1/append', { appends }, key('atomic'));
+
+    // Leases and back-offs start again at full length under a new leader, so a test has ten minutes to see them.
+    const settings = { streams: `${name}/json`, lease_ms: 600_000, backoff_ms: 600_000 };
+    for (const group of ['acked', 'leased', 'waiting', 'deleted'])
+      await this.send('PUT', `/v1/groups/${name}-${group}`, settings);
+    await this.send('PUT', `/v1/groups/${name}-failed`, { ...settings, backoff_ms: 0, tries: 2 });
+    await this.send('DELETE', `/v1/groups/${name}-deleted`);
+    const results = [{ stream: `${name}/results`, values: ['done'] }];
+    const { receipt } = (await this.claim(`${name}-acked`, 2)).messages[1] ?? {};
+    await this.send('POST', `/v1/groups/${name}-acked/ack`, { receipt, appends: results }, key('ack'));
+    await this.send('PUT', `/v1/groups/${name}-now`, { streams: `${name}/*`, from: 'now' });
+    for (const group of ['waiting', 'failed', 'failed']) await this.fail(`${name}-${group}`);
+    // This claim moves the first message to the dead letters. Acknowledging the lease's own receipt gives the second one back.
+    await this.send('POST', `/v1/groups/${name}-failed/ack`, { receipt: (await this.claim(`${name}-failed`)).receipt });
+    return (await this.claim(`${name}-leased`, 3)).messages[2]?.receipt as string;
+  }
+}
+
+const parts = ['trimmed', 'indexed', 'open'];
+const streams = ['json', 'binary', 'closed', 'fork', 'produced', 'ttl', 'expiring', 'kept', 'results'];
+
+/** Asks for the state of the streams below `name/` and of their groups, and tries writes that this state must refuse. */
+function questionsAbout(name: string): (readonly [string, Exchange['request']?])[] {
+  const post = (headers: Headers) => ({ body: '["refused"]', headers });
+  return [
+    ...streams.map((stream) => [`/v1/stream/${name}/${stream}`, { method: 'HEAD' }] as const),
+    ...['acked', 'leased', 'waiting', 'failed', 'deleted'].map((group) => [`/v1/groups/${name}-${group}`] as const),
+    ...['leased', 'waiting', 'now'].map((to) => [`/v1/groups/${name}-${to}/claim?timeout=0`, { body: '{}' }] as const),
+    [`/v1/stream/${name}/source`],
+    [`/v1/stream/${name}/closed`, post({})],
+    [`/v1/stream/${name}/json`, post({ 'Stream-Seq': 'a' })],
+    [`/v1/stream/${name}/produced`, post({ 'Producer-Id': 'till', 'Producer-Epoch': '2', 'Producer-Seq': '0' })],
+    ['/messages', post({ 'Idempotency-Key': `${name}-batch` })],
+  ];
+}
+
+async function record(cluster: RealCluster): Promise<Recording> {
+  const node = cluster.node(1);
+  const writer = new Writer(node);
+  const from = Date.now();
+  cluster.start();
+  await cluster.ready();
+  await writer.writeEverything('trimmed');
+  await writer.endSegment();
+  await writer.send('POST', '/', { message: 'the last trimmed one' });
+  const { id } = (await node.post('the new start')).json;
+  await writer.send('PATCH', '/cluster', { first_id: id });
+  await writer.send('PATCH', '/cluster', { keep: { seconds: 30 * 86_400, bytes: 1e9 } });
+  await writer.send('PATCH', '/cluster', { archive: { seconds: 90 * 86_400 } });
+  await writer.writeEverything('indexed');
+  await writer.endSegment();
+  const hasFile = (name: string): boolean => existsSync(join(node.dataDir, name));
+  await untilTrue('the files to settle', () => hasFile('index-0000000002') && !hasFile('segment-0000000001'), 120_000);
+
+  // The incident history gets an absence from the restart, and a delay from the pause.
+  await node.kill('SIGTERM');
+  node.start();
+  await cluster.ready();
+  cluster.pause(1);
+  setTimeout(() => cluster.resume(1), 1500);
+  await writer.send('POST', '/', { message: 'delayed' });
+  const receipt = await writer.writeEverything('open');
+
+  const questions = [
+    ...['/messages', '/v1/streams', '/v1/groups'].map((path) => [path] as const),
+    ...parts.flatMap(questionsAbout),
+    ...writer.repeatable.map(({ path, request }) => [path, request] as const),
+  ];
+  const exchanges: Exchange[] = [];
+  for (const [path, request] of questions) exchanges.push(await exchange(node, path, request));
+  const contents: Record<string, readonly Envelope[]> = {};
+  for (const name of ['dead/*', ...parts.flatMap((part) => streams.map((stream) => `${part}/${stream}`))])
+    contents[name] = await forwards(node, name);
+  await pause(5000); // The node saves its history every second, and uploads every two.
+  assert.is((await node.call('/cluster/archive')).json.lag_seconds, 0);
+  const period = { from, to: Date.now() };
+  const [settings, history] = [await settingsOf(node), await historyOf(node, period)];
+  return { period, exchanges, contents, settings, history, receipt };
+}
+
+const folder = folderOf(newestFormat);
+if (existsSync(folder)) throw new Error(`${folder} exists. Delete it first, but only if its format is unreleased.`);
+await withCluster({ nodes: 1, env: longTimeouts }, async (cluster) => {
+  const { dataDir, env } = cluster.node(1);
+  const archive = join(cluster.folder, 'archive');
+  mkdirSync(archive);
+  env.ARCHIVE_URL = pathToFileURL(archive).href;
+  const recording = await record(cluster);
+  await cluster.kill(1);
+
+  const kinds = new Set(entriesIn(readFileSync(join(dataDir, 'diary'), 'utf8')).map(({ kind }) => kind));
+  assert.equal([...kinds].sort(), ['absence', 'delay', 'event', 'sign', 'slice']);
+  for (const kind of ['chunks', 'deltas']) assert.match(filesIn(archive).join(), kind);
+  packFolder(dataDir, join(folder, '1'));
+  packFolder(archive, join(folder, 'archive'));
+  writeFileSync(join(folder, 'recording.json.gz'), gzipSync(JSON.stringify(recording, null, 2)));
+  process.stdout.write(`${folder}\n`);
+});
