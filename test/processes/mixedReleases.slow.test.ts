@@ -1,20 +1,11 @@
 /** An earlier release and this one share a cluster, in every role, while clients write and read at every node. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LiveClient } from '../support/liveClient.ts';
 import { withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
-import { agreedFormat, allIsWell, newestFormatOf, refusesStreams, startClients } from '../support/upgrade.ts';
+import { agreedFormat, allIsWell, newestFormatOf, refusesStreams, showsAll, startClients } from '../support/upgrade.ts';
 
 const Mixed = suite('two releases in one cluster');
-
-/** Waits until this node's dashboard shows all nodes. */
-async function showsAll(port: number): Promise<void> {
-  const page = (await new LiveClient(port).opened()).want();
-  const shown = (): readonly number[] => page.ticks.flatMap(({ views }) => views.map(({ view }) => view.node));
-  await page.hears('all nodes', () => new Set(shown()).size === 3);
-  page.hangUp();
-}
 
 /** Which nodes run the old release. Node 3 leads. */
 const placements = [[1], [2], [3], [1, 2], [1, 3], [2, 3]];

@@ -1,18 +1,25 @@
 /** A cluster moves between releases while clients write and read at every node. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
 import { run } from '../command/running.ts';
+import { succeeds } from '../support/operator.ts';
 import { type RealCluster, type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
+import { createGroup } from '../support/shopLoad.ts';
 import {
   agreedFormat,
   allIsWell,
   failedStart,
   newestFormatOf,
   refusesStreams,
+  remembersStarts,
+  showsAll,
   startClients,
 } from '../support/upgrade.ts';
+import { drain, ok } from '../support/wholeReads.ts';
 
 const Upgrade = suite('a rolling upgrade');
 
@@ -37,7 +44,16 @@ async function refusesUpgrade(cluster: RealCluster): Promise<void> {
   await refusesStreams(cluster);
 }
 
-/** Appends to a stream at each node, and reads all of it at each node. */
+/** Changes the voters and changes them back, and trims the first ten messages. */
+async function administer(cluster: RealCluster): Promise<void> {
+  const leader = cluster.node(3);
+  for (const voters of ['3', '1,2,3']) await succeeds([leader], ['voters', voters, '--yes']);
+  cluster.trimmed = (await ok(leader.call('/messages?limit=10', { headers: { Accept: 'application/x-ndjson' } }))).body;
+  await succeeds([leader], ['trim', '11', '--yes']);
+  await cluster.ready();
+}
+
+/** Appends to a stream at each node, reads all of it at each node, and consumes it in a group. */
 async function servesStreams({ nodes }: RealCluster): Promise<void> {
   const logs = nodes.map((node) => connect(urlOf(node)));
   let expected = '-1';
@@ -48,6 +64,12 @@ async function servesStreams({ nodes }: RealCluster): Promise<void> {
     assert.equal(values, [0, 1, 2]);
     await log.close();
   }
+  const [first, second] = nodes as [RealNode, RealNode];
+  await createGroup(first, 'tasters', { streams: 'chat/*' });
+  assert.equal(
+    (await drain(second, 'tasters')).map(({ value }) => value),
+    [0, 1, 2],
+  );
 }
 
 for (const release of keptReleases) {
@@ -59,6 +81,11 @@ for (const release of keptReleases) {
       await cluster.leads(3);
       const clients = startClients(cluster);
       await clients.served(20);
+      const backup = join(cluster.folder, 'messages.ndjson');
+      await succeeds(cluster.nodes, ['backup', backup]);
+      if (release !== '0.1.0') await administer(cluster);
+      // The starts that each node's incident history should have. 0.1.0 records none.
+      const starts = new Map(cluster.ids.map((id) => [id, release === '0.1.0' ? 0 : 1]));
       for (const [pass, next] of [undefined, release, undefined].entries()) {
         for (const node of cluster.nodes) {
           assert.is(await cluster.violations(node.id), 0); // Check now: the counter resets on restart.
@@ -68,6 +95,9 @@ for (const release of keptReleases) {
           node.start();
           await cluster.ready(node.id);
           await clients.served(20);
+          if (next !== '0.1.0') starts.set(node.id, (starts.get(node.id) ?? 0) + 1);
+          await remembersStarts(cluster, starts);
+          if (node.id === 2) await Promise.all(cluster.nodes.map(({ port }) => showsAll(port)));
           // On the way forward the leader is the last old voter. On the way back a follower is the first.
           if (pass < 2 && node.id < 3) await refusesUpgrade(cluster);
         }
@@ -89,6 +119,11 @@ for (const release of keptReleases) {
       await servesStreams(cluster);
       await clients.served(20);
       await allIsWell(cluster, await clients.stop(), 13);
+      await succeeds(cluster.nodes, ['backup', backup]);
+      assert.ok(
+        readFileSync(backup).equals(Buffer.concat([cluster.trimmed, await first.messages()])),
+        'the backup differs',
+      );
 
       await second.kill();
       refusals.push(await failedStart(second, release));

@@ -43,6 +43,8 @@ export class RealCluster {
   readonly folder: string;
   readonly nodes: RealNode[];
   readonly cables: readonly Cable[];
+  /** The messages that a test has trimmed, as NDJSON. `faults` puts them in front of each node's log. */
+  trimmed: Buffer = Buffer.alloc(0);
 
   private constructor(folder: string, nodes: RealNode[], cables: readonly Cable[]) {
     this.folder = folder;
@@ -266,7 +268,7 @@ export class RealCluster {
     // An unacknowledged write may be committed between two of these reads. If that happens, read all logs again.
     do for (const id of asked) answers.set(id, await this.node(id).messages());
     while (isOneGrowing([...answers.values()]) && performance.now() < giveUpAt);
-    const logs = new Map([...answers].map(([id, bytes]) => [id, messagesIn(bytes)]));
+    const logs = new Map([...answers].map(([id, bytes]) => [id, messagesIn(Buffer.concat([this.trimmed, bytes]))]));
     const faults = judge({ events, faults: [] }, logs).map(({ invariant, words }) => `${invariant}: ${words}`);
     // Compare the raw bytes too, to cover fields that no checker looks at.
     const [first, ...others] = answers.values();

@@ -3,11 +3,14 @@ import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import type { IncidentsView } from '../../http/incidents/view.ts';
 import { isDone } from '../history/facts.ts';
 import type { Append, Event, Read } from '../history/history.ts';
+import { LiveClient } from './liveClient.ts';
 import { startLoad } from './loadClient.ts';
 import { startReading } from './readers.ts';
 import { printNote, type RealCluster, type RealNode, until, untilTrue } from './realCluster.ts';
+import { ok } from './wholeReads.ts';
 
 export interface Clients {
   /** Waits until every running node has served `count` more writes of each kind and `count` more linearizable reads. */
@@ -91,6 +94,25 @@ export async function refusesStreams({ nodes }: RealCluster, query = ''): Promis
   const current = nodes.filter(({ release }) => release === undefined);
   await Promise.all(current.flatMap((node) => calls.map((call) => refuses(node, call))));
   for (const { id, running } of nodes) assert.ok(running, `node ${id} has exited`);
+}
+
+/** Waits until this node's dashboard shows all nodes. */
+export async function showsAll(port: number): Promise<void> {
+  const page = (await new LiveClient(port).opened()).want();
+  const shown = (): readonly number[] => page.ticks.flatMap(({ views }) => views.map(({ view }) => view.node));
+  await page.hears('all nodes', () => new Set(shown()).size === 3);
+  page.hangUp();
+}
+
+/** Waits until all nodes that keep an incident history, whatever their release, report the given number of starts for each of them. */
+export async function remembersStarts({ nodes }: RealCluster, starts: ReadonlyMap<number, number>): Promise<void> {
+  const keepers = nodes.filter(({ release }) => release !== '0.1.0');
+  for (const node of keepers)
+    await untilTrue(`${node.id} to report all starts`, async () => {
+      const histories = ((await ok(node.call('/incidents'))).json as unknown as IncidentsView).nodes;
+      const eventsOf = (id: number) => histories.find((history) => history.id === id)?.events ?? [];
+      return keepers.every(({ id }) => eventsOf(id).filter(({ kind }) => kind === 'started').length === starts.get(id));
+    });
 }
 
 /** A release that knows the incident history adds its failed start to it, so `diary` counts only for 0.1.0. */
