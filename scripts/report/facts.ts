@@ -1,13 +1,13 @@
 /**
- * The report's numbers that no experiment measures. Those of the simulator's last long run come from its file (campaign.ts). The
- * others are matched in the doc pages that state them, so the report follows when those pages change.
+ * The report's numbers that no experiment measures. Those of the simulator's last long run (campaign.ts) and of the benchmark come
+ * from their saved results. The others are matched in the doc page that states them, so the report follows when that page changes.
  *
  * A pattern that no longer matches is an error, which names the file to check.
  */
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { publishedLinks } from '../wan/regions.ts';
 import { campaignFile, campaignIn, coreMinutesOf } from './campaign.ts';
-import { DataFault } from './data.ts';
+import { DataFault, trialMark } from './data.ts';
 
 interface Stated {
   readonly file: string;
@@ -16,14 +16,8 @@ interface Stated {
 }
 
 const testing = 'docs/testing.md';
-const speed = 'docs/speed.md';
 const number = String.raw`(\d[\d,.]*)`;
 
-/** A cell in the first table of docs/speed.md. The columns are this log, etcd, NATS and Redis. */
-const cell = (row: string, column: number): Stated => ({
-  file: speed,
-  words: new RegExp(String.raw`^\| ${row}[^|]*\|(?:[^|]*\|){${column}} ${number}`, 'm'),
-});
 const stated: Readonly<Record<string, Stated>> = {
   faultKinds: { file: testing, words: new RegExp(`${number} kinds of faults`) },
   invariants: { file: testing, words: new RegExp(`${number} invariants`) },
@@ -31,20 +25,45 @@ const stated: Readonly<Record<string, Stated>> = {
   mistakes: { file: testing, words: new RegExp(`${number} textbook\\s+mistakes`) },
   mistakesBySeed: { file: testing, words: new RegExp(`${number} by random\\s+seeds`) },
   mistakesByStory: { file: testing, words: new RegExp(`${number} by a story`) },
-  gapOurs: cell('kill -9 of the leader', 0),
-  gapEtcd: cell('kill -9 of the leader', 1),
-  gapNats: cell('kill -9 of the leader', 2),
-  clients64Ours: cell('64 clients', 0),
-  clients64OursHttp: { file: speed, words: new RegExp(String.raw`^\| 64 clients \(over HTTP ${number}\)`, 'm') },
-  clients64Etcd: cell('64 clients', 1),
-  // The report says that there was no election, so this must stop matching if there was one.
-  overloadPercent: { file: speed, words: new RegExp(`acknowledged \\(${number} %\\s+of[^;]*\\sno election`) },
 };
-/** The versions of the systems that this log was compared with. */
-const versions: Readonly<Record<string, RegExp>> = {
-  etcdVersion: /with etcd (\d+\.\d+)/,
-  natsVersion: /with etcd [^;]*NATS (\d+\.\d+)/,
-};
+
+/** `npm run bench -- --publish` writes this file. */
+const speedFile = 'docs/speed.json';
+
+/** The parts of a saved scenario that the report uses. A figure is its median, minimum and maximum. */
+interface Scenario {
+  readonly isTrial: boolean;
+  readonly versions: Readonly<Record<string, string>>;
+  readonly figures: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>>;
+  readonly aims: Readonly<Record<string, { readonly value: number }>>;
+}
+
+function speedFactsIn(json: string): Readonly<Record<string, number | string>> {
+  const { scenarios } = JSON.parse(json) as { scenarios: Readonly<Record<string, Scenario>> };
+  const isTrial = Object.values(scenarios).some((scenario) => scenario.isTrial);
+  const from = (name: string, pick: (scenario: Scenario) => number | string | undefined): number | string => {
+    if (isTrial) return trialMark;
+    const value = scenarios[name] && pick(scenarios[name]);
+    if (value !== undefined) return value;
+    throw new DataFault(`${speedFile} lacks a figure of ${name}: run npm run bench -- --publish --only ${name}`);
+  };
+  const gap = (system: string) => from('failover', ({ figures }) => figures.failover?.[system]?.[0]);
+  const rate = (system: string) => from('versus-single', ({ figures }) => figures['versus-single 64']?.[system]?.[0]);
+  const version = (system: string) => from('failover', ({ versions }) => versions[system]?.match(/^\d+\.\d+/)?.[0]);
+  if (!isTrial && from('overload', ({ aims }) => aims.elections?.value) !== 0)
+    throw new DataFault(`the report says that overload causes no election, but ${speedFile} counts some`);
+  return {
+    gapOurs: gap('ours'),
+    gapEtcd: gap('etcd'),
+    gapNats: gap('nats'),
+    clients64Ours: rate('ours'),
+    clients64OursHttp: rate('ours-http'),
+    clients64Etcd: rate('etcd'),
+    overloadPercent: from('overload', ({ aims }) => aims.percent?.value),
+    etcdVersion: version('etcd'),
+    natsVersion: version('nats'),
+  };
+}
 
 /** `of` returns a file's contents. */
 export function factsOf(of: (file: string) => string): Readonly<Record<string, number | string>> {
@@ -56,10 +75,15 @@ export function factsOf(of: (file: string) => string): Readonly<Record<string, n
   const found = Object.entries(stated).map(
     ([name, each]) => [name, Number(textIn(each).replace(/[.,]$/, '').replaceAll(',', ''))] as const,
   );
-  const named = Object.entries(versions).map(([name, words]) => [name, textIn({ file: speed, words })] as const);
   const links = publishedLinks.map(({ from, to, rttMs }) => [`rtt-${from}-${to}`, rttMs] as const);
   const campaign = campaignIn(of(campaignFile));
-  return { ...campaign, coreMinutes: coreMinutesOf(campaign), ...Object.fromEntries([...found, ...named, ...links]) };
+  const { options: _, ...figures } = campaign;
+  return {
+    ...figures,
+    coreMinutes: coreMinutesOf(campaign),
+    ...Object.fromEntries([...found, ...links]),
+    ...speedFactsIn(of(speedFile)),
+  };
 }
 
 export const timing: Readonly<Record<string, number>> = { ...defaultTiming };

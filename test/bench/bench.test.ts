@@ -18,11 +18,12 @@ const choice: Choice = {
     { name: 'soak', words: 'for long', isLong: true },
   ],
   systems: ['ours', 'etcd', 'redis'],
+  published: ['single'],
 };
 const understood = (...args: string[]) => parseBenchArgs(args, choice);
 const wantedOf = (...args: string[]) => {
   const found = understood(...args);
-  if (!('ok' in found) || found.ok === 'list') throw new Error(JSON.stringify(found));
+  if (!('ok' in found) || typeof found.ok === 'string' || 'isTrial' in found.ok) throw new Error(JSON.stringify(found));
   return found.ok;
 };
 
@@ -80,6 +81,18 @@ Arguments('that are invalid are all reported at once', () => {
       '--out: needs a value; accepted: a folder',
     ],
   });
+});
+Arguments('of --publish choose among its scenarios, and cannot change its sizes', () => {
+  assert.equal(understood('--publish', '--quick', '--only', 'single'), {
+    ok: { only: ['single'], isTrial: true, dir: 'results', out: 'results' },
+  });
+  assert.equal(understood('--publish', '--runs', '1', '--only', 'soak'), {
+    faults: [
+      '--runs: 1; accepted: only without --publish, whose sizes are fixed',
+      '--only: soak; accepted: any of single',
+    ],
+  });
+  assert.equal(understood('--pages'), { ok: 'pages' });
 });
 Arguments('that are unknown are rejected, and --help and --list are recognized', () => {
   assert.ok('faults' in understood('--nope'));

@@ -6,7 +6,6 @@
  * It writes a chart, and a JSON file with every sample, to `results/`. If a scenario fails, that is reported and the others still
  * run. Ctrl-C stops all the processes that were started here.
  */
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { optionsOrExit } from '../../scripts/arguments.ts';
@@ -24,20 +23,23 @@ import { keyed } from './keyed.ts';
 import { learner } from './learner.ts';
 import { longScenarios } from './longScenarios.ts';
 import { machineOf } from './machine.ts';
-import { page } from './page.ts';
+import { firstViews, page } from './page.ts';
 import { pictureOf } from './picture.ts';
 import { profile } from './profile.ts';
+import { steps } from './publish/plan.ts';
+import { publish, writePages } from './publish/publish.ts';
 import { readers } from './readers.ts';
 import { inRegions } from './regions.ts';
 import { comparedSystems, systemOf } from './registry.ts';
 import type { BenchResult } from './result.ts';
 import { limits, shortScenarios } from './scenarios.ts';
-import type { Run, Scenario } from './stage.ts';
+import { type Run, type Scenario, settleDisk } from './stage.ts';
 import { strangers } from './strangers.ts';
 import { streamScenarios } from './streams/index.ts';
 import type { System } from './systems.ts';
 import { tableOf } from './table.ts';
 import { tls } from './tls.ts';
+import { versusScenarios } from './versus.ts';
 import { viewers } from './viewers.ts';
 import { voters } from './voters.ts';
 import { wan } from './wan.ts';
@@ -45,6 +47,7 @@ import { way } from './way.ts';
 
 /** Scenarios that choose their own systems. */
 const ownScenarios = [
+  ...versusScenarios,
   aims,
   wan,
   inRegions,
@@ -52,6 +55,7 @@ const ownScenarios = [
   way,
   viewers,
   page,
+  firstViews,
   follower,
   readers,
   tls,
@@ -90,6 +94,7 @@ const choice: Choice = {
     ...ownScenarios,
   ],
   systems: comparedSystems.map(({ name }) => name),
+  published: steps.map(({ scenario }) => scenario),
 };
 
 /** Runs `use` in a temporary folder that is always removed, even if the process exits. */
@@ -110,9 +115,6 @@ interface Bench {
   readonly book: SampleStore;
   readonly records: Map<string, BenchResult['systems'][number]>;
 }
-
-/** Flushes the page cache, so that writeback of one system's data does not slow down the next system. */
-const settleDisk = (): void => void spawnSync('sync');
 
 /** Starts a system, runs one scenario on it, and always stops it afterwards. */
 async function staged({ wanted, book, records }: Bench, system: System, scenario: string, run: Run) {
@@ -206,7 +208,13 @@ async function main(): Promise<void> {
   if (wanted === 'list')
     for (const { name, words, isLong } of choice.scenarios)
       say(`${name.padEnd(18)} ${words}${isLong ? ' (long)' : ''}`);
-  else process.exitCode = await measure({ ...wanted, dir: resolve(wanted.dir), out: resolve(wanted.out) });
+  else if (wanted === 'pages') process.exitCode = writePages();
+  else {
+    const folders = { dir: resolve(wanted.dir), out: resolve(wanted.out) };
+    process.exitCode = await ('isTrial' in wanted
+      ? publish({ ...wanted, ...folders })
+      : measure({ ...wanted, ...folders }));
+  }
 }
 
 await main();

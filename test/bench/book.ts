@@ -18,6 +18,15 @@ export interface Measurement {
   /** The load that produced this result, if several were tried. */
   readonly note?: string;
 }
+/** A check that compares one value with a limit, in a form that the published tables can show. */
+export interface Aim {
+  readonly id: string;
+  readonly value: number;
+  readonly least?: number;
+  readonly most?: number;
+  readonly held: boolean;
+  readonly line: string;
+}
 /** The result of a scenario that either passes or fails. */
 export interface Verdict {
   readonly scenario: string;
@@ -25,6 +34,7 @@ export interface Verdict {
   readonly held: boolean;
   /** One line for each check, with the measured value. */
   readonly lines: readonly string[];
+  readonly aims?: readonly Aim[];
   readonly series?: Readonly<Record<string, readonly number[]>>;
 }
 export interface Measured {

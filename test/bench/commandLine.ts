@@ -31,21 +31,34 @@ export interface BenchOptions {
   readonly out: string;
 }
 
+export interface PublishOptions extends Pick<BenchOptions, 'dir' | 'out'> {
+  /** Measures only these scenarios, and keeps the rest of the saved result. */
+  readonly only: readonly string[] | undefined;
+  readonly isTrial: boolean;
+}
+
 /** The available scenarios and systems. */
 export interface Choice {
   readonly scenarios: readonly { readonly name: string; readonly words: string; readonly isLong?: boolean }[];
   readonly systems: readonly string[];
+  /** The scenarios of `--publish`. */
+  readonly published: readonly string[];
 }
 
 export const usage = ({ systems }: Choice): string =>
-  `npm run bench -- [--only a,b] [--systems a,b] [--runs N] [--seconds S] [--quick] [--clients a,b]
+  `npm run bench -- [--only a,b] [--systems a,b] [--runs N] [--seconds S] [--warm S] [--quick] [--clients a,b]
                 [--messages N] [--streams N] [--log-mb N] [--gb N] [--dir FOLDER] [--out FOLDER]
 npm run bench -- --list      lists the scenarios
+npm run bench -- --publish   measures all published figures in at most 35 minutes, saves them in docs/speed.json, and rewrites
+                             the tables of docs/speed.md and the READMEs. With --only it replaces just those scenarios, and with
+                             --quick it makes a trial run. A missed aim is published, and does not change the exit code.
+npm run bench -- --pages     rewrites those tables from docs/speed.json, without measuring
 
   --only a,b      scenarios to run (default: all except the long ones)
   --systems a,b   systems to measure: ${systems.join(', ')} (default: all)
   --runs N        how often to repeat each measurement; the median is reported (default: 3)
   --seconds S     duration of each measurement (default: 3)
+  --warm S        the basic warm-up time; some scenarios use a multiple of it (default: 3)
   --quick         one short run of each scenario, and only of this log unless --systems is given
   --clients a,b   client counts for the scenarios single and limits (default: 1,16,64,256)
   --messages N    message count for million, keyed, learner, catch-up and replica-start (default: 1,000,000), soak (10,000,000)
@@ -58,13 +71,32 @@ npm run bench -- --list      lists the scenarios
 Exit code: 0 everything was measured and all checks passed, 1 something failed, 2 the arguments were invalid.
 `;
 
+const sizes = ['systems', 'runs', 'seconds', 'warm', 'clients', 'messages', 'streams', 'log-mb', 'gb'];
 const accepted = {
-  flags: ['quick', 'list'],
-  values: ['only', 'systems', 'runs', 'seconds', 'clients', 'messages', 'streams', 'log-mb', 'gb', 'dir', 'out'],
+  flags: ['quick', 'list', 'publish', 'pages'],
+  values: ['only', ...sizes, 'dir', 'out'],
 };
 
-export const parseBenchArgs = (args: readonly string[], choice: Choice): Parsed<BenchOptions | 'list'> =>
-  parse(args, accepted, (given) => (given.has('list') ? 'list' : optionsOf(given, choice)));
+export const parseBenchArgs = (
+  args: readonly string[],
+  choice: Choice,
+): Parsed<BenchOptions | PublishOptions | 'list' | 'pages'> =>
+  parse(args, accepted, (given) => {
+    if (given.has('list')) return 'list';
+    if (given.has('publish')) return publishOptionsOf(given, choice);
+    return given.has('pages') ? 'pages' : optionsOf(given, choice);
+  });
+
+function foldersOf(given: Arguments): Pick<BenchOptions, 'dir' | 'out'> {
+  const out = given.matching('out', 'a folder') ?? 'results';
+  return { dir: given.matching('dir', 'a folder') ?? out, out };
+}
+
+function publishOptionsOf(given: Arguments, { published }: Choice): PublishOptions {
+  for (const name of sizes)
+    if (given.text(name) !== undefined) given.refuse(name, 'only without --publish, whose sizes are fixed');
+  return { only: given.someOf('only', published), isTrial: given.has('quick'), ...foldersOf(given) };
+}
 
 function optionsOf(given: Arguments, choice: Choice): BenchOptions {
   const inOrder = (name: string, all: readonly string[]): readonly string[] | undefined => {
@@ -77,6 +109,7 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
   const systems = inOrder('systems', choice.systems) ?? (quick ? choice.systems.slice(0, 1) : choice.systems);
   const runs = given.integer('runs', { min: 1, max: 100 });
   const seconds = given.number('seconds', 'a number from 0.1 to 3600', (n) => n >= 0.1 && n <= 3_600);
+  const warm = given.number('warm', 'a number from 0.1 to 60', (n) => n >= 0.1 && n <= 60);
   const messages = given.integer('messages', { min: 10_000, max: 1e9 });
   const streams = given.integer('streams', { min: 10, max: 100_000 });
   const logMb = given.integer('log-mb', { min: 1, max: 1e6 });
@@ -84,7 +117,6 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
   const clients = given.text('clients')?.split(',').map(Number) ?? [1, 16, 64, 256];
   if (clients.some((count) => !Number.isSafeInteger(count) || count < 1 || count > 10_000))
     given.refuse('clients', 'integers 1..10000, separated by commas');
-  const out = given.matching('out', 'a folder') ?? 'results';
   return {
     scenarios,
     systems,
@@ -92,7 +124,7 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
     runs: runs ?? (quick ? 1 : 3),
     seconds: seconds ?? (quick ? 0.5 : 3),
     tryMs: quick ? 400 : 1_500,
-    warmMs: quick ? 500 : 3_000,
+    warmMs: 1000 * (warm ?? (quick ? 0.5 : 3)),
     rounds: quick ? 1 : 5,
     calmMs: quick ? 5_000 : 60_000,
     million: quick ? 100_000 : 1_000_000,
@@ -100,7 +132,6 @@ function optionsOf(given: Arguments, choice: Choice): BenchOptions {
     ...(streams !== undefined && { streams }),
     ...(logMb !== undefined && { logMb }),
     ...(gb !== undefined && { gb }),
-    dir: given.matching('dir', 'a folder') ?? out,
-    out,
+    ...foldersOf(given),
   };
 }

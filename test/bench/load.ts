@@ -21,6 +21,7 @@ process.on('exit', () => {
 export class LoadProcess {
   readonly #child: ChildProcess;
   readonly #waiting: { resolve(told: LoadReply): void; reject(error: Error): void }[] = [];
+  #exit: Error | undefined;
 
   constructor() {
     this.#child = fork(script, [], { execArgv: [] });
@@ -32,15 +33,15 @@ export class LoadProcess {
     });
     this.#child.on('exit', (code, signal) => {
       all.delete(this.#child);
-      const error = new Error(`the load generator exited: ${signal ?? code}`);
-      for (const { reject } of this.#waiting.splice(0)) reject(error);
+      this.#exit = new Error(`the load generator exited: ${signal ?? code}`);
+      for (const { reject } of this.#waiting.splice(0)) reject(this.#exit);
     });
   }
 
   static async start(system: string, way: string, job: EngineJob): Promise<LoadProcess> {
     const load = new LoadProcess();
     try {
-      await load.#ask({ type: 'load', system, way, job });
+      await load.begin(system, way, job);
       return load;
     } catch (error) {
       await load.end();
@@ -50,6 +51,22 @@ export class LoadProcess {
 
   get pid(): number {
     return this.#child.pid ?? 0;
+  }
+
+  async begin(system: string, way: string, job: EngineJob): Promise<void> {
+    await this.#ask({ type: 'load', system, way, job });
+  }
+  /** Closes the load's connections. The process can then begin another load. */
+  async stop(): Promise<void> {
+    this.resume();
+    await this.#ask({ type: 'stop' });
+  }
+  /** Freezes the process, with its connections open. */
+  suspend(): void {
+    this.#child.kill('SIGSTOP');
+  }
+  resume(): void {
+    this.#child.kill('SIGCONT');
   }
 
   async mark(): Promise<void> {
@@ -88,6 +105,7 @@ export class LoadProcess {
   /** Replies arrive in request order, except the reply to `finish`. Do not send anything else while waiting for that one. */
   #ask(order: LoadCommand): Promise<LoadReply> {
     return new Promise((resolve, reject) => {
+      if (this.#exit) return reject(this.#exit);
       this.#waiting.push({ resolve, reject });
       this.#child.send(order, (error) => {
         if (error) reject(error);

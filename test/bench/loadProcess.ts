@@ -10,6 +10,7 @@ import type { Endpoint } from './systems.ts';
 export type LoadCommand =
   | { readonly type: 'load'; readonly system: string; readonly way: string; readonly job: EngineJob }
   | { readonly type: 'mark' }
+  | { readonly type: 'stop' }
   | { readonly type: 'look' }
   | { readonly type: 'finish' }
   | { readonly type: 'deliver'; readonly system: string; readonly way: string; readonly job: DeliveryJob }
@@ -40,10 +41,11 @@ export interface DeliveryJob {
   readonly pauseMs: number;
   /** If set, messages are sent at this rate per second, without waiting for their arrival. */
   readonly rate?: number;
+  /** How many messages at the start are not counted. Default: 200, which is enough for a generator that has just started. */
+  readonly skipped?: number;
 }
 
-/** The first `warm` messages warm up the connections and the JIT compiler. A meaningful result needs `least` more. */
-const warm = 200;
+/** A meaningful result needs this many messages. */
 const least = 100;
 
 let engine: Engine | undefined;
@@ -87,6 +89,7 @@ async function deliver(system: string, way: string, job: DeliveryJob): Promise<D
   });
   const beganAt = performance.now();
   const until = beganAt + job.ms;
+  const warm = job.skipped ?? 200;
   const isLast = (n: number): boolean => performance.now() >= until && n >= warm + least;
   for (let n = 0; !isLast(n); n++) {
     if (n === warm) {
@@ -121,6 +124,9 @@ async function obey(order: LoadCommand): Promise<LoadReply> {
       return { type: 'ok' };
     case 'mark':
       engine?.mark();
+      return { type: 'ok' };
+    case 'stop':
+      engine?.stop();
       return { type: 'ok' };
     case 'look':
       return { type: 'seen', seen: seen() };

@@ -218,8 +218,10 @@ const overload: Scenario = {
 
     const judge = new VerdictBuilder();
     const through = perSecond(flooded);
-    judge.look(
-      through >= capacity * leastPart,
+    judge.aim(
+      'percent',
+      (100 * through) / capacity,
+      { least: 100 * leastPart },
       `${words(through)}/s acknowledged of ${words(capacity * floodFactor)}/s offered, ${percent(through / capacity)} of capacity`,
     );
     const refusals = Object.entries(flooded.refused);
@@ -229,21 +231,17 @@ const overload: Scenario = {
         `${words(flooded.heldBack)} not sent, because their connection already had ${flood.window} in flight`,
     );
     const peak = Math.max(...memory);
-    judge.look(peak <= mostMiB, `peak memory per node was ${peak.toFixed(0)} MiB`);
+    judge.aim('memory', peak, { most: mostMiB }, `peak memory per node was ${peak.toFixed(0)} MiB`);
     const held = (await elections(cluster)) - electionsBefore;
-    judge.look(held === 0, `${held} elections`);
+    judge.aim('elections', held, { most: 0 }, `${held} elections`);
     judge.look(Number.isFinite(backMs), `latency recovered ${words(backMs)} ms after the load ended`);
-    book.add(
-      {
-        id: 'overload',
-        scenario: 'overload',
-        words: 'throughput when offered twice the capacity',
-        unit: 'messages/s',
-        best: 'high',
-      },
-      system.name,
-      through,
-    );
+    const note = (id: string, text: string, unit: string, value: number, best: Row['best'] = 'low'): void =>
+      book.add({ id, scenario: 'overload', words: text, unit, best }, system.name, value);
+    note('overload', 'throughput when offered twice the capacity', 'messages/s', through, 'high');
+    const refused = refusals.reduce((sum, [, count]) => sum + count, 0);
+    note('overload-refused', 'refused requests', '', refused);
+    note('overload-lost', 'unanswered requests', '', flooded.lost);
+    if (Number.isFinite(backMs)) note('overload-recovery', 'time until latency has recovered', 'ms', backMs);
     book.verdicts.push(judge.verdict('overload', system.name, { memoryMiB: memory }));
   },
 };

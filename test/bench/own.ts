@@ -1,6 +1,6 @@
 /** Helpers for scenarios that only apply to this log: access to its cluster, waiting for acknowledgements, and verdicts. */
 import type { RealCluster } from '../support/realCluster.ts';
-import type { Verdict } from './book.ts';
+import type { Aim, Verdict } from './book.ts';
 import type { LoadStats } from './engine.ts';
 import type { LoadProcess } from './load.ts';
 import type { OwnRunning } from './ours.ts';
@@ -30,16 +30,24 @@ export async function untilAcknowledged(load: LoadProcess, count: number): Promi
 /** Collects checks, one line each. The verdict passes only if all the checks do. */
 export class VerdictBuilder {
   readonly lines: string[] = [];
+  readonly aims: Aim[] = [];
   held = true;
 
   look(isRight: boolean, line: string): void {
     this.lines.push(`${isRight ? 'held' : 'NOT HELD'}: ${line}`);
     if (!isRight) this.held = false;
   }
+  /** Like `look`, for a value with a lower or an upper limit. */
+  aim(id: string, value: number, limit: Pick<Aim, 'least' | 'most'>, line: string): void {
+    const held = value >= (limit.least ?? value) && value <= (limit.most ?? value);
+    this.look(held, line);
+    if (Number.isFinite(value)) this.aims.push({ id, value, ...limit, held, line });
+  }
   tell(line: string): void {
     this.lines.push(line);
   }
   verdict(scenario: string, system: string, series?: Verdict['series']): Verdict {
-    return { scenario, system, held: this.held, lines: this.lines, ...(series && { series }) };
+    const { held, lines, aims } = this;
+    return { scenario, system, held, lines, ...(aims.length > 0 && { aims }), ...(series && { series }) };
   }
 }

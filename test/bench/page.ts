@@ -107,39 +107,56 @@ async function visit(browser: Browser, port: number, pid: number, { hash, shows,
   return { ms, cpu: `${words(pageMs)} ms in the page and ${nodeMs} ms in the node`, percent: watched - alone };
 }
 
+async function run(stage: Stage, scenario: string, shown: readonly View[]): Promise<void> {
+  const { system, wanted, book, say } = stage;
+  const { hasBrowser, inBrowser } = await import('../support/browser.ts');
+  if (!hasBrowser()) throw new Error('chromium is not installed (apt-get install chromium)');
+  const streams = Math.max(100, wanted.streams ?? 100_000);
+  await createStreams((await stage.running.endpoints()).leader, streams);
+  const count = await fill(stage);
+  const node = await clusterOf(stage).leader();
+  await pause(10_000); // Wait until the node has written its segment summaries.
+  await node.post(newest);
+  const judge = new VerdictBuilder();
+  judge.tell(`${words(count)} messages and ${words(streams)} streams`);
+  await inBrowser(async (browser) => {
+    // A browser that has just started is slow on any page. Each visit still gets an empty cache.
+    for (const view of shown.slice(-2)) await visit(browser, node.port, node.process?.pid ?? 0, view);
+    for (const view of shown) {
+      const visits: Visit[] = [];
+      for (const _ of times(wanted.runs)) visits.push(await visit(browser, node.port, node.process?.pid ?? 0, view));
+      for (const { ms, cpu } of visits) say(`    #${view.hash}: first view after ${words(ms)} ms; CPU time: ${cpu}`);
+      const [ms, percent] = [median(visits.map((one) => one.ms)), median(visits.map((one) => one.percent))];
+      judge.aim(
+        view.hash,
+        ms,
+        { most: firstViewMostMs },
+        `#${view.hash}, first view: ${words(ms)} ms, limit ${firstViewMostMs}`,
+      );
+      if (!view.isWatched) continue;
+      const open = `#${view.hash}, open: ${percent.toFixed(2)} % of a core`;
+      // The other pages poll the node, at a cost that grows with the number of streams.
+      if (view.hash === 'overview') judge.look(percent < mostPercent, `${open}, limit ${mostPercent}`);
+      else judge.tell(open);
+    }
+  });
+  book.verdicts.push(judge.verdict(scenario, system.name));
+}
+
 export const page = {
   name: 'page',
   words:
     "the dashboard in a browser, with a million messages and 100,000 streams: time to each page's first view, and the node's CPU use",
   isLong: true,
   systems: [{ ...ours, start: (folder: string) => startOurs(folder, { env: { INSPECT: 'actors' } }) }], // As in `npm start`.
-  run: async (stage: Stage): Promise<void> => {
-    const { system, wanted, book, say } = stage;
-    const { hasBrowser, inBrowser } = await import('../support/browser.ts');
-    if (!hasBrowser()) throw new Error('chromium is not installed (apt-get install chromium)');
-    const streams = Math.max(100, wanted.streams ?? 100_000);
-    await createStreams((await stage.running.endpoints()).leader, streams);
-    const count = await fill(stage);
-    const node = await clusterOf(stage).leader();
-    await pause(10_000); // Wait until the node has written its segment summaries.
-    await node.post(newest);
-    const judge = new VerdictBuilder();
-    judge.tell(`${words(count)} messages and ${words(streams)} streams`);
-    await inBrowser(async (browser) => {
-      // A browser that has just started is slow on any page. Each visit still gets an empty cache.
-      for (const view of views.slice(-2)) await visit(browser, node.port, node.process?.pid ?? 0, view);
-      for (const view of views) {
-        const visits: Visit[] = [];
-        for (const _ of times(wanted.runs)) visits.push(await visit(browser, node.port, node.process?.pid ?? 0, view));
-        for (const { ms, cpu } of visits) say(`    #${view.hash}: first view after ${words(ms)} ms; CPU time: ${cpu}`);
-        const [ms, percent] = [median(visits.map((one) => one.ms)), median(visits.map((one) => one.percent))];
-        judge.look(ms <= firstViewMostMs, `#${view.hash}, first view: ${words(ms)} ms, limit ${firstViewMostMs}`);
-        const open = `#${view.hash}, open: ${percent.toFixed(2)} % of a core`;
-        // The other pages poll the node, at a cost that grows with the number of streams.
-        if (view.hash === 'overview') judge.look(percent < mostPercent, `${open}, limit ${mostPercent}`);
-        else if (view.isWatched) judge.tell(open);
-      }
-    });
-    book.verdicts.push(judge.verdict('page', system.name));
-  },
+  run: (stage: Stage): Promise<void> => run(stage, 'page', views),
+};
+
+const unwatched = views.map((view) => ({ ...view, isWatched: false }));
+
+export const firstViews = {
+  ...page,
+  name: 'first-views',
+  words: "like page, but without the node's CPU use, which takes minutes to measure",
+  run: (stage: Stage): Promise<void> => run(stage, 'first-views', unwatched),
 };

@@ -98,8 +98,10 @@ export async function compare(
         say(`    ${row.words}: ${words(median(rates))}/s`);
       }
       const ratio = median(own.map((rate, pair) => rate / others[pair]!));
-      judge.look(
-        ratio >= least,
+      judge.aim(
+        `${n}`,
+        ratio,
+        { least },
         `${load.name}: ${ratio.toFixed(2)} of ${names[1]} in ${own.length} pairs, target ${least}`,
       );
     }

@@ -9,6 +9,8 @@ import type { Measurement, Row } from './book.ts';
 import type { BenchResult } from './result.ts';
 import { figureWords, systemsIn } from './table.ts';
 
+type Chart = Pick<BenchResult, 'rows' | 'figures' | 'limits'>;
+
 const english = words('en');
 const width = 1200;
 const left = 380;
@@ -63,7 +65,7 @@ function captionOf({ median, min, max, note }: Measurement, unit: string): strin
 }
 
 /** Returns the parts of the ECharts option for the panel with this index, which starts at `top`. */
-function panel(result: BenchResult, rows: readonly Row[], index: number, top: number) {
+function panel(result: Chart, rows: readonly Row[], index: number, top: number) {
   const { scenario, unit, best } = rows[0]!;
   const lanes: string[] = [];
   const figures = rows.flatMap((row) => {
@@ -114,7 +116,7 @@ function panel(result: BenchResult, rows: readonly Row[], index: number, top: nu
   };
 }
 
-function colourOf(result: BenchResult, system: string): string {
+function colourOf(result: Chart, system: string): string {
   const isLimit = result.limits.includes(system);
   const palette = isLimit ? limitColours : systemColours;
   const alike = systemsIn(result).filter((each) => result.limits.includes(each) === isLimit);
@@ -124,15 +126,21 @@ function colourOf(result: BenchResult, system: string): string {
 export function pictureOf(result: BenchResult): string {
   const { machine, wanted, began, limits } = result;
   const systems = systemsIn(result);
-  const keys = legend(systems, width, 80);
-  const panels: ReturnType<typeof panel>[] = [];
-  for (const rows of panelsOf(result.rows))
-    panels.push(panel(result, rows, panels.length, panels.at(-1)?.bottom ?? keys.bottom + 10));
   const heading = `Three nodes on one machine: ${systems.filter((system) => !limits.includes(system)).join(', ')}`;
   const setting = [
     `${began.slice(0, 16).replace('T', ' ')} UTC; ${machine.cores} x ${machine.cpu}, ${machine.memoryGiB} GiB, ${machine.fileSystem}, Node.js ${machine.node.slice(1)}`,
     `Median and range of ${wanted.runs} runs of ${wanted.seconds} s each. Only the ratios carry over to other machines.`,
   ];
+  return drawn(result, heading, setting);
+}
+
+/** `setting` is the two lines below the heading. */
+export function drawn(result: Chart, heading: string, setting: readonly string[]): string {
+  const systems = systemsIn(result);
+  const keys = legend(systems, width, 80);
+  const panels: ReturnType<typeof panel>[] = [];
+  for (const rows of panelsOf(result.rows))
+    panels.push(panel(result, rows, panels.length, panels.at(-1)?.bottom ?? keys.bottom + 10));
   const option = {
     title: [
       text(heading, 20, 16, { fontSize: 18, fontWeight: 'bold' }),

@@ -12,7 +12,7 @@ import { median, type Row } from './book.ts';
 import { pause, type Stage, times, words } from './stage.ts';
 import { clusterLedFrom, endpointOf, type Place, placeOf } from './wan.ts';
 
-const calls = 30;
+const callsPerRun = 10;
 const text = 'x'.repeat(100);
 
 const row = (client: Region, id: string, what: string): Row => ({
@@ -46,6 +46,7 @@ async function roundTripMs({ cluster, leader }: Place, client: Region): Promise<
 
 async function delivered(place: Place, client: Region): Promise<number[]> {
   const [writer, reader] = [logAt(place, place.leader), logAt(place, client)];
+  const calls = callsPerRun * place.wanted.runs;
   const tail = reader.follow({ last: 0 })[Symbol.asyncIterator]();
   const first = tail.next();
   await pause(500); // Give the live tail time to open.
@@ -65,6 +66,7 @@ async function delivered(place: Place, client: Region): Promise<number[]> {
 async function measure(stage: Stage): Promise<void> {
   const place = placeOf(stage);
   const { book, system, say } = stage;
+  const calls = callsPerRun * stage.wanted.runs;
   for (const client of regions) {
     const log = logAt(place, client);
     await log.append(text);

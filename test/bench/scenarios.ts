@@ -16,12 +16,13 @@ import {
   textBytes,
   times,
   warmed,
+  warmUp,
   words,
 } from './stage.ts';
 import type { Endpoint, Load, System, WritePath } from './systems.ts';
 import { bytesIn, residentMiB } from './usage.ts';
 
-const bigTextBytes = 1024;
+export const bigTextBytes = 1024;
 
 /** A write path's label in a row. HTTP gets its own row, because no HTTP server is as fast as a bare socket. */
 const overWords = ({ name }: WritePath): { readonly id: string; readonly words: string } =>
@@ -116,7 +117,7 @@ const batches: Scenario = {
   },
 };
 
-const loadWords = (way: WritePath, { clients, window, batch }: Load): string =>
+export const loadWords = (way: WritePath, { clients, window, batch }: Load): string =>
   `${way.name}: ${clients} clients x ${window} in flight x ${batch} per request`;
 
 /** Tries each load briefly, then measures the best one. */
@@ -221,10 +222,12 @@ const failover: Scenario = {
   name: 'failover',
   words: 'the leader is killed under steady load, and comes back: longest gap in acknowledged writes',
   unfit: () => null,
-  run: async ({ system, running, book, wanted, say }) => {
+  run: async (stage) => {
+    const { system, running, book, wanted, say } = stage;
     const { crashLeader, mend } = running;
     const way = system.ways.find(({ isSingle }) => isSingle);
     if (!crashLeader || !mend || !way) return;
+    await warmUp(stage, way);
     const { leader, others } = await running.endpoints();
     const job: EngineJob = { at: [leader, ...others], clients: 9, window: 8, batch: 1, bytes: textBytes, rate: 1_000 };
     const load = await LoadProcess.start(system.name, way.name, job);
@@ -302,6 +305,8 @@ const million: Scenario = {
         .join(', ')} MiB`,
     );
     if (system.readAll) {
+      const warmer = new LoadProcess();
+      await warmer.read(system.name, leader).finally(() => warmer.end());
       for (const _ of times(wanted.runs)) {
         const reader = new LoadProcess();
         const { messages, ms } = await reader.read(system.name, leader).finally(() => reader.end());

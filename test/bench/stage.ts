@@ -1,10 +1,11 @@
 /** What all scenarios share: their view of a system, and helpers for measuring a load. */
+import { spawnSync } from 'node:child_process';
 import type { SampleStore } from './book.ts';
 import type { BenchOptions } from './commandLine.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
 import type { Delivered } from './loadProcess.ts';
-import type { Running, System, WritePath } from './systems.ts';
+import type { Load, Running, System, WritePath } from './systems.ts';
 
 /** One scenario's view of one system. */
 export interface Stage {
@@ -32,6 +33,9 @@ export type Scenario = Described &
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 export const textBytes = 100;
+
+/** Flushes the page cache, so that writeback of one system's data does not slow down the next system. */
+export const settleDisk = (): void => void spawnSync('sync');
 
 const settleMs = 300;
 /** The pause between one message's arrival and sending the next, so that each message finds the system idle. */
@@ -75,15 +79,22 @@ export async function delivered(
   return await load.deliver(system.name, way.name, job).finally(() => load.end());
 }
 
+/** Every compared system is warmed up with this load. A few clients make the most commits, which gets that code optimized soonest. */
+export const warmUpLoad: Load = { clients: 9, window: 1, batch: 1 };
+
+export async function warmUp(stage: Stage, way: WritePath): Promise<void> {
+  const { leader } = await stage.running.endpoints();
+  const job = { ...warmUpLoad, at: [leader], bytes: textBytes };
+  await measured(stage, way, job, 2 * stage.wanted.warmMs);
+}
+
 /**
  * Warms the nodes up, as if they had been running for a while. A freshly started node that idles between messages takes a third
  * longer for each one, because V8 only optimizes code that runs often.
  */
 export async function warmed(stage: Stage, way: WritePath): Promise<void> {
-  const { leader } = await stage.running.endpoints();
-  const ms = 2 * stage.wanted.warmMs;
-  await measured(stage, way, { at: [leader], clients: 9, window: 1, batch: 1, bytes: textBytes }, ms);
-  await delivered(stage, way, { ms, pauseMs: 0 });
+  await warmUp(stage, way);
+  await delivered(stage, way, { ms: 2 * stage.wanted.warmMs, pauseMs: 0 });
 }
 
 export const perSecond = ({ acknowledged, ms }: LoadStats): number => (acknowledged * 1000) / ms;

@@ -41,6 +41,8 @@ export async function measureLag(stage: Stage, judge: VerdictBuilder): Promise<v
     const longest = Math.max(...lags);
     const line = `${title}: median ${median(lags).toFixed(0)} ms, at most ${longest.toFixed(0)}`;
     say(`    ${line}`);
-    judge.look(longest < maxLagMs, `${line}, target under ${maxLagMs}`);
+    const check = `${line}, target under ${maxLagMs}`;
+    if (load) judge.aim(`lag ${load.name}`, longest, { most: maxLagMs }, check);
+    else judge.look(longest < maxLagMs, check);
   }
 }

@@ -100,8 +100,10 @@ async function measureSize(stage: Stage, judge: VerdictBuilder, running: Archive
     const partOf = (others: readonly number[]): number =>
       median(ratesOf(timings, name).map((rate, i) => rate / others[i]!));
     const part = partOf(ratesOf(timings, 'plain download'));
-    judge.look(
-      part >= leastPart,
+    judge.aim(
+      `${name} ${size}`,
+      part,
+      { least: leastPart },
       `${title}: ${name} at ${part.toFixed(2)} of a plain download, target ${leastPart} ` +
         `(${partOf(ratesOf(before, limit)).toFixed(2)} of a ${limit})`,
     );

@@ -110,7 +110,12 @@ export async function measureWrites(stage: Stage, judge: VerdictBuilder): Promis
   const archived = archivedOf(stage);
   const plain = await startOurs(stage.folder);
   const look = (what: string, { part, text }: ReturnType<typeof compare>): void =>
-    judge.look(part >= leastPart, `${what}: ${text} without an archive, target ${leastPart} of the writes`);
+    judge.aim(
+      what,
+      part,
+      { least: leastPart },
+      `${what}: ${text} without an archive, target ${leastPart} of the writes`,
+    );
   try {
     const lastIds = [await fill(plain, stage, textBytes), await fill(archived, stage, textBytes)] as const;
     await trim(archived, lastIds[1]);

@@ -134,7 +134,11 @@ async function measure({ wanted, book, say }: Stage, queues: readonly Queue[], e
     for (const [i, pool] of pools.entries()) {
       await pool.drain();
       const name = `${each.words}: ${pool.queue.name}`;
-      const row = { id: `${scenario} ${name}`, scenario, words: `${workerCount} workers, ${name}` };
+      const row = {
+        id: `${scenario} ${each.name} ${i === 0 ? ours.name : nats.name}`,
+        scenario,
+        words: `${workerCount} workers, ${name}`,
+      };
       for (const rate of rates[i]!) book.add({ ...row, unit: 'messages/s', best: 'high' }, ours.name, rate);
       say(`    ${name}: ${words(median(rates[i]!))}/s; ${words(pool.verified)} delivered once and acknowledged`);
     }
@@ -143,7 +147,7 @@ async function measure({ wanted, book, say }: Stage, queues: readonly Queue[], e
     const ratio = median(own.map((rate, pair) => rate / rival[pair]!));
     const line = `${each.words}: ${ratio.toFixed(2)} times ${queues[1]!.name} in ${own.length} pairs`;
     if (each.aim === undefined) judge.tell(`${line}, no target`);
-    else judge.look(ratio >= each.aim, `${line}, target ${each.aim}`);
+    else judge.aim(each.name, ratio, { least: each.aim }, `${line}, target ${each.aim}`);
   } finally {
     for (const pool of pools) pool.close();
   }

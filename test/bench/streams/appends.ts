@@ -21,6 +21,8 @@ import { accountsPrefix, roomOf } from './ways.ts';
 const load = { clients: 64, window: 1, batch: 1 };
 
 interface Contender {
+  /** Identifies its figures, whatever the sizes. */
+  readonly id: string;
   readonly name: string;
   readonly system: string;
   readonly way: string;
@@ -85,8 +87,8 @@ async function contest(stage: Stage, scenario: string, all: readonly Contender[]
     }
     const turns = await statsByTurns(sides, pairsIn(wanted), 3 * wanted.warmMs);
     const rates = turns.map((each) => each.map(perSecond));
-    for (const [i, { name, system, at, aim, count }] of sides.entries()) {
-      const row = { id: `${scenario} ${name}`, scenario, words: `${load.clients} clients: ${name}` };
+    for (const [i, { id, name, system, at, aim, count }] of sides.entries()) {
+      const row = { id: `${scenario} ${id}`, scenario, words: `${load.clients} clients: ${name}` };
       for (const rate of rates[i]!) book.add({ ...row, unit: 'messages/s', best: 'high' }, ours.name, rate);
       const [stored, acknowledged] = [await count(at), turns[i]!.at(-1)!.totalAcknowledged];
       const summary = `${words(acknowledged)} acknowledged, ${words(stored)} stored`;
@@ -99,7 +101,7 @@ async function contest(stage: Stage, scenario: string, all: readonly Contender[]
       else if (failures.length > 0) judge.tell(failed);
       if (aim === undefined) continue;
       const ratio = median(rates[0]!.map((rate, turn) => rate / rates[i]![turn]!));
-      judge.look(ratio >= aim, `${sides[0]!.name}: ${ratio.toFixed(2)} times ${name}, target ${aim}`);
+      judge.aim(id, ratio, { least: aim }, `${sides[0]!.name}: ${ratio.toFixed(2)} times ${name}, target ${aim}`);
     }
   } finally {
     for (const running of rivals) await running.stop();
@@ -121,10 +123,10 @@ export const streamAppends = {
       count: (at: Endpoint) => countIn(at, names, (stream) => stream),
     };
     const contenders: Contender[] = [
-      { name: `appends to ${words(streams)} streams`, system: 'ours', ...protocol },
-      { name: 'POST /', system: 'ours', way: 'http', aim: 0.8, count: ours.readAll },
-      { name: 'NATS JetStream', system: 'nats', way: 'subjects', aim: 1, count: countOnSubjects },
-      { name: 'the reference server', system: 'reference', aim: 1, ...protocol },
+      { id: 'streams', name: `appends to ${words(streams)} streams`, system: 'ours', ...protocol },
+      { id: 'post', name: 'POST /', system: 'ours', way: 'http', aim: 0.8, count: ours.readAll },
+      { id: 'nats', name: 'NATS JetStream', system: 'nats', way: 'subjects', aim: 1, count: countOnSubjects },
+      { id: 'reference', name: 'the reference server', system: 'reference', aim: 1, ...protocol },
     ];
     return contest(stage, 'stream-appends', contenders, streams);
   },
@@ -140,8 +142,8 @@ export const streamConditional = {
   systems: [ours],
   run: (stage: Stage): Promise<void> =>
     contest(stage, 'stream-conditional', [
-      { name: 'conditional appends', system: 'ours', way: 'conditional', count: countInAccounts },
-      { name: "etcd's compare-and-swap", system: 'etcd', way: 'swap', aim: 3, count: countSwaps },
+      { id: 'conditional', name: 'conditional appends', system: 'ours', way: 'conditional', count: countInAccounts },
+      { id: 'etcd', name: "etcd's compare-and-swap", system: 'etcd', way: 'swap', aim: 3, count: countSwaps },
     ]),
 };
 
@@ -155,9 +157,9 @@ export const postBesideRelease = {
   run: (stage: Stage): Promise<void> => {
     const post = { system: 'ours', way: 'http', count: ours.readAll };
     return contest(stage, 'post', [
-      { name: 'POST /', ...post },
+      { id: 'post', name: 'POST /', ...post },
       // The aim is to be no slower. Two equal clusters would miss a target of exactly 1 in half of all runs.
-      { name: `POST / in ${lastWithoutStreams}`, ...post, release: lastWithoutStreams, aim: 0.95 },
+      { id: 'release', name: `POST / in ${lastWithoutStreams}`, ...post, release: lastWithoutStreams, aim: 0.95 },
     ]);
   },
 };

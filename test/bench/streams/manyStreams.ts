@@ -70,7 +70,7 @@ async function run({ running, wanted, book, folder, say }: Stage): Promise<void>
       }
       const [none = 0, few = 0, all = 0] = samples.map(median);
       const extra = `${words(most)} streams add ${words(all - none)} ${unit}`;
-      judge.look(all - none <= limit, `${name}: ${extra}, target at most ${words(limit)}`);
+      judge.aim(key, all - none, { most: limit }, `${name}: ${extra}, target at most ${words(limit)}`);
       // The cost of the tenth can be smaller than the noise, which multiplying by ten would turn into the result.
       const noise = Math.max(...samples[0]!) - Math.min(...samples[0]!);
       judge.look(

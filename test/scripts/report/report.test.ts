@@ -152,22 +152,38 @@ Data('become definitions keyed by name and format', () => {
 });
 
 Data('from the docs are found by their surrounding text, and a page that no longer matches is named', () => {
-  const facts = factsOf(file);
-  assert.match(String(facts.etcdVersion), /^\d+\.\d+$/);
-  const [http, socket] = [facts.clients64OursHttp, facts.clients64Ours].map((rate) => rate?.toLocaleString('en-US'));
-  assert.match(file('docs/speed.md'), `| 64 clients (over HTTP ${http}) | ${socket} |`);
+  assert.type(factsOf(file).invariants, 'number');
   assert.match(
     messageOf(() => factsOf(() => 'nothing of the kind')),
     'docs/testing.md no longer says',
   );
 });
 
+/** The facts, given a saved benchmark result in which overload caused this many elections. */
+function factsWith(elections: number, isTrial = false) {
+  const scenarios = {
+    failover: {
+      versions: { etcd: '3.4.23', nats: '2.9.10' },
+      figures: { failover: { ours: [1], etcd: [2], nats: [3] } },
+    },
+    'versus-single': { figures: { 'versus-single 64': { ours: [4], 'ours-http': [5], etcd: [6] } } },
+    overload: { isTrial, aims: { percent: { value: 89 }, elections: { value: elections } } },
+  };
+  return factsOf((name) => (name === 'docs/speed.json' ? JSON.stringify({ scenarios }) : file(name)));
+}
+
+Data('about speed come from the saved result, unless that is a trial run', () => {
+  const { gapOurs, gapEtcd, gapNats, clients64Ours, clients64OursHttp, clients64Etcd, etcdVersion } = factsWith(0);
+  assert.equal([gapOurs, gapEtcd, gapNats, clients64Ours, clients64OursHttp, clients64Etcd], [1, 2, 3, 4, 5, 6]);
+  assert.is(etcdVersion, '3.4');
+  assert.is(written(factsWith(0, true).gapOurs!, '0'), '??');
+});
+
 Data('about overload are given only if it caused no election', () => {
-  assert.ok((factsOf(file).overloadPercent as number) > 50);
-  const elected = (name: string): string => file(name).replaceAll('no election', '2 elections');
+  assert.is(factsWith(0).overloadPercent, 89);
   assert.match(
-    messageOf(() => factsOf(elected)),
-    'docs/speed.md no longer says',
+    messageOf(() => factsWith(2)),
+    'overload causes no election, but docs/speed.json counts some',
   );
 });
 

@@ -1,0 +1,59 @@
+/** Writes a saved result into the pages. Only the text between `<!-- speed:NAME -->` and `<!-- /speed:NAME -->` changes. */
+import { drawn } from '../picture.ts';
+import { contests, figureOf, systems } from './comparison.ts';
+import { steps } from './plan.ts';
+import { isTrial, type Saved } from './saved.ts';
+import { chartOf, readmeTable, Sheet, settingOf, speedParts } from './tables.ts';
+
+function filled(file: string, page: string, parts: Readonly<Record<string, string>>): string {
+  return Object.entries(parts).reduce((text, [name, part]) => {
+    const [begin, end] = [`<!-- speed:${name} -->\n`, `<!-- /speed:${name} -->`];
+    const [from, to] = [text.indexOf(begin), text.indexOf(end)];
+    if (from < 0 || to < from) throw new Error(`${file} needs the markers ${begin.trim()} and ${end} for its table`);
+    return `${text.slice(0, from + begin.length)}${part}\n${text.slice(to)}`;
+  }, page);
+}
+
+/** Returns the new contents of each file. `read` returns the present ones. */
+export function pagesOf(saved: Saved, read: (file: string) => string): Readonly<Record<string, string>> {
+  const parts = {
+    'docs/speed.md': speedParts(new Sheet(saved)),
+    'README.md': { table: readmeTable(new Sheet(saved, 'en'), 'en') },
+    'README.es.md': { table: readmeTable(new Sheet(saved, 'es'), 'es') },
+  };
+  const [when, where] = settingOf(saved);
+  const heading = isTrial(saved)
+    ? 'A quick trial run on a busy machine: do not rely on it'
+    : 'Three nodes on one machine';
+  return {
+    ...Object.fromEntries(Object.entries(parts).map(([file, each]) => [file, filled(file, read(file), each)])),
+    'docs/pictures/speed.svg': drawn(chartOf(saved), heading, [
+      when,
+      `${where} Bars are medians, and lines are ranges.`,
+    ]),
+  };
+}
+
+/** A system that has stalled must not pass for one that has lost. */
+const zerosIn = (saved: Saved, scenario: string): string[] =>
+  contests
+    .filter((contest) => contest.scenario === scenario)
+    .flatMap((contest) =>
+      systems
+        .filter((system) => figureOf(saved, contest, system)?.[0] === 0)
+        .map((system) => `${system} has 0 for ${contest.words}`),
+    );
+
+/** The failures, and the figures that the pages need but the result lacks. An optional scenario may be absent as a whole. */
+export function faultsIn(saved: Saved): readonly { readonly scenario: string; readonly words: string }[] {
+  const sheet = new Sheet(saved);
+  speedParts(sheet);
+  return steps.flatMap(({ scenario, isOptional }) => {
+    const found = saved.scenarios[scenario];
+    if (!found) return isOptional ? [] : [{ scenario, words: 'it has not run' }];
+    const lacking = sheet.lacking.filter((each) => each.scenario === scenario).map(({ row }) => row);
+    const all =
+      found.failures.length > 0 || lacking.length === 0 ? found.failures : [`no figure for ${lacking.join(', ')}`];
+    return [...all, ...(found.isTrial ? [] : zerosIn(saved, scenario))].map((words) => ({ scenario, words }));
+  });
+}

@@ -1,0 +1,78 @@
+/** The scenarios of `npm run bench -- --publish`, and the loop that runs them within a time limit. */
+import type { Findings } from './saved.ts';
+
+export const limitSeconds = 35 * 60;
+
+export interface Step {
+  readonly scenario: string;
+  readonly options: string;
+  /** Its expected duration on a quiet machine with two cores. */
+  readonly seconds: number;
+  /** It is left out if the time does not allow it. */
+  readonly isOptional?: boolean;
+  /** The systems and programs that must be installed. */
+  readonly needs?: readonly string[];
+}
+
+const rivals = ['etcd', 'nats', 'redis'];
+
+/** The optional steps are in order of importance. `overload` is not one of them, because the report cites it. */
+export const steps: readonly Step[] = [
+  { scenario: 'versus-single', options: '--runs 8 --seconds 0.5', seconds: 215, needs: rivals },
+  { scenario: 'versus-batches', options: '--runs 5 --seconds 0.6', seconds: 230, needs: rivals },
+  { scenario: 'versus-delivery', options: '--runs 3 --seconds 1', seconds: 130, needs: rivals },
+  { scenario: 'failover', options: '--systems ours,etcd,nats', seconds: 165, needs: ['etcd', 'nats'] },
+  { scenario: 'million', options: '--runs 3', seconds: 210, needs: rivals },
+  { scenario: 'stream-appends', options: '--runs 5 --seconds 1', seconds: 75, needs: ['nats', 'reference'] },
+  { scenario: 'stream-conditional', options: '--runs 5 --seconds 1', seconds: 35, needs: ['etcd'] },
+  { scenario: 'group-throughput', options: '--runs 9 --seconds 1', seconds: 75, needs: ['nats'] },
+  { scenario: 'post', options: '--runs 9 --seconds 1', seconds: 45 },
+  { scenario: 'overload', options: '--systems ours', seconds: 35 },
+  { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 270, isOptional: true, needs: ['weed'] },
+  { scenario: 'first-views', options: '--runs 3', seconds: 80, isOptional: true, needs: ['chromium'] },
+  { scenario: 'regions', options: '--runs 2', seconds: 105, isOptional: true },
+  { scenario: 'stream-table', options: '--runs 3', seconds: 55, isOptional: true },
+  { scenario: 'client', options: '--systems ours --runs 1 --seconds 1', seconds: 55, isOptional: true },
+  { scenario: 'tls', options: '--runs 5 --seconds 1', seconds: 85, isOptional: true },
+];
+
+/** A trial has the smallest sizes that still produce every row. It keeps a step's choice of systems. */
+export function optionsOf({ options }: Step, isTrial: boolean): string {
+  if (!isTrial) return `${options} --warm 2`;
+  const systems = /--systems \S+/.exec(options)?.[0] ?? `--systems ours,${rivals}`;
+  return `--quick ${systems} --seconds 0.2 --warm 0.1 --messages 10000 --streams 100 --log-mb 2`;
+}
+
+export interface Runner {
+  /** The seconds since the run began. */
+  elapsed(): number;
+  /** Runs a step, and stops it after `seconds`. Returns nothing if it was stopped before it had a result. */
+  run(step: Step, seconds: number): Promise<Findings | undefined>;
+  /** Takes a step's findings, or the reason why it has none. */
+  save(step: Step, found: Findings | Error): void;
+  say(line: string): void;
+}
+
+/** A step that takes this many times its expected duration is taken to hang. */
+const patience = 3;
+/** The time for stopping the last step and writing the pages. */
+const reserveSeconds = 20;
+
+/** Runs the steps in order. A step that fails or hangs does not end the run. */
+export async function runSteps(chosen: readonly Step[], runner: Runner): Promise<void> {
+  for (const [i, step] of chosen.entries()) {
+    const left = limitSeconds - reserveSeconds - runner.elapsed();
+    const leaveOut = (): void => runner.say(`${step.scenario} is left out: there is no time for it`);
+    if (step.isOptional && step.seconds > left) {
+      leaveOut();
+      continue;
+    }
+    const minutes = Math.ceil(chosen.slice(i).reduce((sum, { seconds }) => sum + seconds, 0) / 60);
+    runner.say(`[${i + 1}/${chosen.length}] ${step.scenario}; about ${minutes} min to go`);
+    const allowed = Math.min(left, patience * step.seconds);
+    const found = allowed > 0 ? await runner.run(step, allowed).catch((error: Error) => error) : undefined;
+    if (found !== undefined) runner.save(step, found);
+    else if (step.isOptional && allowed === left) leaveOut();
+    else runner.save(step, new Error(`it did not finish within ${Math.max(0, Math.round(allowed))} s`));
+  }
+}

@@ -1,0 +1,119 @@
+/** Checks that the published tables are those of the saved result, and how a run deals with failures and its time limit. */
+import { readFileSync } from 'node:fs';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { VerdictBuilder } from '../own.ts';
+import type { BenchResult } from '../result.ts';
+import { faultsIn, pagesOf } from './pages.ts';
+import { limitSeconds, runSteps, type Step, steps } from './plan.ts';
+import { type Findings, findingsOf, isTrial, nothingFound, type Saved, savedFile } from './saved.ts';
+
+const read = (file: string): string => readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8');
+const saved = JSON.parse(read(savedFile)) as Saved;
+
+/** The saved result, with other findings for one scenario. */
+const changed = (name: string, findings: Partial<Findings & { isTrial: boolean }>): Saved => ({
+  ...saved,
+  scenarios: { ...saved.scenarios, [name]: { ...saved.scenarios.failover!, ...nothingFound, ...findings } },
+});
+
+const faultsOf = (name: string, result: Saved): string[] =>
+  faultsIn(result).flatMap(({ scenario, words }) => (scenario === name ? [words] : []));
+
+const Pages = suite('bench: published pages');
+
+Pages('match the saved result, which is complete unless it is a trial', () => {
+  for (const [file, text] of Object.entries(pagesOf(saved, read)))
+    assert.ok(read(file) === text, `${file} differs from ${savedFile}: run npm run bench -- --pages`);
+  if (!isTrial(saved)) assert.equal(faultsIn(saved), []);
+});
+
+Pages('mark a loss as plainly as a win, in both languages', () => {
+  const pagesWith = (ms: number) => {
+    const figures = { failover: { ours: [ms, 0, 0], etcd: [2000, 0, 0], nats: [5000, 0, 0] } } as const;
+    return pagesOf(changed('failover', { figures }), read);
+  };
+  assert.match(pagesWith(20)['README.md']!, '| **20 ms** | 2,000 ms | 5,000 ms | | wins |');
+  assert.match(pagesWith(2100)['docs/speed.md']!, '| 2,100 ms | **2,000 ms** | 5,000 ms | | loses narrowly |');
+  assert.match(pagesWith(3000)['README.es.md']!, '| 3.000 ms | **2.000 ms** | 5.000 ms | | pierde |');
+});
+
+Pages('show missed aims and checks, which are not failures', () => {
+  const judge = new VerdictBuilder();
+  judge.aim('release', 0.8, { least: 0.95 }, 'too slow');
+  judge.look(false, 'some writes failed');
+  const result = { systems: [], figures: [], failures: [], verdicts: [judge.verdict('post', 'ours')] };
+  const missed = changed('post', findingsOf(result as unknown as BenchResult));
+  const page = pagesOf(missed, read)['docs/speed.md']!;
+  assert.match(page, '| 0.80 | ≥0.95: **missed** |');
+  assert.match(page, '- `post` **missed** a check: some writes failed');
+  assert.not.match(page, 'too slow');
+  assert.equal(faultsOf('post', missed), []);
+});
+
+Pages('name a failed scenario, and treat a missing figure as a failure', () => {
+  const failed = changed('post', { failures: ['the disk is full'] });
+  const page = pagesOf(failed, read)['docs/speed.md']!;
+  assert.match(page, '- `post` **failed**: the disk is full');
+  assert.match(page, '0.7.1 | not measured |');
+  assert.equal(faultsOf('post', failed), ['the disk is full']);
+  assert.equal(faultsOf('post', changed('post', {})), ['no figure for release']);
+  const figures = { memory: { ours: [0, 0, 0] } } as const;
+  assert.match(faultsOf('million', changed('million', { figures, isTrial: false })).join(), 'ours has 0');
+});
+
+Pages('all say so if any figure is from a trial run', () => {
+  for (const [file, text] of Object.entries(pagesOf(changed('post', { isTrial: true }), read)))
+    assert.match(text, /quick trial run|prueba rápida/, file);
+});
+
+Pages('must have their markers', () => {
+  assert.throws(() => pagesOf(saved, () => 'no table'), /docs\/speed.md needs the markers/);
+});
+
+const Run = suite('bench: a published run');
+
+/** Runs steps on a simulated clock. Each takes its expected time, unless its name says otherwise. */
+async function outcomesOf(...planned: readonly (readonly [string, number, boolean?])[]) {
+  const chosen = planned.map(
+    ([scenario, seconds, isOptional = false]): Step => ({ scenario, seconds, isOptional, options: '' }),
+  );
+  const outcomes: Record<string, string> = {};
+  let now = 0;
+  await runSteps(chosen, {
+    elapsed: () => now,
+    run: async ({ scenario, seconds }, allowed) => {
+      if (scenario === 'crashes') throw new Error('it crashed');
+      now += scenario === 'hangs' ? allowed : seconds;
+      return scenario === 'hangs' ? undefined : nothingFound;
+    },
+    save: ({ scenario }, found) => {
+      outcomes[scenario] = found instanceof Error ? found.message : 'measured';
+    },
+    say() {},
+  });
+  assert.ok(now < limitSeconds);
+  return outcomes;
+}
+
+Run('goes on after a scenario that crashes or hangs', async () => {
+  assert.equal(await outcomesOf(['crashes', 10], ['hangs', 10], ['works', 10]), {
+    crashes: 'it crashed',
+    hangs: 'it did not finish within 30 s',
+    works: 'measured',
+  });
+});
+
+Run('leaves out the optional scenarios for which there is no time', async () => {
+  assert.equal(await outcomesOf(['first', 2000], ['long', 200, true], ['short', 10, true], ['hangs', 60, true]), {
+    first: 'measured',
+    short: 'measured',
+  });
+});
+
+Run('is planned to fit its time limit', () => {
+  assert.ok(steps.reduce((sum, { seconds }) => sum + seconds, 0) < limitSeconds);
+});
+
+Pages.run();
+Run.run();
