@@ -1,5 +1,5 @@
 /**
- * The on-disk records: the frames in a log segment, and the segment header (R-D1). Pure; the code in actors/log/ reads and
+ * The on-disk records: the frames in a log segment, and the segment header (R-D1). Pure; the code in actors/store/ reads and
  * interprets them.
  *
  *   frame     magic u32 | crc u32 | version u8 | kind u8 | 0 u16 | previousCrc u32 | write f64 | writeStart u32
