@@ -59,6 +59,8 @@ const incidents: Operation = {
             events: [],
             slices: [],
             absences: [],
+            delays: [],
+            until: 1_772_377_580_000,
           },
         ],
       },
