@@ -169,6 +169,14 @@ export function discardRest(req: IncomingMessage): void {
     left -= chunk.length;
     if (left < 0) req.destroy();
   });
-  req.on('end', () => clearTimeout(giveUp));
+  // After `Connection: close`, Node's server would close the socket at once. We close only our side until the body has ended.
+  const { socket } = req;
+  const { destroySoon } = socket;
+  socket.destroySoon = () => void socket.end();
+  req.on('end', () => {
+    clearTimeout(giveUp);
+    socket.destroySoon = destroySoon;
+    if (socket.writableEnded) socket.destroySoon();
+  });
   req.on('close', () => clearTimeout(giveUp));
 }

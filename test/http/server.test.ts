@@ -125,6 +125,20 @@ Server(
   }),
 );
 Server(
+  'reads a refused body before it closes the connection, so that no reset hides the refusal',
+  inWorld(async ({ port, http }) => {
+    const accepted = once(http.server, 'connection');
+    const client = await new RawClient(port).opened();
+    const [socket] = (await accepted) as [Socket];
+    const closed = once(socket, 'close');
+    const body = Buffer.alloc(7 * mebibyte);
+    client.say(`POST / HTTP/1.1\r\n${host}Connection: close\r\nContent-Length: ${body.length}\r\n\r\n`).say(body);
+    await closed;
+    assert.ok(socket.bytesRead > body.length, `read ${socket.bytesRead}`);
+    assert.match(await client.ends(), /^HTTP\/1.1 413 /);
+  }),
+);
+Server(
   'answers Expect: 100-continue with 100 or with a refusal',
   inWorld(async ({ port, node }) => {
     const small = new RawClient(port).say(

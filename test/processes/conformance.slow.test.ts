@@ -64,7 +64,8 @@ async function balancer(targets: () => readonly RealNode[], admit: (req: Incomin
       answer.on('error', () => res.destroy()).pipe(res.writeHead(answer.statusCode ?? 502, answer.headers));
     });
     count(1);
-    req.pipe(forwarded.on('error', () => res.destroy()));
+    // A node may refuse a large body, and close the connection before it has read all of it. Its answer still counts.
+    req.pipe(forwarded.on('error', () => res.headersSent || res.destroy()));
     res.on('close', () => {
       count(-1);
       forwarded.destroy();
