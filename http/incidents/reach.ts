@@ -14,6 +14,7 @@ export const slackMs = 300;
 const reconnectMs = 2000;
 /** A connection that is restored within this time was not lost. */
 const shortMs = 100;
+const lastingMs = 1000;
 
 export const lengthOf = ({ from, to }: Span): number => to - from;
 export const sum = (all: readonly number[]): number => all.reduce((total, one) => total + one, 0);
@@ -97,13 +98,16 @@ function findFailures(nodes: readonly NodePast[], a: NodePast, b: NodePast): rea
   return cutsBetween(a, b).flatMap((cut) => {
     const parts: Span[] = [];
     let { from } = cut;
-    for (const absence of absences.filter((one) => overlap(one, cut) > -reconnectMs && one.from < cut.to)) {
+    const near = absences.filter((one) => overlap(one, cut) > -reconnectMs && one.from < cut.to);
+    for (const absence of near) {
       const isAtStart = absence.from <= from + slackMs;
       if (!isAtStart && lengthOf(absence) < slackMs) continue; // A brief stall does not interrupt a failure.
       if (!isAtStart) parts.push({ from, to: absence.from });
       const graceMs = absence.kind === 'paused' ? Math.min(reconnectMs, 2 * lengthOf(absence)) : reconnectMs;
       from = Math.max(from, absence.to + graceMs);
     }
+    // Brief stalls at its start do not explain a failure that lasts long after them.
+    if (cut.to - from > lastingMs && near.every((one) => lengthOf(one) < slackMs)) from = cut.from;
     return [...parts, { from, to: cut.to }].filter(
       (part) => lengthOf(part) >= shortMs && [a, b].every((end) => isAccountedFor(nodes, end, part)),
     );

@@ -3,6 +3,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { explain, judge } from '../../../http/incidents/judge.ts';
 import { byHarm } from '../../../http/incidents/outages.ts';
+import { linkFailures } from '../../../http/incidents/reach.ts';
 import type { Absence, NodePast, PastEvent } from '../../../http/incidents/view.ts';
 import { sentence } from '../../../http/incidents/words.ts';
 import { exampleIncidents, threeOClock } from '../../support/incidents.ts';
@@ -289,6 +290,20 @@ Judge('blames a wait after a restart on the start, not on the shutdown', () => {
 
 Judge('marks the duration of an ongoing wait as incomplete', () => {
   assert.match(ofWrites(2000, [], 1)[0] ?? '', 'took up to 2.0 s so far');
+});
+
+Judge('blames a link from the start of a long cut, even if a node stalled briefly then', () => {
+  const failuresUntil = (to: number) => {
+    const events = [
+      { at: 2250, kind: 'link_down', peer: 2, ms: 250 },
+      { at: to, kind: 'link_up', peer: 2 },
+    ] as const;
+    const stalled = { ...past(1, events), absences: [{ from: 2100, to: 2250, kind: 'paused' as const }] };
+    const other = past(2, []);
+    return linkFailures([stalled, other], stalled, other);
+  };
+  assert.equal(failuresUntil(5000), [{ from: 2000, to: 5000 }]);
+  assert.equal(failuresUntil(2500), []);
 });
 
 Judge.run();
