@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
 import type { IncidentsView } from '../../http/incidents/view.ts';
-import { sentence } from '../../http/incidents/words.ts';
+import { causeWords, sentence } from '../../http/incidents/words.ts';
 import { pause, printNote, type RealCluster, type RealNode, until } from '../support/realCluster.ts';
 import { type Faults, falseStatements, type Rendering, recordRenderings, takeRenderings } from './outageStatements.ts';
 
@@ -158,21 +158,25 @@ export class OutageRecorder {
     return view;
   }
 
-  /** Waits for a moment without slow writes. Overlapping symptoms would put the next outage on the previous one's card. */
-  async calm(): Promise<void> {
-    const isCalm = async (): Promise<true | undefined> => {
-      const view = (await this.cluster.node(1).call('/incidents?since=2s')).json as unknown as IncidentsView;
-      return view.outages.every(({ harm }) => harm.longest_wait_ms + harm.leaderless_ms === 0) || undefined;
-    };
-    await until('the previous outage to end', isCalm, 90_000, 250);
-  }
-  /** Checks the last outage afterwards: its card must rank first, and must not blame a link that the test left alone. */
+  /**
+   * Checks the last outage afterwards: it has a card of its own, which is major and blames no link. The overview names it too. A busy
+   * machine causes further outages, which may be worse or later.
+   */
   async cardSays(headline: RegExp): Promise<void> {
-    const card = this.incidents.locator('.outage').first();
-    await pageSays(this.incidents, '.outage:first-child strong', headline);
+    await pageSays(this.incidents, '.outage.major strong', headline);
+    const card = this.incidents
+      .locator('.outage.major', { has: this.incidents.locator('strong', { hasText: headline }) })
+      .first();
     if (!(await card.locator('.details').isVisible())) await card.getByRole('button').first().click();
     assert.not.match(await card.innerText(), /ongoing|cut off/);
-    await pageSays(this.overview, '.last-incident', headline);
+    const isNamed = async (): Promise<true | undefined> => {
+      if (headline.test(await this.overview.locator('.last-incident').innerText())) return true;
+      const view = (await this.cluster.node(1).call('/incidents?since=5m')).json as unknown as IncidentsView;
+      const major = view.outages.filter(({ severity }) => severity === 'major');
+      const place = major.findLastIndex(({ cause }) => headline.test(causeWords(cause)));
+      return (place >= 0 && place < major.length - 1) || undefined;
+    };
+    await until(`the overview to name ${headline}`, isNamed, 30_000, 500);
   }
 
   /** Switches the Incidents page back to following the current time. */

@@ -148,7 +148,6 @@ async function disks(story: OutageRecorder): Promise<void> {
 async function blackouts(story: OutageRecorder): Promise<void> {
   const { cluster, overview, pages } = story;
   const silent = /Health unknown Node \d is not responding/;
-  await story.calm();
   await story.outage('both followers paused', /No leader for .*: there was no majority without 1 and 2/, async () => {
     story.causes({ down: [1, 2] });
     for (const id of [1, 2]) cluster.pause(id);
@@ -163,7 +162,6 @@ async function blackouts(story: OutageRecorder): Promise<void> {
   });
   await story.cardSays(/no majority without 1 and 2, which had stalled/);
 
-  await story.calm();
   await story.outage('all nodes killed', /No leader for .*: there was no majority/, async () => {
     story.causes({ down: cluster.ids });
     await Promise.all(cluster.ids.map((id) => cluster.kill(id)));
@@ -175,7 +173,6 @@ async function blackouts(story: OutageRecorder): Promise<void> {
   await story.cardSays(/no majority without 1, 2 and 3, which had crashed or been killed/);
 
   const backlog = 20_000;
-  await story.calm();
   await story.outage("the page's own node killed", /1 crashed or was killed/, async () => {
     story.causes({ down: [1] });
     await cluster.kill(1);
