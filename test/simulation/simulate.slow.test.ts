@@ -105,7 +105,8 @@ Jobs('gives the same totals as a single process', () => {
   const [one, two] = ['1', '2'].map((jobs) => {
     const { status, stdout, summary } = simulate(['--calm', '--seeds', '3', '--from', '5', '--jobs', jobs]);
     assert.is(status, 0, stdout);
-    const { coreSeconds, clusterSecondsPerSecond, ...totals } = summary;
+    const { coreSeconds, clusterSecondsPerSecond, jobs: processes, ...totals } = summary;
+    assert.is(processes, Number(jobs));
     assert.ok(coreSeconds > 0);
     assert.ok(Math.abs(clusterSecondsPerSecond - (totals.simulatedHours * 3600) / coreSeconds) < 0.001);
     return { totals, words: stdout.replace(/[\d.]+ cluster-seconds/, '') };
