@@ -1,4 +1,4 @@
-/** Who is signed in, and what the node lets them do (http/auth/access.ts). */
+/** Tracks the signed-in user and their rights (http/auth/access.ts). */
 import { batch, computed, signal } from '@preact/signals';
 import { covers } from '../http/auth/covers.ts';
 import type { Caller, Grant, TokenFor } from '../http/auth/rights.ts';
