@@ -22,6 +22,14 @@ const put = (path: string, body: unknown, headers = {}) => call(path, { ...asJso
 const append = async (name: string, value: unknown): Promise<string> =>
   (await call(`stream/${name}`, asJson(value))).headers.get('stream-next-offset') ?? '';
 const valuesOf = (list: readonly { value?: unknown }[]): unknown[] => list.map((each) => each.value ?? each);
+/** Reads to the end. One answer may hold only the messages of one archived chunk, and chunks are cut by time. */
+async function readAll(path: string): Promise<string> {
+  const { text, json, headers } = await call(`stream/${path}`);
+  assert.ok(Array.isArray(json), `${path}: ${text}`);
+  const values = valuesOf(json).join('');
+  if (headers.has('stream-up-to-date') || !path.includes('offset=')) return values;
+  return values + (await readAll(path.replace(/offset=[^&]+/, `offset=${headers.get('stream-next-offset')}`)));
+}
 const claim = (group: string, timeoutMs = 0) =>
   call(`groups/${group}/claim?timeout=${timeoutMs}`, asJson({ worker: 'w' }));
 
@@ -46,13 +54,13 @@ Outage('reads that need old messages get a 503, and succeed once the bucket is b
   const reads = {
     'old/only': 'ab',
     'old/mixed': 'cdef',
-    'old/mixed?offset=first&envelope=true': 'cd',
-    'old/mixed?offset=-1&live=long-poll': 'cd',
+    'old/mixed?offset=first&envelope=true': 'cdef',
+    'old/mixed?offset=-1&live=long-poll': 'cdef',
     'old/mixed?envelope=true&last=3': 'def',
     'old/only?offset=last': 'b',
     fork: 'abg',
     'fork?envelope=true&last=2': 'bg',
-    'old/*?offset=first': 'abcd',
+    'old/*?offset=first': 'abcdefh',
   };
   world.setBucket('down');
   for (const path of [...Object.keys(reads), 'old/only?offset=-1&live=sse']) {
@@ -72,10 +80,7 @@ Outage('reads that need old messages get a 503, and succeed once the bucket is b
   assert.is((await put('stream/cut', [], cut)).json?.code, 'ARCHIVE_UNAVAILABLE');
 
   world.setBucket('up');
-  for (const [path, values] of Object.entries(reads)) {
-    const { text, json } = await call(`stream/${path}`);
-    assert.ok(Array.isArray(json) && valuesOf(json).join('').startsWith(values), `${path}: ${text}`);
-  }
+  for (const [path, values] of Object.entries(reads)) assert.is(await readAll(path), values, path);
   assert.is((await put('stream/cut', [], cut)).status, 201);
 });
 
