@@ -79,6 +79,14 @@ export function summaryLine(passed: number, failed: number, skipped: number): st
   return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 }
 
+/** Repeats a file's failures at the end of the run, because their full output may be thousands of lines further up. */
+export function recapOf(name: string, { troubles, output }: Pick<FileOutcome, 'troubles' | 'output'>): string {
+  const tests = [...output.matchAll(/^ +FAIL +(.*)\n\s*(.*)/gm)].map(([, test, why]) => `${test}: ${why}`);
+  return [`failed (see above): ${name}`, ...[...troubles, ...tests].map((line) => `    ${line.slice(0, 500)}`)].join(
+    '\n',
+  );
+}
+
 // -------------------------------------------------------------------------------------------------------- running
 
 interface Job {
@@ -194,6 +202,7 @@ async function main(): Promise<void> {
   if (leftOut > 0) say(`skipped: ${leftOut} files that need a Unix system`);
   const sum = { passed: 0, failed: 0, skipped: leftOut };
   const triedAgain: string[] = [];
+  const failures: string[] = [];
   const noTime: FileOutcome = { passed: 0, failed: 1, skipped: 0, troubles: ['no time left'], output: '', ms: 0 };
 
   const complete = async (job: Job, timeoutMs: number, inBackground = false): Promise<void> => {
@@ -206,6 +215,7 @@ async function main(): Promise<void> {
       outcome = await attempt();
     }
     show(job.name, outcome);
+    if (outcome.failed > 0) failures.push(recapOf(job.name, outcome));
     sum.passed += outcome.passed;
     sum.failed += outcome.failed;
     sum.skipped += outcome.skipped;
@@ -239,6 +249,7 @@ async function main(): Promise<void> {
   };
   await Promise.all([foreground(), background()]);
 
+  for (const failure of failures) say(failure);
   if (triedAgain.length > 0) say(`retried (see above): ${triedAgain.join(', ')}`);
   const nothing = jobs.length + leftOut === 0;
   if (nothing) say(`no test file has ${plan.words.join(' or ')} in its path`);

@@ -9,6 +9,7 @@ import {
   mayTryAgain,
   onlyComputes,
   planOf,
+  recapOf,
   runsOn,
   summaryLine,
   type TestPlan,
@@ -194,6 +195,16 @@ Tiers('are filtered by words', () => {
 Tiers('end with a line of counts', () => {
   assert.is(summaryLine(5, 0, 0), '5 passed, 0 failed');
   assert.is(summaryLine(5, 1, 2), '5 passed, 1 failed, 2 skipped');
+});
+
+Tiers('repeat each failure with its cause at the end', () => {
+  const output =
+    '  sums  ✘ •   (1 / 2)\n\n   FAIL  sums  "adds"\n    expected 2  (is)\n\n    at assert (index.mjs:33:8)\n';
+  assert.equal(recapOf('test/sums.test.ts', { output, troubles: ['exit code 1'] }).split('\n'), [
+    'failed (see above): test/sums.test.ts',
+    '    exit code 1',
+    '    sums  "adds": expected 2  (is)',
+  ]);
 });
 
 Needs('skips with a notice if a program is missing, but fails if CI is set', () => {
