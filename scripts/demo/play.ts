@@ -9,7 +9,7 @@ import { type Cluster, nodeOf, pause, pollUntil } from '../experiment/cluster.ts
 import { Load } from '../experiment/load.ts';
 import { gapAround } from '../experiment/statistics.ts';
 import { holdMs, type Marks } from './pace.ts';
-import { goTo, type Stage, scrollTo } from './stage.ts';
+import { goTo, reconnect, type Stage, scrollTo } from './stage.ts';
 import type { RoleWatcher } from './standings.ts';
 import type { Numbers, Words } from './words.ts';
 
@@ -147,6 +147,7 @@ export async function play({ cluster, stage, standings, words, numbers, speed, s
     await stage.caption(words.reviving(leader));
     const shortest = pause(holdMs(words.reviving(leader), 0, speed));
     await wait(`${leader} leads again`, backWithinMs, () => standings.leaderOfAll === leader || null);
+    await reconnect(stage.dashboardOf(leader));
     const back = now();
     await shortest;
     await tell(words.back(leader, successor), 5_000);

@@ -115,6 +115,12 @@ export class Stage {
 export const goTo = (dashboard: Frame, route: Route): Promise<void> =>
   dashboard.evaluate(`location.hash = '${route}'`).then(() => {});
 
+/** A dashboard may wait ten seconds before it tries its node again. It tries at once if it hears that the network is back. */
+export async function reconnect(dashboard: Frame): Promise<void> {
+  await dashboard.evaluate(`dispatchEvent(new Event('online'))`);
+  await dashboard.locator('header .connection.live').waitFor();
+}
+
 /** Scrolls smoothly to the element, as far as the page allows. Without a selector, scrolls to the top. */
 export const scrollTo = (dashboard: Frame, selector?: string, block: 'start' | 'end' = 'end'): Promise<void> =>
   dashboard
