@@ -93,10 +93,12 @@ function whyLost(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, 
   // A stop explains nothing once the node has restarted.
   const ending = own.events.findLast(({ kind, at }) => (kind === 'stopping' || kind === 'started') && at <= around.to);
   if (ending?.kind === 'stopping' && ending.at >= during.from - stoppingMs) return { kind: 'stopped', node: lost };
+  // A transfer of leadership is deliberate. A stall during it is the cause only if it took up most of the gap.
+  const isIncidental = absence?.kind === 'paused' && 2 * overlap(absence, during) < lengthOf(during);
+  if (left?.why === 'handed_over' && (!absence || isIncidental)) return whyHandedOver(nodes, own, next, during);
   if (absence?.kind === 'paused') return { kind: 'paused', node: lost, ms: Math.round(absence.to - absence.from) };
   if (absence) return { kind: absence.kind, node: lost };
   if (left?.why === 'renewed') return { kind: 'renewed', node: lost };
-  if (left?.why === 'handed_over') return whyHandedOver(nodes, own, next, during);
   const slow = lasting(own, 'disk_slow', { from: during.from - 2000, to: during.to });
   if (left?.why === 'stuck' && slow) return { kind: 'disk_slow', node: lost, ms: slow.ms ?? 0 };
   return whyIsolated(nodes, own, around);

@@ -1,6 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
+import { leaderlessCause } from '../../../http/incidents/causes.ts';
 import { explain, judge } from '../../../http/incidents/judge.ts';
 import { byHarm } from '../../../http/incidents/outages.ts';
 import { linkFailures } from '../../../http/incidents/reach.ts';
@@ -304,6 +305,16 @@ Judge('blames a link from the start of a long cut, even if a node stalled briefl
   };
   assert.equal(failuresUntil(5000), [{ from: 2000, to: 5000 }]);
   assert.equal(failuresUntil(2500), []);
+});
+
+Judge('blames a stall during a transfer of leadership only if it took up most of the gap', () => {
+  const causeWithStall = (ms: number) => {
+    const events = [{ at: 2000, kind: 'steps_down', epoch: epoch(1, 2), why: 'handed_over' }] as const;
+    const nodes = [past(1, []), past(2, events, [{ from: 2010, to: 2010 + ms, kind: 'paused' }]), past(3, [])];
+    return leaderlessCause(nodes, 2, 3, { from: 2000, to: 2450 });
+  };
+  assert.equal(causeWithStall(160), { kind: 'handed_over', node: 2, to: 3 });
+  assert.equal(causeWithStall(400), { kind: 'paused', node: 2, ms: 400 });
 });
 
 Judge.run();
