@@ -71,6 +71,8 @@ async function balancer(targets: () => readonly RealNode[], admit: (req: Incomin
       forwarded.destroy();
     });
   });
+  // One of the suite's tests blocks its process for seconds, so it would not notice that an idle connection was closed meanwhile.
+  server.keepAliveTimeout = 0;
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const close = (): void => void server.close().closeAllConnections();
   return { port: (server.address() as AddressInfo).port, isBusy: (node: RealNode) => (open.get(node) ?? 0) > 0, close };
