@@ -7,6 +7,7 @@
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import * as assert from 'uvu/assert';
+import { ownerOf } from '../../actors/protocol/epoch.ts';
 import type { IncidentsView } from '../../http/incidents/view.ts';
 import { causeWords, sentence } from '../../http/incidents/words.ts';
 import { pause, printNote, type RealCluster, type RealNode, until } from '../support/realCluster.ts';
@@ -53,6 +54,13 @@ const electionsAt = (node: RealNode) =>
     .logLines()
     .filter(({ event }) => event === 'leader_elected')
     .map(({ leader, epoch, time }) => ({ leader, epoch, at: Date.parse(`${time}`) }));
+
+/** The elections that `winner` won with this node's vote. A winner names itself at once, but logs it only after its first commit. */
+const votesAt = (node: RealNode, winner: number) =>
+  node
+    .logLines()
+    .filter(({ event, epoch }) => event === 'promise_given' && ownerOf(Number(epoch)) === winner)
+    .map(({ time }) => ({ leader: winner, at: Date.parse(`${time}`) }));
 
 /** Unfolds one card after another on the Incidents page, and selects the first detail that matches. */
 async function selectDetail(page: Page, wanted: RegExp): Promise<void> {
@@ -207,12 +215,13 @@ export class OutageRecorder {
     }
   }
 
-  /** Checks that the overview showed only leaders that its node followed, in order, and none before its election. */
+  /** Checks that the overview showed only leaders that its node followed or became, in order, and none before its election. */
   async #judgeOverview(): Promise<void> {
     const named = await this.overview.evaluate<{ leader: number; at: number }[]>('leadersNamed');
     await until(`the log of 1 to have ${JSON.stringify(named)}`, () => {
+      const won = [2, 3].flatMap((id) => votesAt(this.cluster.node(id), 1));
       let found = 0;
-      for (const { leader, at } of electionsAt(this.cluster.node(1)))
+      for (const { leader, at } of [...electionsAt(this.cluster.node(1)), ...won].sort((a, b) => a.at - b.at))
         if (leader === named[found]?.leader && at <= (named[found]?.at ?? 0)) found++;
       return found === named.length || undefined;
     });
