@@ -96,12 +96,15 @@ function whyLost(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, 
   // A transfer of leadership is deliberate. A stall during it is the cause only if it took up most of the gap.
   const isIncidental = absence?.kind === 'paused' && 2 * overlap(absence, during) < lengthOf(during);
   if (left?.why === 'handed_over' && (!absence || isIncidental)) return whyHandedOver(nodes, own, next, during);
+  // A brief stall does not explain links that stayed down long after it.
+  const isolation = whyIsolated(nodes, own, around);
+  if (absence?.kind === 'paused' && lengthOf(absence) < slackMs && isolation.kind === 'cut_off') return isolation;
   if (absence?.kind === 'paused') return { kind: 'paused', node: lost, ms: Math.round(absence.to - absence.from) };
   if (absence) return { kind: absence.kind, node: lost };
   if (left?.why === 'renewed') return { kind: 'renewed', node: lost };
   const slow = lasting(own, 'disk_slow', { from: during.from - 2000, to: during.to });
   if (left?.why === 'stuck' && slow) return { kind: 'disk_slow', node: lost, ms: slow.ms ?? 0 };
-  return whyIsolated(nodes, own, around);
+  return isolation;
 }
 
 function whyHandedOver(nodes: readonly NodePast[], own: NodePast, next: NodeId | null, during: Span): Cause {

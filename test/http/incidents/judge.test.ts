@@ -317,4 +317,17 @@ Judge('blames a stall during a transfer of leadership only if it took up most of
   assert.equal(causeWithStall(400), { kind: 'paused', node: 2, ms: 400 });
 });
 
+Judge("blames the leader's links rather than its brief stall, if they stayed down long after it", () => {
+  const causeWithCutUntil = (to: number) => {
+    const cut = (peer: NodeId): PastEvent[] => [
+      { at: 2000, kind: 'link_down', peer },
+      { at: to, kind: 'link_up', peer },
+    ];
+    const leader = past(3, [], [{ from: 1900, to: 2120, kind: 'paused' }]);
+    return leaderlessCause([past(1, cut(3)), past(2, cut(3)), leader], 3, 2, { from: 2000, to: 2250 });
+  };
+  assert.equal(causeWithCutUntil(5000), { kind: 'cut_off', node: 3, peers: [1, 2] });
+  assert.equal(causeWithCutUntil(2300), { kind: 'paused', node: 3, ms: 220 });
+});
+
 Judge.run();
