@@ -69,6 +69,7 @@ async function balancer(targets: () => readonly RealNode[], admit: (req: Incomin
     res.on('close', () => {
       count(-1);
       forwarded.destroy();
+      req.unpipe().resume(); // The rest of a refused body would block the client's next request on this connection.
     });
   });
   // One of the suite's tests blocks its process for seconds, so it would not notice that an idle connection was closed meanwhile.
