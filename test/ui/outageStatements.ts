@@ -86,7 +86,10 @@ export function falseStatements(
     [/Node (\d) cannot reach (\d)(?:, last update [\d:]+)?\./g, wereApart],
     [/, but \d reports (\d) as the leader/g, led],
     [/Node \d has had no leader for [\d.]+ \w+\./g, () => wasLeaderless],
-    [/Writes to this node wait for a leader \(ten seconds by default\) and are then rejected\./g, () => wasLeaderless],
+    [
+      /Writes to this node wait for a leader \(ten seconds by default\) and are then rejected\./g,
+      () => wasLeaderless || apart.length > 1,
+    ],
     [/The disk on node (\d) is full: writes are rejected\./g, (id) => disks.includes(id)],
     [/Node (\d) is [\d.]+ \w+ behind the leader\./g, (id) => disks.includes(id) || id === self || apart.includes(id)],
   ];
