@@ -31,7 +31,9 @@ export async function getIncidents(edge: Needs, ctx: Context): Promise<void> {
   const { nodeId, peers } = edge.node.status();
   const farthestMs = Math.max(0, ...peers.map(({ rttMs }) => rttMs ?? 0));
   const known = Date.now() - noticedMs - Math.ceil(roundTrips * farthestMs);
-  sendJson(ctx, 200, { node: nodeId, ...(await investigate((period) => historiesOf(edge, period), span, known)) });
+  const isWanted = (): boolean => !ctx.req.socket.destroyed;
+  const found = await investigate((period) => historiesOf(edge, period), span, known, isWanted);
+  if (found) sendJson(ctx, 200, { node: nodeId, ...found });
 }
 
 async function historiesOf({ node, incidentHistory }: Needs, { from, to }: Span): Promise<readonly NodePast[]> {
@@ -47,13 +49,15 @@ async function historiesOf({ node, incidentHistory }: Needs, { from, to }: Span)
 
 /**
  * Judges the requested period, of which nothing after `known` is certain yet. If an outage reaches beyond the histories that were
- * collected, it collects them again for a longer period.
+ * collected, it collects them again for a longer period. It gives up once the client has left, so that retries do not pile up on a
+ * busy node.
  */
 export async function investigate(
   collect: (period: Span) => Promise<readonly NodePast[]>,
   asked: Span,
   known: number,
-): Promise<Omit<IncidentsView, 'node'>> {
+  isWanted = (): boolean => true,
+): Promise<Omit<IncidentsView, 'node'> | undefined> {
   const first = await collect(asked);
   let [period, histories] = [asked, first];
   for (let round = 1; ; round++) {
@@ -63,7 +67,9 @@ export async function investigate(
     const nodes = histories.map((one) =>
       isHeard(one) ? { ...one, slices: pastOf(first, one.id)?.slices ?? [], until } : one,
     );
-    const judgement = await inTurns(judging(nodes, asked.from, Math.max(asked.from, Math.min(asked.to, known))));
+    const steps = judging(nodes, asked.from, Math.max(asked.from, Math.min(asked.to, known)));
+    const judgement = await inTurns(steps, isWanted);
+    if (!judgement) return undefined;
     const { from, to } = hullOf([period, ...judgement.outages.map(({ details }) => hullOf(details))]);
     const [earlier, later] = [period.from - from, to - period.to].map((ms) => (ms > contextMs / 2 ? to - from : 0));
     if ((!earlier && !later) || round === maxRounds) return { ...asked, nodes, ...judgement };
@@ -73,12 +79,13 @@ export async function investigate(
 }
 
 /** Lets the node work between steps. A leader that was busy for longer would miss its heartbeats, and cause an election. */
-async function inTurns<Result>(steps: Steps<Result>): Promise<Result> {
+async function inTurns<Result>(steps: Steps<Result>, isWanted: () => boolean): Promise<Result | undefined> {
   for (let began = performance.now(); ; ) {
     const { done, value } = steps.next();
     if (done) return value;
     if (performance.now() - began < turnMs) continue;
     await nextTurn();
+    if (!isWanted()) return undefined;
     began = performance.now();
   }
 }

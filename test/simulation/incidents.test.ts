@@ -163,7 +163,7 @@ for (const seed of someOf([5, 1]))
       });
       const end = town.now;
       const ask = async (period: Span): Promise<readonly Outage[]> =>
-        (await investigate(async (span) => random.shuffle(town.pasts(span)), period, town.now)).outages;
+        (await investigate(async (span) => random.shuffle(town.pasts(span)), period, town.now))!.outages;
       const outages = await ask({ from: town.begunAt, to: end });
       const story = outages
         .map(({ details }) => details.map((one) => `${one.from} ${sentence(one)}`).join('\n'))

@@ -147,7 +147,7 @@ Route(
   }),
 );
 
-Route('lets the node work while it judges a long history', async () => {
+Route('lets the node work while it judges a long history, and gives up if the client leaves', async () => {
   const absences = Array.from({ length: 1000 }, (_, i) => ({
     from: i * 1e5,
     to: i * 1e5 + 500,
@@ -156,9 +156,16 @@ Route('lets the node work while it judges a long history', async () => {
   const history: NodePast = { id: 1, heard: 'itself', clock: null, since: 0, events: [], slices: [], absences };
   let hasWorked = false;
   setImmediate(() => (hasWorked = true));
-  const { outages } = await investigate(async () => [history], { from: 0, to: 1e8 }, 1e8);
-  assert.is(outages.length, 1000);
+  const judged = (isWanted: boolean) =>
+    investigate(
+      async () => [history],
+      { from: 0, to: 1e8 },
+      1e8,
+      () => isWanted,
+    );
+  assert.is((await judged(true))?.outages.length, 1000);
   assert.ok(hasWorked);
+  assert.is(await judged(false), undefined);
 });
 
 Route.run();
