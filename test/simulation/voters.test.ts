@@ -245,6 +245,26 @@ slow(Voters)('the cluster grows from one to three to five voters, and shrinks to
   assert.equal(scenario.verdict([1, 2, 3, 4, 5]), []);
 });
 
+Voters('a deposed leader does not report that its outdated voters are in place already (R28)', () => {
+  const scenario = Scenario.up();
+  const { cluster } = scenario;
+  const voters = (...ids: readonly NodeId[]): Change => ({ voters: ids.map((id) => ({ id })) });
+  assert.is(order(scenario, 3, { format: 2 }).kind, 'done');
+  cluster.join(4);
+  cluster.start(4);
+  scenario.run(2000);
+  // The others' frames never reach node 3, and it is paused, so it wakes up in the belief that it leads.
+  cluster.network.isolate(3);
+  cluster.pause(3);
+  assert.is(cluster.settleLeader(2), 2);
+  scenario.run(500);
+  assert.is(order(scenario, 2, voters(1, 2, 4)).kind, 'done');
+  const outcome = sendAdminRequest(scenario, 3, voters(1, 2, 3));
+  cluster.resume(3);
+  scenario.run(20_000);
+  assert.is(outcome()?.kind, 'unknown');
+});
+
 Voters('a dangerous change is refused with a reason', () => {
   const scenario = Scenario.up();
   const { cluster } = scenario;

@@ -7,6 +7,7 @@
  * - A change that an earlier leader started is completed even without a request, but only by a voter of the new set (R30).
  * - A new cluster agrees on the newest log format that all its founders support before it takes its first message (R40).
  * - Requests are handled one at a time. Each is validated only when its turn comes.
+ * - A request that needs no entry succeeds only after a read round, because a deposed leader has an outdated configuration.
  */
 
 import { type TrimTarget, withGaps } from '../../protocol/archive/state.ts';
@@ -40,32 +41,49 @@ interface Ask {
   readonly nonce: number;
   readonly order: Order;
 }
+interface QueuedAsk extends Ask {
+  /** The log's last index when the request arrived. A later entry that is committed proves that this node still led then. */
+  readonly arrivedAfter: Index;
+}
+
+/** What the changes need from their leader. */
+export interface Leadership {
+  readonly connected: () => readonly Candidate[];
+  /** Asks a majority whether this node still leads. Each call is answered by one call of `confirmed`, in order. */
+  readonly confirm: () => void;
+}
 
 export class Changes {
   readonly #core: Core;
-  readonly #connected: () => readonly Candidate[];
+  readonly #leadership: Leadership;
   readonly trimmer: Trimmer;
   readonly retention: Retention;
   readonly checkpointer: Checkpointer;
   readonly archiving: Archiving;
-  #asks: readonly Ask[] = [];
+  #asks: readonly QueuedAsk[] = [];
+  /** The requests that were fulfilled already and wait for their read round, each with the revision that fulfilled it. */
+  readonly #unconfirmed: (Ask & { readonly revision: Index })[] = [];
   /** The request that is waiting for the archive. */
   #waiting: { readonly ask: Ask; readonly until: number } | null = null;
 
-  constructor(core: Core, epoch: Epoch, streams: StreamWriter, connected: () => readonly Candidate[]) {
+  constructor(core: Core, epoch: Epoch, streams: StreamWriter, leadership: Leadership) {
     this.#core = core;
     this.trimmer = new Trimmer(core, epoch, streams);
     this.retention = new Retention(core);
     this.checkpointer = new Checkpointer(core, streams);
     this.archiving = new Archiving(core);
-    this.#connected = connected;
+    this.#leadership = leadership;
   }
 
-  /** Queues a request. A retry has the same nonce, and is ignored while the original is still queued. */
+  /** Queues a request. A retry has the same nonce, and is ignored while the original is unanswered. */
   ask(ask: Ask): void {
-    if (this.#asks.some(({ peer, nonce }) => peer === ask.peer && nonce === ask.nonce)) return;
-    if (this.#asks.length < asksMax) this.#asks = [...this.#asks, ask];
+    const unanswered = this.#unanswered;
+    if (unanswered.some(({ peer, nonce }) => peer === ask.peer && nonce === ask.nonce)) return;
+    if (unanswered.length < asksMax) this.#asks = [...this.#asks, { ...ask, arrivedAfter: this.#core.log.last.index }];
     else this.#answer(ask, { kind: 'refused', code: 'CLUSTER_REFUSED', reason: 'too many admin requests are waiting' });
+  }
+  get #unanswered(): readonly Ask[] {
+    return [...this.#unconfirmed, ...this.#asks];
   }
 
   /** Whether a retention check is due, or a request has waited too long. */
@@ -88,20 +106,21 @@ export class Changes {
     const { newest, newestIndex } = log.configurations;
     if (newestIndex > log.commit) return null;
     if (!newest.isSettled) return newest.isNow(self, disk) ? this.#entry(() => settled(newest)) : null;
-    const beginning = this.#isEmpty ? judgeInitialFormat(newest, this.#connected(), foundersFormat) : null;
+    const { connected } = this.#leadership;
+    const beginning = this.#isEmpty ? judgeInitialFormat(newest, connected(), foundersFormat) : null;
     if (beginning?.kind === 'append') return this.#entry(beginning.configuration);
     const archive = this.archiving.next();
     if (archive) return this.#entry(() => new Configuration({ ...newest, archive }));
     if (this.checkpointer.isDue) return this.#dated(this.checkpointer.next());
     for (const ask of this.#asks) {
-      const verdict = judgeAdminRequest(ask.order, newest, this.#connected(), log.lastCommittedId, log.nextId);
+      const verdict = judgeAdminRequest(ask.order, newest, connected(), log.lastCommittedId, log.nextId);
       if (verdict.kind === 'append') return this.#entry(verdict.configuration);
       if (verdict.kind === 'trim' && (this.archiving.allows({ id: verdict.firstId }) || this.#mayWait(ask)))
         return this.#trim({ id: verdict.firstId }, (index) => index);
       this.#asks = this.#asks.slice(1);
       this.#waiting = null;
-      const answer = verdict.kind === 'trim' ? this.#notArchived : verdict;
-      this.#answer(ask, answer.kind === 'done' ? { kind: 'done', revision: newest.revision } : answer);
+      if (verdict.kind === 'done') this.#succeed(ask, newest.revision);
+      else this.#answer(ask, verdict.kind === 'trim' ? this.#notArchived : verdict);
     }
     const due = this.retention.next();
     if (due === null || 'type' in due) {
@@ -109,6 +128,17 @@ export class Changes {
       return this.#dated(due);
     }
     return this.#trim(due, () => newest.revision);
+  }
+
+  #succeed(ask: QueuedAsk, revision: Index): void {
+    if (this.#core.log.commit > ask.arrivedAfter) return this.#answer(ask, { kind: 'done', revision });
+    this.#unconfirmed.push({ ...ask, revision });
+    this.#leadership.confirm();
+  }
+  /** A majority has confirmed that this node still led when it judged the oldest unconfirmed request. */
+  confirmed(): void {
+    const ask = this.#unconfirmed.shift();
+    if (ask) this.#answer(ask, { kind: 'done', revision: ask.revision });
   }
 
   #mayWait(ask: Ask): boolean {
@@ -165,8 +195,9 @@ export class Changes {
 
   /** Called when leadership ends. The senders retry their requests with the next leader. */
   end(): void {
-    for (const ask of this.#asks) this.#answer(ask, { kind: 'notLeader' });
+    for (const ask of this.#unanswered) this.#answer(ask, { kind: 'notLeader' });
     this.#asks = [];
+    this.#unconfirmed.length = 0;
   }
 
   #answer({ peer, nonce }: Ask, answer: Told['answer']): void {

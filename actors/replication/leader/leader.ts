@@ -50,6 +50,9 @@ interface Forming {
   readonly entry: 'barrier' | InternalEntry | null;
 }
 
+/** Marks the read rounds that admin requests wait for. No read has a negative nonce. */
+const adminNonce = -1;
+
 export class Leader {
   readonly epoch: Epoch;
   readonly #core: Core;
@@ -95,7 +98,10 @@ export class Leader {
       this.#answers.repeated(submission, earlier),
     );
     this.streams = new StreamWriter(core);
-    this.changes = new Changes(core, epoch, this.streams, () => core.candidates(this.followers.progress.keys(), near));
+    this.changes = new Changes(core, epoch, this.streams, {
+      connected: () => core.candidates(this.followers.progress.keys(), near),
+      confirm: () => this.#awaitRound(core.self, adminNonce, 0),
+    });
     this.#form({ writes: [], count: 1, entry: 'barrier' });
   }
 
@@ -363,6 +369,10 @@ export class Leader {
     if (!this.established) return this.#noRead(peer, nonce);
     const index = Math.max(this.#core.log.commit, this.followers.highestEarlyCommit);
     if (epoch === this.epoch && this.#isMajorityWith(peer)) return this.#serve([{ peer, nonce, index }]);
+    this.#awaitRound(peer, nonce, index);
+  }
+
+  #awaitRound(peer: NodeId, nonce: number, index: Index): void {
     this.reads.ask(peer, nonce, index);
     this.#beginRound();
   }
@@ -386,8 +396,9 @@ export class Leader {
   #serve(reads: readonly ConfirmedRead[]): void {
     const { self, scope } = this.#core;
     for (const { peer, nonce, index } of reads) {
-      if (peer === self) tell(scope, 'sessions', { type: 'readIndex.confirmed', nonce, epoch: this.epoch, index });
-      else this.#core.send(peer, { kind: 'readIndexOk', nonce, epoch: this.epoch, index });
+      if (peer !== self) this.#core.send(peer, { kind: 'readIndexOk', nonce, epoch: this.epoch, index });
+      else if (nonce === adminNonce) this.changes.confirmed();
+      else tell(scope, 'sessions', { type: 'readIndex.confirmed', nonce, epoch: this.epoch, index });
     }
     this.#beginRound();
   }
@@ -427,6 +438,6 @@ export class Leader {
     this.#forming = null;
     const waiting = [...this.#submissions.takeAll(), ...this.#keys.waiting, ...this.#recall.waiting];
     this.#answers.refuseAll([...forming, ...waiting], 'notLeader');
-    for (const { peer, nonce } of this.reads.abandon()) this.#noRead(peer, nonce);
+    for (const { peer, nonce } of this.reads.abandon()) if (nonce !== adminNonce) this.#noRead(peer, nonce);
   }
 }
