@@ -15,6 +15,8 @@ import type { Absence, Cause, NodePast, PastEvent } from './view.ts';
 
 /** A stopping leader first transfers leadership. A stop request explains a loss of leadership for at most this long. */
 const stoppingMs = 10_000;
+/** When a change of voters removes the leader, the next leader completes the change within this time (R30). */
+const changingMs = 5000;
 /** A shorter pause cannot make a node miss enough heartbeats to lose a connection or its leadership. */
 const harmlessMs = 150;
 
@@ -93,9 +95,13 @@ function whyLost(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, 
   // A stop explains nothing once the node has restarted.
   const ending = own.events.findLast(({ kind, at }) => (kind === 'stopping' || kind === 'started') && at <= around.to);
   if (ending?.kind === 'stopping' && ending.at >= during.from - stoppingMs) return { kind: 'stopped', node: lost };
-  // A transfer of leadership is deliberate. A stall during it is the cause only if it took up most of the gap.
-  const isIncidental = absence?.kind === 'paused' && 2 * overlap(absence, during) < lengthOf(during);
-  if (left?.why === 'handed_over' && (!absence || isIncidental)) return whyHandedOver(nodes, own, next, during);
+  if (left?.why === 'handed_over' && (!absence || absence.kind === 'paused')) {
+    const forced = whyUnfit(nodes, own, next, during);
+    if (forced) return forced;
+    // A transfer of leadership is deliberate. A stall during it is the cause only if it took up most of the gap.
+    if (!absence || 2 * overlap(absence, during) < lengthOf(during))
+      return next === null ? unknown : { kind: 'handed_over', node: lost, to: next };
+  }
   // A brief stall does not explain links that stayed down long after it.
   const isolation = whyIsolated(nodes, own, around);
   if (absence?.kind === 'paused' && lengthOf(absence) < slackMs && isolation.kind === 'cut_off') return isolation;
@@ -107,14 +113,15 @@ function whyLost(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, 
   return isolation;
 }
 
-function whyHandedOver(nodes: readonly NodePast[], own: NodePast, next: NodeId | null, during: Span): Cause {
-  const voters = votersAt(nodes, during.to + slackMs);
+/** Why a leader had to transfer its leadership, or null if it only made way for the preferred leader. */
+function whyUnfit(nodes: readonly NodePast[], own: NodePast, next: NodeId | null, during: Span): Cause | null {
+  // A lower id is never preferred, so a change that took longer cannot be mistaken for an unrelated one.
+  const voters = votersAt(nodes, during.to + (next !== null && next < own.id ? changingMs : slackMs));
   if (!voters.includes(own.id)) return { kind: 'voters_changed', voters };
   const room = own.events.findLast(
     ({ kind, at }) => at <= during.from && (kind === 'disk_full' || kind === 'disk_has_room'),
   );
-  if (room?.kind === 'disk_full') return { kind: 'disk_full', nodes: [own.id] };
-  return next === null ? unknown : { kind: 'handed_over', node: own.id, to: next };
+  return room?.kind === 'disk_full' ? { kind: 'disk_full', nodes: [own.id] } : null;
 }
 
 function notHeard(nodes: readonly NodePast[], lost: NodeId, around: Span): Cause {

@@ -37,14 +37,15 @@ export function eventsOf(node: NodePast, one: EventKind, other = one): readonly 
   return events;
 }
 
-/** The voters at a given time. If no node has recorded them, all nodes count as voters. */
+/**
+ * The voters at a given time, as most nodes knew them: a node that has just started may only know its PEERS, or outdated voters.
+ * In a tie, the newest record wins. If no node has recorded them, all nodes count as voters.
+ */
 export function votersAt(nodes: readonly NodePast[], at: number): readonly NodeId[] {
-  let newest: PastEvent | undefined;
-  for (const node of nodes) {
-    const last = eventsOf(node, 'voters').findLast((event) => event.at <= at);
-    if (last && last.at >= (newest?.at ?? Number.NEGATIVE_INFINITY)) newest = last;
-  }
-  return newest?.voters ?? nodes.map(({ id }) => id);
+  const known = nodes.flatMap((node) => eventsOf(node, 'voters').findLast((event) => event.at <= at) ?? []);
+  const support = (one: PastEvent): number => known.filter(({ voters }) => `${voters}` === `${one.voters}`).length;
+  const [best] = known.toSorted((a, b) => support(b) - support(a) || b.at - a.at);
+  return best?.voters ?? nodes.map(({ id }) => id);
 }
 
 interface TermStart {

@@ -160,7 +160,10 @@ export class OutageRecorder {
 
     const span = [from - 500, view.to].map((at) => new Date(at).toISOString()).join('/');
     await page.evaluate(`location.hash = '#incidents/${span}'`);
-    await selectDetail(page, explained);
+    await selectDetail(page, explained).catch((error: Error) => {
+      const gaps = view.incidents.filter(({ kind }) => kind === 'no_leader').map((one) => sentence(one));
+      throw new Error(`node 1 reported ${JSON.stringify(gaps)}, and we ${error.message}`);
+    });
     await pageSays(page, '.why', explained);
     await picture(page, name);
     return view;

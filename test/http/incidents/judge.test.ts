@@ -3,6 +3,7 @@ import * as assert from 'uvu/assert';
 import type { NodeId } from '../../../actors/protocol/epoch.ts';
 import { leaderlessCause } from '../../../http/incidents/causes.ts';
 import { explain, judge } from '../../../http/incidents/judge.ts';
+import { votersAt } from '../../../http/incidents/leaderTerms.ts';
 import { byHarm } from '../../../http/incidents/outages.ts';
 import { linkFailures } from '../../../http/incidents/reach.ts';
 import type { Absence, NodePast, PastEvent } from '../../../http/incidents/view.ts';
@@ -315,6 +316,24 @@ Judge('blames a stall during a transfer of leadership only if it took up most of
   };
   assert.equal(causeWithStall(160), { kind: 'handed_over', node: 2, to: 3 });
   assert.equal(causeWithStall(400), { kind: 'paused', node: 2, ms: 400 });
+});
+
+Judge('blames a change of voters for the loss of the leader that it removed, even on a busy machine', () => {
+  const causeOf = (next: NodeId, completedAt: number, absences: readonly Absence[] = []) => {
+    const changed = [{ at: completedAt, kind: 'voters', voters: [1, 3, 4] }] as const;
+    const left = { at: 2000, kind: 'steps_down', epoch: epoch(1, 2), why: 'handed_over' } as const;
+    const nodes = [past(1, changed), past(2, [left, ...changed], absences), past(3, changed)];
+    return leaderlessCause(nodes, 2, next, { from: 2000, to: 2100 }).kind;
+  };
+  assert.is(causeOf(1, 3000), 'voters_changed');
+  assert.is(causeOf(3, 2200, [{ from: 2010, to: 2200, kind: 'paused' }]), 'voters_changed');
+  assert.is(causeOf(3, 3000), 'handed_over');
+});
+
+Judge('does not take the PEERS of a new node for the voters', () => {
+  const founders = [1, 2, 3].map((id) => past(id, [{ at: 1000, kind: 'voters', voters: [1, 2, 3] }]));
+  const joining = past(4, [{ at: 2000, kind: 'voters', voters: [1, 2, 3, 4] }]);
+  assert.equal(votersAt([...founders, joining], 3000), [1, 2, 3]);
 });
 
 Judge("blames the leader's links rather than its brief stall, if they stayed down long after it", () => {
