@@ -26,8 +26,16 @@ import type { KeyTable } from './keyTable.ts';
 const entryBytes = 512 * 1024;
 /** The estimated size of a write, excluding its key and hash. */
 const writeBytes = 32;
-/** The number of entries that we keep when the disks are full and only half a segment is left. */
-const entriesWhenFull = 8;
+/** The estimated size of an entry without its writes. Each entry is a separate write to disk. */
+const emptyEntryBytes = 4096;
+/** The size of the keys that we keep when the disks are full and only half a segment is left. */
+const bytesWhenFull = 4 * 1024 * 1024;
+
+interface ReadyEntry {
+  readonly entry: CheckpointEntry;
+  readonly bytes: number;
+  readonly end: LogPlace;
+}
 
 /** The keyed writes of a data batch, by key. */
 export function keyedWrites(batch: Batch): KeyedWrites {
@@ -52,7 +60,7 @@ const endOf = ({ baseIndex, writes }: CheckpointedBatch): LogPlace => {
 
 export class KeyCheckpoint {
   readonly #keys: Pick<KeyTable, 'floor' | 'needs' | 'isEmpty'>;
-  readonly #ready: CheckpointEntry[] = [];
+  readonly #ready: ReadyEntry[] = [];
   #batches: CheckpointedBatch[] = [];
   #bytes = 0;
   readonly #isFull: boolean;
@@ -92,7 +100,7 @@ export class KeyCheckpoint {
   }
   /** The content of the next `keys` entry, if one is ready. */
   next(): CheckpointEntry | undefined {
-    return this.isReady ? this.#ready.shift() : undefined;
+    return this.isReady ? this.#ready.shift()?.entry : undefined;
   }
   get isReady(): boolean {
     return this.#ready.length > 0 && (!this.#isFull || this.#isFinished);
@@ -104,12 +112,19 @@ export class KeyCheckpoint {
   }
 
   #close(): void {
-    if (this.#batches.length > 0) this.#ready.push({ memory: null, batches: this.#batches });
+    const last = this.#batches.at(-1);
+    if (!last) return;
+    const entry = { memory: null, batches: this.#batches };
+    this.#ready.push({ entry, bytes: emptyEntryBytes + this.#bytes, end: endOf(last) });
     this.#batches = [];
     this.#bytes = 0;
-    if (!this.#isFull || this.#ready.length <= entriesWhenFull) return;
-    const last = this.#ready.shift()?.batches.at(-1);
-    if (last) this.#forget(endOf(last));
+    while (this.#isFull && this.#ready.reduce((sum, { bytes }) => sum + bytes, 0) > bytesWhenFull) this.#dropOldest();
+  }
+  /** The oldest keys may have been read last, because an earlier checkpoint can lie behind newer batches. */
+  #dropOldest(): void {
+    const oldest = this.#ready.reduce((a, b) => (b.end.index < a.end.index ? b : a));
+    this.#ready.splice(this.#ready.indexOf(oldest), 1);
+    this.#forget(oldest.end);
   }
   #forget(place: LogPlace): void {
     if (place.index > this.#forgotten.index) this.#forgotten = place;

@@ -27,10 +27,15 @@ const nowhere: LogPlace = { index: 0, lamport: 0 };
 class TrimmedLog {
   batches: Batch[] = [];
   /** The key table of a node that has seen the whole log. */
-  readonly keys = new KeyTable(memory, [1, 2]);
+  readonly keys: KeyTable;
   readonly written = new Map<string, KeyedWrite>();
   start: Index = 1;
+  isDiskFull = false;
   #last: Batch | undefined;
+
+  constructor(size = memory) {
+    this.keys = new KeyTable(size, [1, 2]);
+  }
 
   append(keys: readonly (string | undefined)[]): void {
     const writes = keys.map((key, n) => aWrite({ n, ...(key !== undefined && { key }) }));
@@ -58,7 +63,7 @@ class TrimmedLog {
   }
   /** Checkpoints the keys before `start`, and then trims those batches. */
   trim(start: Index, old = nowhere): void {
-    const checkpoint = new KeyCheckpoint(this.keys, old);
+    const checkpoint = new KeyCheckpoint(this.keys, old, this.isDiskFull);
     const first = this.batches.find(({ baseIndex }) => baseIndex >= start) as Batch;
     const readTo = checkpoint.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
     for (const batch of this.batches) if (batch.baseIndex > readTo && batch.baseIndex < start) checkpoint.add(batch);
@@ -67,6 +72,10 @@ class TrimmedLog {
     this.tell(checkpoint.remembered(this.keys.remembered(epoch)));
     this.batches = this.batches.filter(({ baseIndex }) => baseIndex >= start);
     this.start = start;
+  }
+  trimAll(): void {
+    this.append([undefined]);
+    this.trim((this.#last as Batch).baseIndex);
   }
   #take(batch: Batch): void {
     this.#last = batch;
@@ -77,7 +86,7 @@ class TrimmedLog {
 
   /** The key table of a node that has only the trimmed log. */
   get learnt(): KeyTable {
-    const keys = new KeyTable(memory, [3, 4]);
+    const keys = new KeyTable(this.keys.memory, [3, 4]);
     keys.beginAnew(this.start);
     for (const batch of this.batches) keys.commit(batch);
     return keys;
@@ -137,6 +146,30 @@ Told('every node forgets old keys when their messages are trimmed', () => {
       [false, false, true, true],
     );
     assert.ok(table.mayHaveForgotten(1) && !table.mayHaveForgotten(2));
+  }
+});
+
+Told('a trim on full disks keeps all keys that fit, however many earlier trims have carried them', () => {
+  const log = new TrimmedLog();
+  const keys = Array.from({ length: 20 }, (_, i) => `${i}th`);
+  for (const key of keys) {
+    log.append([key]);
+    log.isDiskFull = key === keys.at(-1);
+    log.trimAll();
+  }
+  for (const table of [log.keys, log.learnt]) for (const key of keys) assert.ok(table.find(key) > 0, key);
+});
+
+Told('a trim on full disks drops the oldest keys if they do not all fit, even if it reads them last', () => {
+  const log = new TrimmedLog({ ...memory, marks: 100_000 });
+  const keyOf = (batch: number, i: number): string => `${batch} ${i}`.padEnd(120, '.');
+  for (let batch = 0; batch < 36; batch++) log.append(Array.from({ length: 1000 }, (_, i) => keyOf(batch, i)));
+  log.trim(18 * 1000 + 1);
+  log.isDiskFull = true;
+  log.trimAll();
+  for (const table of [log.keys, log.learnt]) {
+    assert.is(table.find(keyOf(0, 0)), 0);
+    for (let batch = 18; batch < 36; batch++) assert.ok(table.find(keyOf(batch, 0)) > 0, `batch ${batch}`);
   }
 });
 
