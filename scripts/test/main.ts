@@ -115,9 +115,13 @@ function testFiles(folder: string): string[] {
     .sort();
 }
 
-/** Models allocate many short-lived objects. A large young generation halves their time in the garbage collector. */
+/** Long computations take a third less time on the image's version of Node. The quick tier runs the same code on this one. */
+export const nodeFor = (path: string, env: NodeJS.ProcessEnv): string =>
+  (tierOf(path) === 'slow' && onlyComputes(path) && env.IMAGE_NODE) || process.execPath;
+
+/** Models and simulations allocate many short-lived objects. A large young generation cuts their time in the garbage collector. */
 const engineFlagsFor = (name: string): readonly string[] =>
-  name.startsWith('test/model/') ? ['--min-semi-space-size=32', '--max-semi-space-size=32'] : [];
+  /^test\/(?:model|simulation)\//.test(name) ? ['--min-semi-space-size=32', '--max-semi-space-size=32'] : [];
 
 /** With a developer's own archive settings, test nodes would reach a real bucket or metadata server. */
 const withoutStores = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
@@ -128,11 +132,13 @@ const withoutStores = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
 function fileJob(path: string, full: boolean): Job {
   const env = { ...withoutStores(process.env), [fullVariable]: full ? '1' : '' };
   const name = relative(root, path).split(sep).join('/');
+  const node = nodeFor(name, env);
   const command = [...engineFlagsFor(name), join(built, name.replace(/\.ts$/, '.js'))];
   return {
     name,
     tier: tierOf(name),
-    run: (timeoutMs, inBackground) => runFile(command, readFileSync(path, 'utf8'), { timeoutMs, env, inBackground }),
+    run: (timeoutMs, inBackground) =>
+      runFile(command, readFileSync(path, 'utf8'), { timeoutMs, env, node, inBackground }),
   };
 }
 

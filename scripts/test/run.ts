@@ -142,20 +142,22 @@ function withSourcePositions(output: string): string {
 export interface RunOptions {
   readonly timeoutMs: number;
   readonly env?: NodeJS.ProcessEnv;
+  /** The executable that runs the file. The default is the runner's own. */
+  readonly node?: string;
   /** Runs the file with the lowest priority. */
   readonly inBackground?: boolean;
 }
 
 /** `command` is node's arguments: options, then the compiled test file. `source` is the file's TypeScript source. */
 export function runFile(command: readonly string[], source: string, options: RunOptions): Promise<FileOutcome> {
-  const { timeoutMs, env = process.env, inBackground = false } = options;
+  const { timeoutMs, env = process.env, node = process.execPath, inBackground = false } = options;
   const startedAt = performance.now();
   const mark = randomUUID();
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
   return new Promise((resolve) => {
     let output = '';
     let timedOut = false;
-    const child = spawn(process.execPath, command, {
+    const child = spawn(node, command, {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...env, NO_COLOR: '1', FORCE_COLOR: '0', TMPDIR: folder, TEMP: folder, [markVariable]: mark },

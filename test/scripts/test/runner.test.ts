@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert';
 import {
   isWanted,
   mayTryAgain,
+  nodeFor,
   onlyComputes,
   planOf,
   recapOf,
@@ -156,6 +157,14 @@ Tiers('leave to the background only files that do not depend on real time', () =
     assert.ok(onlyComputes(`test/${name}.test.ts`), name);
   for (const name of ['simulation/commitSeeds.slow', 'fuzz/long.slow', 'transport/peerTls', 'processes/stop'])
     assert.not.ok(onlyComputes(`test/${name}.test.ts`), name);
+});
+
+Tiers("run only the long computations on the image's version of Node, if it is there", () => {
+  const env = { IMAGE_NODE: '/opt/node' };
+  assert.is(nodeFor('test/simulation/rot.slow.test.ts', env), '/opt/node');
+  assert.is(nodeFor('test/simulation/rot.slow.test.ts', {}), process.execPath);
+  for (const name of ['simulation/voters', 'processes/voters.slow'])
+    assert.is(nodeFor(`test/${name}.test.ts`, env), process.execPath, name);
 });
 
 Tiers('skip Unix-only tests on Windows', () => {
