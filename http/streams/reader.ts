@@ -88,11 +88,15 @@ export class StreamReader implements Reader {
   refresh(): Refusal | undefined {
     const view = this.#streams.view();
     if (view.kind === 'trouble') return refusalOf(view);
-    const row = view.table.get(this.row.id);
-    if (!row || row.isDeleted) return failureOf(row ? 'deleted' : 'notFound', this.row.name);
+    const row = this.#rowIn(view);
+    if (row instanceof Refusal) return row;
     this.row = row;
     this.#parts = partsOf(view.table, row);
     return undefined;
+  }
+  #rowIn({ table }: StreamsView): StreamRow | Refusal {
+    const row = table.get(this.row.id);
+    return row && !row.isDeleted ? row : failureOf(row ? 'deleted' : 'notFound', this.row.name);
   }
 
   /** Returns the next messages. The list is empty only if the reader is up to date. */
@@ -149,6 +153,9 @@ export class StreamReader implements Reader {
     if (!hasGapBefore(chunks[0], this.offset)) return chunks;
     const view = this.#streams.view();
     if (view.kind === 'trouble') return refusalOf(view);
+    // Once a stream is deleted, a trim removes its messages even if it was kept. The reader must hear of the deletion.
+    const current = this.#rowIn(view);
+    if (current instanceof Refusal) return current;
     if (view.start > before.start) return yield* this.#read(row); // A kept stream has moved to a new copy during the read.
     return this.offset + 1 >= view.start ? unreadable : offsetGone(this.row.name, this.offset);
   }

@@ -4,6 +4,7 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { messagesIn, partsOf, rangeOfPart, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { type Refusal, refusalOf } from '../answer/errors.ts';
+import { failureOf } from './answers.ts';
 import { firstPiece, offsetGone, pieceBytes, unreadable } from './reader.ts';
 
 /**
@@ -46,7 +47,10 @@ export async function messagesBefore(
   // A trim during these reads could have left a hole.
   const now = streams.view();
   if (now.kind !== 'view') return unreadable;
-  if (now.start > view.start) return messagesBefore(streams, now, now.table.get(stream.id) ?? stream, before, count);
+  if (now.start > view.start) {
+    const row = now.table.get(stream.id);
+    return row ? messagesBefore(streams, now, row, before, count) : failureOf('notFound', stream.name);
+  }
   if (found.length === 0 && stream.first > 0 && stream.first < before) return offsetGone(stream.name, 0);
   return firstPiece(found.slice(-count).reverse()).reverse();
 }

@@ -233,6 +233,20 @@ Streams('a kept stream reads the same after any trim, restart or new disk, and s
   }
 });
 
+Streams('a kept stream that is deleted and trimmed during a read is reported as missing, not as trimmed', async () => {
+  const world = new World(1);
+  await world.written(1, create('kept', { keep: true }, 'a'));
+  const { streams } = world.cluster.node(1).facade;
+  const view = world.view(1);
+  const row = view.table.named('kept')!;
+  const reader = new StreamReader(streams, view, row, 0);
+  await world.written(1, remove('kept'));
+  world.fill();
+  world.trimAll(3);
+  for (const read of [reader.next(), messagesBefore(streams, view, row, Number.POSITIVE_INFINITY, 10)])
+    assert.is(((await world.until(read)) as Refusal).code, 'STREAM_NOT_FOUND');
+});
+
 Streams('a prefix read returns the same as reading each stream, from any offset', async () => {
   const world = new World(1);
   for (let i = 0; i < 12; i++) {
