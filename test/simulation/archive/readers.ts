@@ -57,7 +57,9 @@ export class HistoryReaders {
       (found) => {
         if (found.length === 0)
           return this.#check(isTrimmed() || !facade.status().archive, `node ${node} lacks ${what}`);
-        const matters = ({ firstId, nextId }: Committed): boolean => !isById || nextId > Math.max(firstId, id);
+        // Without ARCHIVE_URL, a node hears of the archive only as it copies the log. Until then, its history starts with its files.
+        const from = facade.status().archive ? id : facade.idsAfter(id - 1).first;
+        const matters = ({ firstId, nextId }: Committed): boolean => !isById || nextId > Math.max(firstId, from);
         const shown = found.filter(matters).map(({ crc }) => crc);
         const due = committedLog.slice(at).filter(matters);
         const isRight = shown.every((crc, i) => crc === due[i]?.crc);
