@@ -92,9 +92,9 @@ export class StreamLedger {
     }
     const replayed = this.#replayed;
     for (let batch = committedLog[replayed.batches]; batch; batch = committedLog[++replayed.batches]) {
-      const previous = committedLog[replayed.batches - 1];
-      if (previous && batch.firstId > previous.nextId)
-        replayed.lost.push({ after: previous.endLamport, before: batch.baseLamport });
+      // If the rescued log was empty, the rescue's entry is the first.
+      const { nextId, endLamport } = committedLog[replayed.batches - 1] ?? { nextId: 1, endLamport: 0 };
+      if (batch.firstId > nextId) replayed.lost.push({ after: endLamport, before: batch.baseLamport });
       const appended = this.#appended.get(`${batch.baseIndex} ${batch.crc}`);
       if (!appended) continue;
       for (const write of appended.writes) replayed.apply(write, appended.at, this.#now());
