@@ -116,6 +116,14 @@ async function untilOnlyArchived(nodes: readonly RealNode[], before: number): Pr
 const untilArchived = ({ bucket, timeline }: World, id: number): Promise<true> =>
   until(`the archive to pass ${id}`, async () => (await bucket.lastId(timeline)) >= id || undefined, 60_000, 100);
 
+async function chunkWith({ bucket, timeline }: World, text: string): Promise<{ name: string; bytes: Buffer }> {
+  for (const name of (await bucket.chunks(timeline)).toReversed()) {
+    const bytes = await bucket.read(name);
+    if (bytes.includes(text)) return { name, bytes };
+  }
+  throw new Error(`no chunk has "${text.slice(0, 20)}"`);
+}
+
 /** Restarts the leader, which also empties its cache of the archive. */
 async function restartLeader({ cluster, nodes: [, , leader] }: World, changed: NodeJS.ProcessEnv = {}): Promise<void> {
   await leader.kill('SIGTERM');
@@ -270,16 +278,15 @@ test('wrong credentials and a missing bucket are named, and nothing is lost once
 });
 
 test('a corrupt object is named by reads and by verify, and a good copy repairs it', async (world) => {
-  const { nodes, bucket, timeline } = world;
+  const { nodes, bucket } = world;
   const [one, two] = nodes;
-  await trimAll(nodes); // This ends a chunk, so the next one has all that follows.
+  await trimAll(nodes); // This ends a chunk, so no node has the next one in its cache.
   const old = await fill(one, 'corrupt');
   const messages = await textAt(one, listAfter(old, 400));
   await endSegment(one);
   await trimAll(nodes);
   await untilOnlyArchived(nodes, old);
-  const name = (await bucket.chunks(timeline)).at(-1) as string;
-  const good = await bucket.read(name);
+  const { name, bytes: good } = await chunkWith(world, textOf(old, 0, 0));
   const bad = Buffer.from(good);
   bad.write('X', good.indexOf(textOf(old, 0, 0)));
   await bucket.replace(name, bad);

@@ -138,7 +138,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['keysNotTold', 'R33', 'protocol/dedup/keyCheckpoint', 'keyOfGone', 1, /^R10a: "again" appears 2/]),
   // Named streams
   bug(['decidesOnCommitted', 'R43', 'replication/leader/streamWriter', ['slow disk'], 1, /^H22/], streams),
-  bug(['refusesBeforeCommit', 'R44', 'replication/leader/streamWriter', ['slow disk'], 10, /^H22/], streams),
+  bug(['refusesBeforeCommit', 'R44', 'replication/leader/streamWriter', ['slow disk'], 12, /^H22/], streams),
   bug(['conditionsBeforeKey', 'R45', 'replication/leader/deduplicator', ['reset'], 1, /^H22.*its key/], streams),
   bug(['checkpointOfCommitted', 'R49', 'replication/leader/checkpointer', ['trim'], 1, /^I26/], streams),
   bug(['startPassesTable', 'R49', 'replication/leader/trimmer', ['trim', 'kill'], 5, /^I26/], streams),
