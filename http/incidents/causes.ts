@@ -115,7 +115,7 @@ function whyLost(nodes: readonly NodePast[], lost: NodeId, next: NodeId | null, 
 
 /** Why a leader had to transfer its leadership, or null if it only made way for the preferred leader. */
 function whyUnfit(nodes: readonly NodePast[], own: NodePast, next: NodeId | null, during: Span): Cause | null {
-  // A lower id is never preferred, so a change that took longer cannot be mistaken for an unrelated one.
+  // A lower id is preferred only if priorities are set, so after a transfer to one, even a slow change is the likely cause.
   const voters = votersAt(nodes, during.to + (next !== null && next < own.id ? changingMs : slackMs));
   if (!voters.includes(own.id)) return { kind: 'voters_changed', voters };
   const room = own.events.findLast(
