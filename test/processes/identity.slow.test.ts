@@ -125,10 +125,11 @@ Wiped('makes its node report the loss and stop voting, while the other two conti
 
 Wiped('on two nodes at once does not start a second history', async () => {
   await withRunningCluster({}, async (cluster) => {
-    // The frame that carries the second message also announces that the first is committed.
-    for (const [i, text] of ['kept', 'kept too'].entries())
-      assert.is((await cluster.node(3).post(text)).json.id, i + 1);
-    await Promise.all([cluster.kill(1), cluster.kill(2), cluster.kill(3)]);
+    assert.is((await cluster.node(3).post('kept')).json.id, 1);
+    // The record of the second message says that the first is committed. Without node 1, the majority must include 3's own disk.
+    await cluster.kill(1);
+    assert.is((await cluster.node(3).post('kept too')).json.id, 2);
+    await Promise.all([cluster.kill(2), cluster.kill(3)]);
     rmSync(cluster.node(1).dataDir, { recursive: true });
     rmSync(cluster.node(2).dataDir, { recursive: true });
     cluster.start(1, 2);
