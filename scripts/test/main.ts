@@ -13,7 +13,7 @@
  * On Windows, we skip the files that need Unix: signals, a shell, or removing a directory while its files are open.
  *
  * A test that depends only on this project's code is never retried. A file that drives third-party programs gets a second
- * attempt. The first attempt's output is still printed, and the summary names the file.
+ * attempt. The first attempt's output is still printed, and the summary repeats its cause.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -79,12 +79,18 @@ export function summaryLine(passed: number, failed: number, skipped: number): st
   return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 }
 
+/** One of uvu's failure reports in a line: the test, where it failed, and the message with the values that differ. */
+function failureLine(report: string): string {
+  const [text = ''] = report.split(/^ +at /m, 1);
+  const [test, ...why] = text.split('\n');
+  const place = /[^/\s]+\.test\.[jt]s:\d+/.exec(report.slice(text.length));
+  return `${test}${place ? ` (${place[0]})` : ''}: ${why.join(' ').replace(/\s+/g, ' ').trim()}`;
+}
+
 /** Repeats a file's failures at the end of the run, because their full output may be thousands of lines further up. */
-export function recapOf(name: string, { troubles, output }: Pick<FileOutcome, 'troubles' | 'output'>): string {
-  const tests = [...output.matchAll(/^ +FAIL +(.*)\n\s*(.*)/gm)].map(([, test, why]) => `${test}: ${why}`);
-  return [`failed (see above): ${name}`, ...[...troubles, ...tests].map((line) => `    ${line.slice(0, 500)}`)].join(
-    '\n',
-  );
+export function recapOf(title: string, { troubles, output }: Pick<FileOutcome, 'troubles' | 'output'>): string {
+  const [, ...reports] = output.split(/^ +FAIL +/m);
+  return [title, ...[...troubles, ...reports.map(failureLine)].map((line) => `    ${line.slice(0, 800)}`)].join('\n');
 }
 
 // -------------------------------------------------------------------------------------------------------- running
@@ -207,7 +213,7 @@ async function main(): Promise<void> {
   const jobs = [...(plan.words.length === 0 ? [lint] : []), ...able];
   if (leftOut > 0) say(`skipped: ${leftOut} files that need a Unix system`);
   const sum = { passed: 0, failed: 0, skipped: leftOut };
-  const triedAgain: string[] = [];
+  const retries: string[] = [];
   const failures: string[] = [];
   const noTime: FileOutcome = { passed: 0, failed: 1, skipped: 0, troubles: ['no time left'], output: '', ms: 0 };
 
@@ -217,11 +223,11 @@ async function main(): Promise<void> {
     let outcome = await attempt();
     if (outcome.failed > 0 && mayTryAgain(job.name)) {
       show(job.name, outcome, 'AGAIN ');
-      triedAgain.push(job.name);
+      retries.push(recapOf(`retried (see above): ${job.name}`, outcome));
       outcome = await attempt();
     }
     show(job.name, outcome);
-    if (outcome.failed > 0) failures.push(recapOf(job.name, outcome));
+    if (outcome.failed > 0) failures.push(recapOf(`failed (see above): ${job.name}`, outcome));
     sum.passed += outcome.passed;
     sum.failed += outcome.failed;
     sum.skipped += outcome.skipped;
@@ -255,8 +261,7 @@ async function main(): Promise<void> {
   };
   await Promise.all([foreground(), background()]);
 
-  for (const failure of failures) say(failure);
-  if (triedAgain.length > 0) say(`retried (see above): ${triedAgain.join(', ')}`);
+  for (const recap of [...retries, ...failures]) say(recap);
   const nothing = jobs.length + leftOut === 0;
   if (nothing) say(`no test file has ${plan.words.join(' or ')} in its path`);
   const failed = nothing ? 1 : sum.failed;

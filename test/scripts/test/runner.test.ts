@@ -207,12 +207,24 @@ Tiers('end with a line of counts', () => {
 });
 
 Tiers('repeat each failure with its cause at the end', () => {
-  const output =
-    '  sums  ✘ •   (1 / 2)\n\n   FAIL  sums  "adds"\n    expected 2  (is)\n\n    at assert (index.mjs:33:8)\n';
-  assert.equal(recapOf('test/sums.test.ts', { output, troubles: ['exit code 1'] }).split('\n'), [
-    'failed (see above): test/sums.test.ts',
+  const output = [
+    '  sums  ✘ ✘   (0 / 2)',
+    '   FAIL  sums  "adds"',
+    '    Expected values to be strictly equal:  (is)',
+    '',
+    '        ++2    (Expected)',
+    '        --3    (Actual)',
+    '    at assert (file:///uvu/assert/index.mjs:33:8)',
+    '    at Object.handler (/test/sums.test.ts:12:5)',
+    '   FAIL  sums  "waits"',
+    '    no answer',
+    '    at until (/test/support/waiting.ts:3:1)',
+  ].join('\n');
+  assert.equal(recapOf('failed: test/sums.test.ts', { output, troubles: ['exit code 1'] }).split('\n'), [
+    'failed: test/sums.test.ts',
     '    exit code 1',
-    '    sums  "adds": expected 2  (is)',
+    '    sums  "adds" (sums.test.ts:12): Expected values to be strictly equal: (is) ++2 (Expected) --3 (Actual)',
+    '    sums  "waits": no answer',
   ]);
 });
 
