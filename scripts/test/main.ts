@@ -55,6 +55,9 @@ const backgroundAtOnce = 2;
 /** Whether a file checks the same, however long it has to wait for a processor. */
 export const onlyComputes = (path: string): boolean => inVirtualTime.test(path) && !againstTheClock.test(path);
 
+/** This file expects the dashboard to blame the faults that it injects. Beside other files, nodes stall for real and get the blame. */
+const runsAlone = (path: string): boolean => path === 'test/ui/outages.slow.test.ts';
+
 /** The files that may be retried. They drive a browser, containers, cloud tools, Prometheus, wine or other logs' servers. */
 const retryableFiles =
   /^test\/(?:(?:bench\/peers|cloud|image|ui)\/.*\.slow|.*[bB]rowser(?:\.slow)?|processes\/(?:demo|monitoring|windows)\.slow)\.test\.ts$/;
@@ -241,7 +244,9 @@ async function main(): Promise<void> {
   const isBackground = ({ name }: Job): boolean => plan.full && plan.words.length === 0 && onlyComputes(name);
   const foreground = async (): Promise<void> => {
     for (const { tier, atOnce, timeoutMs } of tiers) {
-      const waiting = jobs.filter((job) => job.tier === tier && !isBackground(job));
+      const ofTier = jobs.filter((job) => job.tier === tier && !isBackground(job));
+      for (const job of ofTier.filter(({ name }) => runsAlone(name))) await complete(job, timeoutMs);
+      const waiting = ofTier.filter(({ name }) => !runsAlone(name));
       if (waiting.length === 0) continue;
       await together(tier, atOnce + 1, async (i) => {
         while (waiting.length > 0) {
