@@ -124,10 +124,15 @@ export interface Opinion {
   readonly epoch: Epoch;
 }
 const opinionOf = (node: NodeId, { status: { leader, epoch } }: LiveView): Opinion => ({ node, leader, epoch });
-/** The opinions of all reachable nodes, if they name different leaders; otherwise empty. Knowing no leader is not a conflict. */
-export function disagreement(members: readonly Member[]): readonly Opinion[] {
+/**
+ * The opinions of all reachable nodes, if they name different leaders; otherwise empty. Knowing no leader is not a conflict.
+ * Views that were made before `fromMs` are left out.
+ */
+export function disagreement(members: readonly Member[], fromMs = 0): readonly Opinion[] {
   const opinions = members.flatMap((member) =>
-    isHeard(member) && member.view !== null ? [opinionOf(member.node, member.view)] : [],
+    isHeard(member) && member.view !== null && (member.madeAtMs ?? 0) >= fromMs
+      ? [opinionOf(member.node, member.view)]
+      : [],
   );
   const named = new Set(opinions.flatMap(({ leader }) => (leader === null ? [] : [leader])));
   return named.size > 1 ? opinions : [];

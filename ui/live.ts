@@ -73,9 +73,10 @@ const leaderlessMs = computed(() => {
 const splitSinceMs = sinceWhen(() => disagreement(members.value).length > 0);
 /** Views lag slightly, so an ordinary leader change looks like a disagreement for up to this long. */
 const disagreementMs = 1000;
+/** Only later views prove that it lasts: the last view of a stopped leader keeps saying that it leads. */
 const split = computed(() => {
   const since = splitSinceMs.value;
-  return since !== null && asOfMs.value - since >= disagreementMs ? disagreement(members.value) : [];
+  return since === null ? [] : disagreement(members.value, since + disagreementMs);
 });
 
 export const health = computed(() =>

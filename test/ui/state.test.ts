@@ -195,6 +195,13 @@ Cluster('reports disagreement when two leaders are named, but not when a node kn
   assert.equal(disagreement([member(8001, 8003), { ...member(8002, 8002), standing: 'unheard' }]), []);
 });
 
+Cluster("does not take a stopped leader's last view for a lasting disagreement", () => {
+  const others = [member(8001, 8002, 6), member(8002, 8002, 6)].map((one) => ({ ...one, madeAtMs: 1100 }));
+  const oldLeader = (madeAtMs: number): Member => ({ ...member(8003, 8003), madeAtMs });
+  assert.equal(disagreement([...others, oldLeader(200)], 1000), []);
+  assert.is(disagreement([...others, oldLeader(1050)], 1000).length, 3);
+});
+
 Cluster('counts the time without a leader from its loss, not from when the page was opened', () => {
   const told = (event: string, wallMs: number, leader: number | null) => ({ ...story(wallMs, leader), event });
   const past = [told('follows', 1000, 8003), told('lost the leader', 5000, null), told('campaigns', 6000, null)];
