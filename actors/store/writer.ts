@@ -369,11 +369,8 @@ export class Writer {
     outcome: Exclude<ReadOutcome | StreamOutcome, { kind: 'batches' | 'chunks' }>,
   ): void {
     if (outcome.kind === 'gone') return reply([]);
-    // The empty reply cannot be mistaken for the end of the log, because the node stops right after it.
-    const fail = (why: string): void => {
-      reply([]);
-      this.#fail(`the log cannot be read: ${why}`);
-    };
+    // The node stops without a reply, because an empty one would tell the reader that the entries are gone.
+    const fail = (why: string): void => this.#fail(`the log cannot be read: ${why}`);
     if (outcome.kind === 'failed') return fail(outcome.error.message);
     const why = `${outcome.why}; restart the node and it will repair itself`;
     this.#input.queue.segments.distrust(outcome.at.segment, () => fail(why));

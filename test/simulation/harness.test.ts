@@ -77,6 +77,19 @@ Harness('lets a node start from summaries over a rotten segment, and heal once i
   assertAgrees(scenario, 'healed');
 });
 
+Harness('stops a node whose read meets hidden rot, without an answer that says the messages are gone', () => {
+  const scenario = hiddenRot();
+  const { cluster } = scenario;
+  cluster.start(1);
+  serves(scenario, 1);
+  const answers: unknown[] = [];
+  for (let afterId = 0; afterId < 30; afterId++)
+    cluster.readHistory(1, { type: 'messages.read', afterId, maxBytes: 1, reply: (read) => answers.push(read) });
+  assert.ok(cluster.runUntil(() => !cluster.isUp(1)));
+  assert.match(cluster.failures.at(-1)?.reason ?? '', 'the log cannot be read');
+  assert.ok(answers.length > 0 && answers.every((read) => Array.isArray(read) && read.length > 0));
+});
+
 Harness('follows a node that finds the rot at once, because the summary has rotted too', () => {
   const scenario = hiddenRot();
   const { cluster } = scenario;

@@ -78,7 +78,7 @@ export class Copier {
     this.#isReading = true;
     const range = rangeFor(row, this.#offset, configuration.startLamport, streamSizes.partBytes);
     const reply = (chunks: readonly StreamChunk[]): void => {
-      if (chunks.length === 0 && range.tail >= configuration.startLamport) return; // The disk has failed, so the node is stopping.
+      if (chunks.length === 0 && range.tail >= configuration.startLamport) return; // Never skip writes that should be in the log.
       // Only a rescue can lose messages of a kept stream (R42). Such a stream cannot be copied, and must not block trims.
       if (hasGapBefore(chunks[0], this.#offset)) this.#nextRow();
       else this.#take(row, chunks);

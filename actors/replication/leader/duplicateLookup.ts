@@ -68,7 +68,7 @@ export class DuplicateLookup {
   readBack(batch: Index, [found]: readonly Batch[]): void {
     const waiting = this.#waiting.get(batch) ?? [];
     this.#waiting.delete(batch);
-    if (!found) return; // The disk has failed, so the node is stopping.
+    if (!found) return; // The batch has been deleted, so the outcome stays unknown.
     const find = finderOf(found);
     this.#keep(batch, find);
     for (const submission of waiting) this.#answer(submission, find);
