@@ -5,6 +5,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
 import type { Voter } from '../../actors/protocol/membership/configuration.ts';
 import { Scenario } from '../support/scenario.ts';
+import { serves } from '../support/scenes.ts';
 import { slow } from '../support/seeds.ts';
 import { order, sendAdminRequest } from './orders.ts';
 
@@ -263,6 +264,26 @@ Voters('a deposed leader does not report that its outdated voters are in place a
   cluster.resume(3);
   scenario.run(20_000);
   assert.is(outcome()?.kind, 'unknown');
+});
+
+Voters('a node that missed its own removal does not keep the voters from electing a leader (R15)', () => {
+  const scenario = Scenario.up();
+  const { cluster } = scenario;
+  assert.is(order(scenario, 3, { format: 2 }).kind, 'done');
+  cluster.kill(1);
+  scenario.run(2000);
+  assert.is(order(scenario, 3, { voters: [{ id: 3 }] }).kind, 'done');
+  // Node 1 interrupts the campaign of node 3. A slow promise makes 3 wait longer than 1 rests between its own campaigns.
+  cluster.kill(3);
+  cluster.start(3);
+  serves(scenario, 3);
+  cluster.disk(3).faults.slowFsyncMs = 3000;
+  scenario.run(5000);
+  cluster.start(1);
+  scenario.run(1000);
+  cluster.disk(3).faults.slowFsyncMs = 0;
+  assert.is(cluster.settleLeader(3, 30_000), 3, scenario.withLogLines('node 3 leads'));
+  assert.is(scenario.written(3).kind, 'done');
 });
 
 Voters('a dangerous change is refused with a reason', () => {

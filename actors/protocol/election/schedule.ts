@@ -2,7 +2,7 @@
  * The election schedule: when a node without a leader may start a pre-vote, and how long a campaign may take (R14, R15, R21).
  * Nodes start in the order of their rank, and back off after a failed round so that they do not keep disrupting each other.
  */
-import { comparePositions, type NodeId, type Position } from '../epoch.ts';
+import { comparePositions, type NodeId, ownerOf, type Position } from '../epoch.ts';
 import type { HandoverToken, Prepare } from '../formats/frames.ts';
 import type { PeerTable } from './peerTable.ts';
 import type { PromiseGiven } from './promises.ts';
@@ -123,11 +123,21 @@ export class Schedule {
    * Gives the candidate that we voted for time to win, since our own pre-vote would disrupt it (R15). The time doubles after each
    * vote that produced no leader. Otherwise two candidates could keep interrupting each other when a majority has slow disks.
    */
-  awaitCandidate(now: number, { handover }: Prepare): void {
+  awaitCandidate(now: number, { epoch, handover }: Prepare): void {
+    if (this.#wasRemoved(ownerOf(epoch))) return;
     const { candidateMs, handoverMs } = this.#voter.timing;
     const patientMs = candidateMs * 2 ** Math.min(patienceDoublingsMax, this.#failedCampaigns++);
     const until = now + (handover === null ? patientMs : Math.max(patientMs, handoverMs));
     if (this.#failedCampaigns > fruitlessVotesMax) this.#awaitsUntil = until;
     this.nextTryAt = Math.max(this.nextTryAt, until);
+  }
+  /**
+   * Whether our log is more complete than the candidate's, and says that it is no longer a voter (R29). It does not know that, so
+   * it runs again and again. If we waited for it each time, we might never get our own turn.
+   */
+  #wasRemoved(candidate: NodeId): boolean {
+    const { table, position: own } = this.#voter;
+    const position = table.positionOf(candidate);
+    return !table.voters.includes(candidate) && (position === null || comparePositions(own, position) > 0);
   }
 }
