@@ -23,9 +23,11 @@
 import type { Disk, DiskError, DiskFile } from '../../ports.ts';
 import type { LogPlace } from '../../protocol/dedup/keyedWrites.ts';
 import type { Index } from '../../protocol/epoch.ts';
+import type { Batch } from '../../protocol/formats/batch.ts';
 import {
   decodeFrameHeader,
   decodeSegmentHeader,
+  type FrameHeader,
   findFrames,
   type Place,
   type SegmentHeader,
@@ -209,7 +211,7 @@ export class Recovery {
         chain: this.#chain,
         blockBytes,
         take: (header, batch, place) => {
-          const why = batch && this.#replay[header.begins ? 'beginAnew' : 'add'](header.previous, batch, place);
+          const why = batch && this.#apply(header, batch, place);
           if (why) return why;
           if (header.begins) this.#droppedTo = Math.max(this.#droppedTo, header.previous.index);
           this.#replay.commitTo(header.commit);
@@ -226,6 +228,20 @@ export class Recovery {
         },
       }),
     );
+  }
+
+  /**
+   * Replays a frame's batch. Returns null, or the reason why it does not fit. The lowest file may start inside an uncommitted tail.
+   * If a frame replaces that tail from an earlier point, the log starts with that frame.
+   */
+  #apply({ previous, begins }: FrameHeader, batch: Batch, place: Place): string | null {
+    const replay = this.#replay;
+    const mayBeReplaced = this.#missingTo > 0 && replay.locations.commit === this.#missingTo;
+    if (mayBeReplaced && previous.index < this.#missingTo + (begins ? 1 : 0)) {
+      this.#missingTo = Math.max(1, previous.index); // Even if no entry is missing, the missing files need a record.
+      return replay.restart(previous, batch, place);
+    }
+    return begins ? replay.beginAnew(previous, batch, place) : replay.add(previous, batch, place);
   }
 
   #endOfFrames(place: Place): void {

@@ -112,6 +112,10 @@ export class Replay {
     const { commit } = this.locations;
     if (previous.index <= commit)
       return `restarts the log after ${previous.index}, but it is committed up to ${commit}`;
+    return this.restart(previous, batch, place);
+  }
+  /** Discards everything read so far, and starts with this batch. */
+  restart(previous: Position, batch: Batch, place: Place): string | null {
     this.reader.onBeginning?.();
     this.beginWith(markBefore(batch, previous));
     return this.add(previous, batch, place);

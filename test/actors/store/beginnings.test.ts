@@ -149,6 +149,58 @@ Beginnings('a power cut at any point of a replacement leaves either the old log 
   assert.is(ends.size, 2);
 });
 
+/** Appends several segments of uncommitted entries to `aLog`, and then replaces them. Returns the commit index. */
+function replaceLongTail(story: Story): Index {
+  const { clock, log, author } = story;
+  const [commit, { segments }] = [author.end.index, log];
+  let batches = 0;
+  for (; log.segments < segments + 3; batches += 3) writeGroup(clock, log, author.group(3, 300), commit);
+  author.cut(batches);
+  writeGroup(clock, log, author.group(1), commit);
+  return commit;
+}
+
+Beginnings('a replaced log opens although its lowest file starts inside a discarded tail', () => {
+  for (const beyond of [1, 2, 30, 400]) {
+    const story = aLog();
+    const { clock, log, author } = story;
+    const commit = replaceLongTail(story);
+    author.cut(1);
+    author.group(beyond);
+    const first: LogItem = { ...author.next(5, 200), begins: true };
+    assert.is(writeGroup(clock, log, [first], commit).kind, 'written');
+    clock.advance(100);
+    const again = open(story);
+    assert.equal(again.recovered.verdict, { kind: 'clean' }, `${beyond} entries after the commit`);
+    assert.equal([again.log.beginning, again.recovered.last], [first.previous, author.end]);
+    assert.equal(namesOf(again.reported), batchesBehind(story, first.previous.index));
+  }
+});
+
+Beginnings('a power cut during a drop may leave a lowest file that starts inside a discarded tail', () => {
+  const lowestFiles = new Set<string | undefined>();
+  for (let step = 0; step < 40; step++) {
+    const story = aLog();
+    const { clock, log, author, platter } = story;
+    replaceLongTail(story);
+    for (const { segments } = log; log.segments < segments + 2; ) {
+      const commit = author.end.index;
+      writeGroup(clock, log, author.group(3, 300), commit);
+    }
+    writeGroup(clock, log, author.group(1), author.end.index);
+    log.drop(author.end.index, author.end.index, () => {});
+    for (let i = 0; i < step; i++) clock.runNext();
+    platter.crash('power');
+    const again = open(story);
+    assert.is.not(again.recovered.verdict.kind, 'damaged', `step ${step}`);
+    assert.equal(again.recovered.last, author.end);
+    const { index } = again.log.beginning;
+    assert.equal(namesOf(readAll(clock, again.log, index)), batchesBehind(story, index));
+    lowestFiles.add(lowest(story));
+  }
+  assert.ok(lowestFiles.size > 6, `${[...lowestFiles]}`);
+});
+
 Beginnings('a log is never replaced from a point that it has already committed (R7)', () => {
   const { clock, log, author } = aLog();
   const { previous, batch } = author.items.at(-4) as LogItem;
