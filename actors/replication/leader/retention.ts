@@ -86,6 +86,9 @@ export class Retention {
   }
   /** The trim is done, or it would not have removed any message. */
   fulfilled(): void {
+    // The copies that a slow trim made may be due for the next one already. Without a rest, the leader would never stop copying.
+    const now = this.#core.clock.now();
+    if (this.#wish && now >= this.#lookedAt + checkEveryMs) this.#lookedAt = now;
     this.#wish = null;
   }
 }
