@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ListedStream } from '../../client/types.ts';
-import { rateOf, rootsOf, stepTowards } from '../../ui/messages/levels.ts';
+import { nextRow, type Row, rateOf, rootsOf, stepTowards } from '../../ui/messages/levels.ts';
 
 const Levels = suite('the levels of the stream tree');
 
@@ -14,6 +14,16 @@ Levels('a rate is unknown for a new entry, and after a deletion', () => {
   assert.is(rateOf(folder(2, 10), folder(2, 4), 2000), undefined);
   assert.is(rateOf(folder(2, 10), folder(1, 12), 2000), undefined);
   assert.is(rateOf(stream(1, 10), stream(7, 12), 2000), undefined);
+});
+
+Levels('messages that a listing finds soon after another count towards the next rate', () => {
+  const listed = (before: Row | undefined, messages: number, at: number) =>
+    nextRow(before, { folder: 'a/', streams: 1, messages, bytes: messages }, at, 10_000);
+  const idle = listed(listed(undefined, 10, 0), 10, 2000);
+  const soon = listed(idle, 16, 2500);
+  assert.equal([idle.rate, soon.rate, soon.entry.messages], [0, 0, 16]);
+  assert.is(listed(soon, 16, 4000).rate, 3);
+  assert.is(listed(soon, 16, 12_000).rate, undefined);
 });
 
 Levels('only prefixes that the token may read are listed, and none of them twice', () => {

@@ -8,7 +8,7 @@ import { connect } from '../../client/node.ts';
 import { makeToken } from '../../http/auth/tokenFile.ts';
 import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { anHttpWorld } from '../support/httpWorld.ts';
-import { until, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import { until, untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
 
 const Tree = suite('the stream tree');
 const test = hasBrowser() ? Tree : Tree.skip;
@@ -67,8 +67,11 @@ test('shows streams as they come and go, and finds any of them', () =>
       assert.is(await itemOf(page, 'z/').count(), 1);
 
       await itemOf(page, 'many/').getByText('0/s').waitFor();
-      await log.stream('many/200').append([1, 2, 3]);
-      await itemOf(page, 'many/').locator('.rate.good').waitFor();
+      // A rate is shown only until the next listing, and a busy machine could miss that moment after a single append.
+      await untilTrue('a rate', async () => {
+        await log.stream('many/200').append([1, 2, 3]);
+        return itemOf(page, 'many/').locator('.rate.good').isVisible();
+      });
       assert.equal(
         faults.filter((fault) => !fault.includes('ERR_ABORTED')),
         [],

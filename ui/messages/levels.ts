@@ -13,6 +13,23 @@ export function rateOf(before: Entry | undefined, now: Entry, ms: number): numbe
   return ((now.messages - before.messages) * 1000) / ms;
 }
 
+export interface Row {
+  readonly entry: Entry;
+  readonly rate?: number | undefined;
+  /** The listing that the next rate is measured from, and its time. */
+  readonly base?: { readonly entry: Entry; readonly at: number };
+}
+
+/**
+ * The row after a listing at `at`. A short interval would give a wild rate, so its messages count towards the next one. One of
+ * `maxMs` or more, as in a hidden tab, says little about the present.
+ */
+export function nextRow(before: Row | undefined, entry: Entry, at: number, maxMs: number): Row {
+  const ms = at - (before?.base?.at ?? Number.NEGATIVE_INFINITY);
+  if (ms < 1000) return { ...before, entry };
+  return { entry, rate: ms < maxMs ? rateOf(before?.base?.entry, entry, ms) : undefined, base: { entry, at } };
+}
+
 /** The prefixes to list, so that every readable stream that matches the filter is shown once. */
 export function rootsOf(readable: readonly string[], filter: string): string[] {
   const narrowed = readable.map((prefix) => (filter.startsWith(prefix) ? filter : prefix));

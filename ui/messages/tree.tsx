@@ -50,11 +50,11 @@ interface Place {
 function Rows({ prefix, depth, selected }: Place & { readonly prefix: string }) {
   const w = wordsOf(treeWords);
   const [limit, setLimit] = useState(pageRows);
-  const { rows, listedAt, moreAt, error } = useLevel(prefix, limit, stepTowards(selected, prefix));
+  const { rows, isListed, moreAt, error } = useLevel(prefix, limit, stepTowards(selected, prefix));
   if (error?.code === 'FORMAT_TOO_OLD') return <Note depth={depth} text={w.tooOld} command="distributed-log upgrade" />;
   if (rows.length === 0) {
     if (error) return <Note depth={depth} text={w.failed(error.message)} isWarning />;
-    if (listedAt === undefined) return <Note depth={depth} text={words.value.loading} />;
+    if (!isListed) return <Note depth={depth} text={words.value.loading} />;
     if (prefix !== '') return <Note depth={depth} text={w.noMatch(prefix)} />;
     return <Note depth={depth} text={w.none} command="echo hello | distributed-log append --stream chat/tea" />;
   }

@@ -3,12 +3,12 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LogError } from '../../client/index.ts';
 import { sleep } from '../../client/waiting.ts';
 import { log } from '../log.ts';
-import { type Entry, nameOf, rateOf } from './levels.ts';
+import { nameOf, nextRow, type Row } from './levels.ts';
 
 export interface Level {
-  readonly rows: readonly { readonly entry: Entry; readonly rate?: number | undefined }[];
-  /** When the rows were listed, by `performance.now()`. */
-  readonly listedAt?: number;
+  readonly rows: readonly Row[];
+  /** Whether the latest listing has succeeded. */
+  readonly isListed?: true;
   /** If there are more entries, the number of rows that come before them. */
   readonly moreAt?: number | undefined;
   /** Why the latest listing failed. The rows are then old. */
@@ -39,24 +39,18 @@ async function list(prefix: string, limit: number, wanted: string | undefined, s
 export function useLevel(prefix: string, limit: number, wanted: string | undefined): Level {
   const [level, setLevel] = useState<Level>({ rows: [] });
   // Selecting a stream among the first entries needs no new listing.
-  const isListed = level.rows.slice(0, level.moreAt).some(({ entry }) => nameOf(entry) === wanted);
+  const isShown = level.rows.slice(0, level.moreAt).some(({ entry }) => nameOf(entry) === wanted);
   const sought = useRef(wanted);
-  if (wanted !== undefined && !isListed) sought.current = wanted;
+  if (wanted !== undefined && !isShown) sought.current = wanted;
   useEffect(() => {
     const stop = new AbortController();
     const refresh = async (): Promise<void> => {
       const { entries, moreAt } = await list(prefix, limit, sought.current, stop.signal);
       const now = performance.now();
-      setLevel(({ rows, listedAt = now }) => {
+      setLevel(({ rows }) => {
         const old = new Map(rows.map((row) => [nameOf(row.entry), row]));
-        const ms = now - listedAt;
-        const rated = (entry: Entry): Level['rows'][number] => {
-          const before = old.get(nameOf(entry));
-          // A short interval gives a wild rate, and a long one, as in a hidden tab, says little about the present.
-          if (ms < 1000) return { entry, rate: before?.rate };
-          return { entry, rate: ms < 5 * pauseMs() ? rateOf(before?.entry, entry, ms) : undefined };
-        };
-        return { rows: entries.map(rated), listedAt: now, moreAt };
+        const rated = entries.map((entry) => nextRow(old.get(nameOf(entry)), entry, now, 5 * pauseMs()));
+        return { rows: rated, isListed: true, moreAt };
       });
     };
     const fail = (error: LogError): void => {
