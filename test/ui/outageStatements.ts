@@ -52,12 +52,16 @@ export const recordRenderings = (page: Page): Promise<void> => page.evaluate(rec
 /** Returns the renderings since the previous call. */
 export const takeRenderings = (page: Page): Promise<readonly Rendering[]> => page.evaluate('renderings.splice(0)');
 
-/** The statements of node `self`'s page that nothing supports. A sentence that this function does not know counts as false. */
+/**
+ * The statements of node `self`'s page that nothing supports. A sentence that this function does not know counts as false.
+ * `winners` won an election. The view lacks those that were replaced before their first commit.
+ */
 export function falseStatements(
   self: number,
   renderings: readonly Rendering[],
   { down = [], links = [], disks = [] }: Faults,
   { nodes, leaders, incidents }: IncidentsView,
+  winners: readonly number[],
 ): readonly string[] {
   const pastOf = (id: number) => nodes.find((node) => node.id === id);
   const wasAway = (id: number): boolean => down.includes(id) || (pastOf(id)?.absences.length ?? 0) > 0;
@@ -67,7 +71,7 @@ export function falseStatements(
   const wereApart = (a: number, b: number): boolean => wasAway(a) || wasAway(b) || wasCut(a, b) || lost(a, b);
   const peers = nodes.map(({ id }) => id).filter((id) => id !== self);
   const apart = peers.filter((id) => wereApart(self, id));
-  const led = (id: number): boolean => leaders.some(({ leader }) => leader === id);
+  const led = (id: number): boolean => winners.includes(id) || leaders.some(({ leader }) => leader === id);
   const leaderChanged = leaders.length > 1;
   const wasLeaderless = leaderChanged || apart.some(led);
 

@@ -153,8 +153,11 @@ export class OutageRecorder {
     for (const one of view.incidents) printNote(`  ${one.from - from} to ${one.to - from} ms: ${sentence(one)}`);
     this.#compare(view);
     await this.#judgeOverview();
-    for (const [i, rendered] of renderings.entries())
-      assert.equal(falseStatements(i + 1, rendered, this.#faults, view), [], `${name}, on the page of node ${i + 1}`);
+    const winners = this.#winnersSince(from);
+    for (const [i, rendered] of renderings.entries()) {
+      const wrong = falseStatements(i + 1, rendered, this.#faults, view, winners);
+      assert.equal(wrong, [], `${name}, on the page of node ${i + 1}`);
+    }
     printNote(`  ${renderings.flat().length} different renderings checked`);
     this.#faults = {};
 
@@ -198,6 +201,12 @@ export class OutageRecorder {
   async #knownOf(from: number, to: number): Promise<IncidentsView | undefined> {
     const view = (await this.cluster.node(1).call(`/incidents?from=${from}`)).json as unknown as IncidentsView;
     return view.known_until > to + 1000 && view.nodes.every(({ heard }) => heard !== 'unreachable') ? view : undefined;
+  }
+
+  /** Among three voters, one other node's vote wins an election. */
+  #winnersSince(from: number): readonly number[] {
+    const { ids, nodes } = this.cluster;
+    return ids.filter((id) => nodes.some((node) => node.id !== id && votesAt(node, id).some(({ at }) => at >= from)));
   }
 
   #compare({ nodes, leaders, from }: IncidentsView): void {
