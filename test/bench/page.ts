@@ -119,7 +119,7 @@ async function run(stage: Stage, scenario: string, shown: readonly View[]): Prom
   await node.post(newest);
   const judge = new VerdictBuilder();
   judge.tell(`${words(count)} messages and ${words(streams)} streams`);
-  await inBrowser(async (browser) => {
+  const measure = async (browser: Browser): Promise<void> => {
     // A browser that has just started is slow on any page. Each visit still gets an empty cache.
     for (const view of shown.slice(-2)) await visit(browser, node.port, node.process?.pid ?? 0, view);
     for (const view of shown) {
@@ -139,7 +139,8 @@ async function run(stage: Stage, scenario: string, shown: readonly View[]): Prom
       if (view.hash === 'overview') judge.look(percent < mostPercent, `${open}, limit ${mostPercent}`);
       else judge.tell(open);
     }
-  });
+  };
+  await inBrowser(measure, ['chromium']); // People use the whole browser, not its faster headless shell.
   book.verdicts.push(judge.verdict(scenario, system.name));
 }
 

@@ -29,23 +29,29 @@ const patienceMs = 60_000;
 /** Returns false and prints a notice if chromium is missing. In CI, a missing chromium fails the test (needs.ts). */
 export const hasBrowser = (): boolean => needs('chromium');
 
-const findChromium = (): string => spawnSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).stdout.trim();
+/** The headless shell is the same engine without the browser's own windows, which cost as much CPU time as the pages under test. */
+const preferred = ['chromium-headless-shell', 'chromium'];
+
+function firstInstalled(commands: readonly string[]): string {
+  const search = commands.map((command) => `command -v ${command}`).join(' || ');
+  return spawnSync('sh', ['-c', search], { encoding: 'utf8' }).stdout.trim();
+}
 
 /** The browser is kept for the next test in this process, if that test starts right away. */
 let idle: { readonly browser: Browser; readonly end: NodeJS.Timeout } | undefined;
 const idleMs = 250;
 
-async function aBrowser(): Promise<Browser> {
+async function aBrowser(commands: readonly string[]): Promise<Browser> {
   const kept = idle;
   idle = undefined;
   clearTimeout(kept?.end);
   if (kept?.browser.isConnected()) return kept.browser;
-  return chromium.launch({ executablePath: findChromium(), args: launchArguments, timeout: patienceMs });
+  return chromium.launch({ executablePath: firstInstalled(commands), args: launchArguments, timeout: patienceMs });
 }
 
 /** Runs `body` with a browser. The browser is always closed: shortly afterwards, or immediately if `body` throws. */
-export async function inBrowser(body: (browser: Browser) => Promise<void>): Promise<void> {
-  const browser = await aBrowser();
+export async function inBrowser(body: (browser: Browser) => Promise<void>, commands = preferred): Promise<void> {
+  const browser = await aBrowser(commands);
   try {
     await body(browser);
   } catch (error) {

@@ -21,6 +21,8 @@ export const packages = {
   tc: 'iproute2',
   nft: 'nftables',
   chromium: 'chromium',
+  // Optional outside CI: page tests take half the CPU time with it (browser.ts).
+  'chromium-headless-shell': 'chromium-headless-shell',
   prometheus: 'prometheus',
   promtool: 'prometheus',
   shellcheck: 'shellcheck',
