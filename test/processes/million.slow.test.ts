@@ -45,14 +45,17 @@ async function fill(cluster: RealCluster, look: (done: number) => void): Promise
   await Promise.all(Array.from({ length: writers }, (_, i) => writer(cluster.node((i % 3) + 1))));
 }
 
-/** Streams the whole log, counts the messages, and checks that ids and Lamport times increase. */
+/**
+ * Streams the whole log, counts the messages, and checks that ids and Lamport times increase. The read is linearizable, because a
+ * follower is healthy while it is still catching up.
+ */
 function scan(node: RealNode): Promise<{ count: number; bytes: number; wrong: string | undefined }> {
   return new Promise((resolve, reject) => {
     const asked = request(
       {
         host: '127.0.0.1',
         port: node.port,
-        path: '/messages',
+        path: '/messages?consistency=linearizable&timeout=60000',
         headers: { Accept: 'application/x-ndjson' },
         agent: false,
       },
