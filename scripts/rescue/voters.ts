@@ -3,6 +3,7 @@
  *
  * A voter that does not answer counts as lost. One that answers but cannot be queried does not, and it blocks the rescue.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../actors/ports.ts';
 import type { Position } from '../../actors/protocol/epoch.ts';
 import { decodeFrame, encodeFrame } from '../../actors/protocol/formats/frameCodec.ts';
@@ -25,7 +26,16 @@ export function wordsOfAnswer(id: number, address: string, answer: Answer): stri
   return `${where}: ${answer.why}.${answer.kind === 'lost' ? ' It counts as lost.' : ''}`;
 }
 
+/** The result of one attempt. */
+type Reply =
+  | Answer
+  | { readonly kind: 'silent'; readonly why: string }
+  | { readonly kind: 'hung up'; readonly why: string };
+
 const answerMs = 5_000;
+/** Together, the attempts outlast a voter's own dial, which may hang for two seconds. */
+const maxAttempts = 20;
+const retryMs = 200;
 
 /** The handshake that the stopped node would send on a connection of this version (actors/peers/wire.ts). */
 const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Identity, version: number): Hello => ({
@@ -43,12 +53,26 @@ const helloOf = ({ clusterId, nodeId: from, incarnation, boot, membership }: Ide
   about: isLegacy({ version }) ? null : { release, address: '', format: newestFormat },
 });
 
-export function askVoter(links: WebSocketLinks, { id, disk, address }: Voter, identity: Identity): Promise<Answer> {
+/** A voter hangs up while it is dialling the stopped node itself (actors/peers/link.ts), so it is asked again. */
+export async function askVoter(links: WebSocketLinks, voter: Voter, identity: Identity): Promise<Answer> {
+  let unclear: Answer | undefined;
+  for (let attempt = 1; ; attempt++) {
+    const reply = await askOnce(links, voter, identity);
+    // A voter that was running a moment ago does not count as lost.
+    if (reply.kind === 'silent') return unclear ?? { kind: 'lost', why: reply.why };
+    if (reply.kind !== 'hung up') return reply;
+    unclear = { kind: 'unclear', why: reply.why };
+    if (attempt === maxAttempts) return unclear;
+    await sleep(retryMs);
+  }
+}
+
+function askOnce(links: WebSocketLinks, { id, disk, address }: Voter, identity: Identity): Promise<Reply> {
   return new Promise((resolve) => {
     let connection: Connection | undefined;
-    const settle = (answer: Answer): void => {
+    const settle = (reply: Reply): void => {
       clearTimeout(deadline);
-      resolve(answer);
+      resolve(reply);
       connection?.close('it has answered');
     };
     const unclear = (why: string): void => settle({ kind: 'unclear', why });
@@ -74,7 +98,8 @@ export function askVoter(links: WebSocketLinks, { id, disk, address }: Voter, id
         closed: ({ byThisSide, reason }) => {
           const isSilent =
             !connection && !reason.startsWith('refused: ') && (!byThisSide || reason.startsWith('no answer'));
-          if (isSilent) settle({ kind: 'lost', why: reason });
+          if (isSilent) settle({ kind: 'silent', why: reason });
+          else if (connection && !byThisSide) settle({ kind: 'hung up', why: reason });
           else unclear(reason);
         },
       },
