@@ -26,6 +26,17 @@ const ownUrls = (bundle: string): Plugin => ({
   },
 });
 
+/** Loads the dependencies with `require`, because `import` first scans a CommonJS module's source for the names of its exports. */
+const requiredPackages: Plugin = {
+  name: 'required packages',
+  setup: ({ onResolve, onLoad }) => {
+    onResolve({ filter: /^[@a-z][^:]*$/ }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path, namespace: 'package' } : { external: true },
+    );
+    onLoad({ filter: /./, namespace: 'package' }, ({ path }) => ({ contents: `module.exports = require('${path}');` }));
+  },
+};
+
 const outfile = built('serve.js');
 await build({
   entryPoints: [built('node/main.js')],
@@ -35,8 +46,9 @@ await build({
   packages: 'external',
   platform: 'node',
   format: 'esm',
+  banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
   sourcemap: true,
   sourcesContent: false,
-  plugins: [ownUrls(outfile)],
+  plugins: [requiredPackages, ownUrls(outfile)],
   logLevel: 'warning',
 });
