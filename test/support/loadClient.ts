@@ -24,6 +24,9 @@ export const newClient = (): number => ++clients;
 
 export const now = (): number => performance.now();
 
+/** The time until the next round, if one starts every `roundMs`. */
+export const untilNextRound = (roundMs: number): number => roundMs - (now() % roundMs);
+
 export function outcomeOf({ status, json }: HttpAnswer): Outcome {
   if (status === 200)
     return { kind: 'done', firstId: json.id as number, firstLamport: json.lamport_timestamp as number };
@@ -87,6 +90,8 @@ export interface LoadOptions {
    * second, so that a test that is waiting for something else leaves CPU time for other tests.
    */
   readonly thinkMs?: number;
+  /** Makes all clients send at the same time, every `thinkMs`. Their writes share batches, which takes less CPU time per write. */
+  readonly inRounds?: boolean;
   /** Sends an Idempotency-Key, and retries with the same key until the write succeeds or the load stops. */
   readonly retryByKey?: boolean;
   /** Set to false in long runs to count operations without storing them. */
@@ -118,7 +123,7 @@ export function abandonLoads(): void {
 
 export function startLoad(options: LoadOptions): Load {
   const { targets, connections, name = 'load', bytes = 0, timeoutMs = 10_000, keep = true } = options;
-  const { thinkMs = connections * 2.5, retryByKey = false } = options;
+  const { thinkMs = connections * 2.5, inRounds = false, retryByKey = false } = options;
   const patienceMs = options.patienceMs ?? timeoutMs + 2_000;
   const path = timeoutMs === 10_000 ? '/' : `/?timeout=${timeoutMs}`;
   const loop = new ClosedLoop<Append>();
@@ -173,7 +178,7 @@ export function startLoad(options: LoadOptions): Load {
     const id = newClient();
     return {
       call: (n) => writeOne(id, route, `${name}-${number}-${n}`.padEnd(bytes, '.')),
-      pauseMs: () => thinkMs,
+      pauseMs: () => (inRounds ? untilNextRound(thinkMs) : thinkMs),
       close: () => route.agent.destroy(),
     };
   };

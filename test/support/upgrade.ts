@@ -23,8 +23,8 @@ const thinkMs = 50;
 
 /** Starts three kinds of client: writers that never retry, writers that retry with an idempotency key, and readers. */
 export function startClients({ targets, nodes }: RealCluster): Clients {
-  const once = startLoad({ targets, connections: 9, name: 'once', thinkMs });
-  const byKey = startLoad({ targets, connections: 9, name: 'key', retryByKey: true, thinkMs });
+  const once = startLoad({ targets, connections: 9, name: 'once', thinkMs, inRounds: true });
+  const byKey = startLoad({ targets, connections: 9, name: 'key', retryByKey: true, thinkMs, inRounds: true });
   const reading = startReading(nodes, once, thinkMs);
   return {
     served: async (count) => {
