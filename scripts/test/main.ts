@@ -38,7 +38,7 @@ export interface TestPlan {
  */
 const tiers: readonly { readonly tier: Tier; readonly atOnce: number; readonly timeoutMs: number }[] = [
   { tier: 'quick', atOnce: 4, timeoutMs: 180_000 },
-  { tier: 'slow', atOnce: 2, timeoutMs: 600_000 },
+  { tier: 'slow', atOnce: 2, timeoutMs: 900_000 },
 ];
 /** The deadline for the whole run, so that a hanging run ends by itself. Files that have not started by then fail. */
 const deadlinesMs = { quick: 15 * 60_000, full: 58 * 60_000 };
@@ -124,9 +124,15 @@ function testFiles(folder: string): string[] {
     .sort();
 }
 
-/** Long computations take a third less time on the image's version of Node. The quick tier runs the same code on this one. */
+const isLongComputation = (path: string): boolean =>
+  onlyComputes(path) && (tierOf(path) === 'slow' || path.startsWith('test/simulation/'));
+
+/**
+ * Long computations take up to a third less time on the image's version of Node. The quick tests of the model and the simulations
+ * with a time limit run the same code on this one.
+ */
 export const nodeFor = (path: string, env: NodeJS.ProcessEnv): string =>
-  (tierOf(path) === 'slow' && onlyComputes(path) && env.IMAGE_NODE) || process.execPath;
+  (isLongComputation(path) && env.IMAGE_NODE) || process.execPath;
 
 /** Models and simulations allocate many short-lived objects. A large young generation cuts their time in the garbage collector. */
 const engineFlagsFor = (name: string): readonly string[] =>

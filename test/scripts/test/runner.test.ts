@@ -161,9 +161,10 @@ Tiers('leave to the background only files that do not depend on real time', () =
 
 Tiers("run only the long computations on the image's version of Node, if it is there", () => {
   const env = { IMAGE_NODE: '/opt/node' };
-  assert.is(nodeFor('test/simulation/rot.slow.test.ts', env), '/opt/node');
+  for (const name of ['simulation/rot.slow', 'simulation/voters'])
+    assert.is(nodeFor(`test/${name}.test.ts`, env), '/opt/node', name);
   assert.is(nodeFor('test/simulation/rot.slow.test.ts', {}), process.execPath);
-  for (const name of ['simulation/voters', 'processes/voters.slow'])
+  for (const name of ['model/model', 'simulation/commitSeeds.slow', 'processes/voters.slow'])
     assert.is(nodeFor(`test/${name}.test.ts`, env), process.execPath, name);
 });
 
