@@ -25,7 +25,7 @@ export const newClient = (): number => ++clients;
 export const now = (): number => performance.now();
 
 /** The time until the next round, if one starts every `roundMs`. */
-export const untilNextRound = (roundMs: number): number => roundMs - (now() % roundMs);
+const untilNextRound = (roundMs: number): number => roundMs - (now() % roundMs);
 
 export function outcomeOf({ status, json }: HttpAnswer): Outcome {
   if (status === 200)
