@@ -5,7 +5,7 @@
  * Resources are stored by path, as they were sent. Most fields that Google would compute are omitted. Like Google, the fake
  * checks dependencies when a resource is created or deleted, so a plan with steps in the wrong order fails here too.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -81,11 +81,6 @@ export class FakeGoogle {
   }
 
   async start(): Promise<void> {
-    // Python loads this file at startup. A gcloud command is short-lived, and faster without the garbage collector.
-    writeFileSync(
-      join(this.#folder, 'sitecustomize.py'),
-      'import atexit, gc\ngc.disable()\natexit.register(gc.freeze)\n',
-    );
     await new Promise<void>((resolve) => this.#server.listen(0, '127.0.0.1', resolve));
     this.#port = (this.#server.address() as AddressInfo).port;
   }
@@ -100,8 +95,6 @@ export class FakeGoogle {
     const at = (path: string): string => `http://127.0.0.1:${this.#port}/${path}`;
     return {
       CLOUDSDK_CONFIG: this.#folder,
-      CLOUDSDK_PYTHON_SITEPACKAGES: '1',
-      PYTHONPATH: this.#folder,
       CLOUDSDK_AUTH_DISABLE_CREDENTIALS: 'true',
       CLOUDSDK_CORE_DISABLE_PROMPTS: '1',
       CLOUDSDK_CORE_CHECK_GCE_METADATA: 'false',
