@@ -7,6 +7,7 @@ import { Agent } from 'node:http';
 import { ClosedLoop, type LoopClient } from '../../scripts/closedLoop.ts';
 import type { Append, Outcome } from '../history/history.ts';
 import { call, failureOf, type HttpAnswer, type HttpCall } from './httpCall.ts';
+import type { Rounds } from './rounds.ts';
 import { pause } from './waiting.ts';
 
 export interface Target {
@@ -23,9 +24,6 @@ let clients = 0;
 export const newClient = (): number => ++clients;
 
 export const now = (): number => performance.now();
-
-/** The time until the next round, if one starts every `roundMs`. */
-const untilNextRound = (roundMs: number): number => roundMs - (now() % roundMs);
 
 export function outcomeOf({ status, json }: HttpAnswer): Outcome {
   if (status === 200)
@@ -90,8 +88,8 @@ export interface LoadOptions {
    * second, so that a test that is waiting for something else leaves CPU time for other tests.
    */
   readonly thinkMs?: number;
-  /** Makes all clients send at the same time, every `thinkMs`. Their writes share batches, which takes less CPU time per write. */
-  readonly inRounds?: boolean;
+  /** Sets the pace instead of `thinkMs`. */
+  readonly rounds?: Rounds;
   /** Sends an Idempotency-Key, and retries with the same key until the write succeeds or the load stops. */
   readonly retryByKey?: boolean;
   /** Set to false in long runs to count operations without storing them. */
@@ -123,7 +121,7 @@ export function abandonLoads(): void {
 
 export function startLoad(options: LoadOptions): Load {
   const { targets, connections, name = 'load', bytes = 0, timeoutMs = 10_000, keep = true } = options;
-  const { thinkMs = connections * 2.5, inRounds = false, retryByKey = false } = options;
+  const { thinkMs = connections * 2.5, rounds, retryByKey = false } = options;
   const patienceMs = options.patienceMs ?? timeoutMs + 2_000;
   const path = timeoutMs === 10_000 ? '/' : `/?timeout=${timeoutMs}`;
   const loop = new ClosedLoop<Append>();
@@ -176,13 +174,37 @@ export function startLoad(options: LoadOptions): Load {
   const writer = (number: number): LoopClient => {
     const route = new Route(targets, number % targets.length);
     const id = newClient();
+    let beganAt = 0;
     return {
-      call: (n) => writeOne(id, route, `${name}-${number}-${n}`.padEnd(bytes, '.')),
-      pauseMs: () => (inRounds ? untilNextRound(thinkMs) : thinkMs),
+      call: (n) => {
+        beganAt = now();
+        return writeOne(id, route, `${name}-${number}-${n}`.padEnd(bytes, '.'));
+      },
+      pauseMs: () => rounds?.pauseMs(now() - beganAt) ?? thinkMs,
       close: () => route.agent.destroy(),
     };
   };
   running.add(loop.start(Array.from({ length: connections }, (_, number) => writer(number))));
+
+  const progress = (more: number, withinMs: number): Promise<void> =>
+    new Promise((resolve, reject) => {
+      const goal = doneCount + more;
+      const finish = (): void => {
+        waiters.delete(look);
+        clearTimeout(timer);
+      };
+      const look = (): void => {
+        if (doneCount < goal) return;
+        finish();
+        resolve();
+      };
+      const timer = setTimeout(() => {
+        finish();
+        const found = doneCount - (goal - more);
+        reject(new Error(`${found} of ${more} writes in ${withinMs} ms; ${JSON.stringify(counts)}`));
+      }, withinMs);
+      waiters.add(look);
+    });
 
   return {
     operations: loop.records,
@@ -196,25 +218,7 @@ export function startLoad(options: LoadOptions): Load {
       return loop.isStopping;
     },
     counts,
-    progress: (more, withinMs = 60_000) =>
-      new Promise((resolve, reject) => {
-        const goal = doneCount + more;
-        const finish = (): void => {
-          waiters.delete(look);
-          clearTimeout(timer);
-        };
-        const look = (): void => {
-          if (doneCount < goal) return;
-          finish();
-          resolve();
-        };
-        const timer = setTimeout(() => {
-          finish();
-          const found = doneCount - (goal - more);
-          reject(new Error(`${found} of ${more} writes in ${withinMs} ms; ${JSON.stringify(counts)}`));
-        }, withinMs);
-        waiters.add(look);
-      }),
+    progress: (more, withinMs = 60_000) => rounds?.hurry(() => progress(more, withinMs)) ?? progress(more, withinMs),
     stop: () => {
       running.delete(loop);
       return loop.stop();
