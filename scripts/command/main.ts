@@ -4,7 +4,7 @@ import { called } from './called.ts';
 import type { Command } from './command.ts';
 import { stopWithParentShell } from './shellBetween.ts';
 
-const commands: Readonly<Record<string, () => Promise<Command>>> = {
+export const commands: Readonly<Record<string, () => Promise<Command>>> = {
   start: async () => (await import('./start.ts')).start,
   node: async () => (await import('./node.ts')).node,
   rescue: async () => (await import('./rescue.ts')).rescue,

@@ -142,7 +142,7 @@ export async function startOurs(
   prepare?: (cluster: RealCluster) => void,
 ): Promise<OwnRunning> {
   const env = { ...productionDefaults, ...options.env };
-  const cluster = await RealCluster.plan({ ...options, env, parent: folder });
+  const cluster = await RealCluster.plan({ ...options, env, asShipped: true, parent: folder });
   prepare?.(cluster);
   const inOrder = async (): Promise<void> => {
     await cluster.ready();

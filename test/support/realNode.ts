@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { call, type HttpAnswer, type HttpCall } from './httpCall.ts';
-import { nodeScript } from './releases.ts';
+import { nodeScript, precompiledNodeScript } from './releases.ts';
 import { until } from './waiting.ts';
 
 export interface NodeEnd {
@@ -36,8 +36,8 @@ export class NodeProcess {
   stderr = '';
   running = true;
 
-  constructor(env: NodeJS.ProcessEnv, under: readonly string[] = [], release?: string) {
-    const [command = '', ...args] = [...under, process.execPath, nodeScript(release)];
+  constructor(env: NodeJS.ProcessEnv, under: readonly string[] = [], script = precompiledNodeScript()) {
+    const [command = '', ...args] = [...under, process.execPath, script];
     // The IPC channel makes the node exit by itself when this process dies.
     this.child = spawn(command, args, { env, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
     everyChild.add(this.child);
@@ -76,6 +76,7 @@ export class RealNode {
   readonly logFile: string;
   readonly env: NodeJS.ProcessEnv;
   readonly #under: readonly string[];
+  readonly #asShipped: boolean;
   /** The release for later starts: one of the kept earlier releases, or undefined for the current build. */
   release: string | undefined;
   process: NodeProcess | undefined;
@@ -88,6 +89,7 @@ export class RealNode {
     logDir: string;
     env: NodeJS.ProcessEnv;
     under: readonly string[];
+    asShipped?: boolean;
   }) {
     this.id = given.id;
     this.port = given.port;
@@ -96,6 +98,12 @@ export class RealNode {
     this.logFile = join(given.logDir, `node_${given.id}.log`);
     this.env = given.env;
     this.#under = given.under;
+    this.#asShipped = given.asShipped ?? false;
+  }
+
+  /** The script for the next start. */
+  get script(): string {
+    return this.#asShipped ? nodeScript(this.release) : precompiledNodeScript(this.release);
   }
 
   get running(): boolean {
@@ -104,7 +112,7 @@ export class RealNode {
 
   start(): void {
     if (this.running) throw new Error(`${this.id} runs already`);
-    this.process = new NodeProcess(this.env, this.#under, this.release);
+    this.process = new NodeProcess(this.env, this.#under, this.script);
   }
 
   signal(signal: NodeJS.Signals): void {

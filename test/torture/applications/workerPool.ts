@@ -7,7 +7,9 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
+import { fileURLToPath } from 'node:url';
 import { now } from '../../support/loadClient.ts';
+import { precompiled } from '../../support/precompiled/precompiled.ts';
 import { everyChild } from '../../support/realNode.ts';
 import type { SeededRandom } from '../../support/seededRandom.ts';
 import { pause } from '../../support/waiting.ts';
@@ -16,6 +18,7 @@ import { urlsOf } from './calls.ts';
 import { redeliveries, waitMsMax } from './checks.ts';
 import { groupSettings, type JobDelivery } from './records.ts';
 
+const workerScript = fileURLToPath(new URL('./worker.js', import.meta.url));
 /** How long a worker may take to stop. This limit only detects hangs. */
 const stopWithinMs = 60_000;
 /** If a run ends before any job was delivered again, each fault strikes up to this many times in all. */
@@ -58,7 +61,7 @@ export class WorkerPool {
   }
 
   #start(): void {
-    const worker = fork(new URL('./worker.js', import.meta.url), this.#random.shuffle(urlsOf(this.#crowd.targets)), {
+    const worker = fork(precompiled(workerScript), this.#random.shuffle(urlsOf(this.#crowd.targets)), {
       execArgv: [],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });

@@ -110,6 +110,6 @@ export function startBy(node: RealNode, command: readonly string[]): void {
   under.push(...command);
   node.start = () => {
     if (node.running) throw new Error(`node ${node.id} is already running`);
-    node.process = new NodeProcess(node.env, under, node.release);
+    node.process = new NodeProcess(node.env, under, node.script);
   };
 }
