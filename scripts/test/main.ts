@@ -144,9 +144,18 @@ const withoutStores = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
     Object.entries(env).filter(([name]) => !/^(?:ARCHIVE_URL|AWS_|GOOGLE_OAUTH_|GCE_|STORAGE_EMULATOR_)/.test(name)),
   );
 
+/** The files that download packages. */
+const usesRegistry = /^test\/(?:bench\/peers|image|package)\/|\/(?:readme|windows)\./;
+
+/** Node.js parses all extra certificates at every start, which can take longer than a small test file. Only downloads need them. */
+export function environmentFor(path: string, env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const { NODE_EXTRA_CA_CERTS: _, ...rest } = env;
+  return withoutStores(usesRegistry.test(path) ? env : rest);
+}
+
 function fileJob(path: string, full: boolean): Job {
-  const env = { ...withoutStores(process.env), [fullVariable]: full ? '1' : '' };
   const name = relative(root, path).split(sep).join('/');
+  const env = { ...environmentFor(name, process.env), [fullVariable]: full ? '1' : '' };
   const node = nodeFor(name, env);
   const command = [...engineFlagsFor(name), join(built, name.replace(/\.ts$/, '.js'))];
   return {

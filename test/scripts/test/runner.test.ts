@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
+  environmentFor,
   isWanted,
   mayTryAgain,
   nodeFor,
@@ -167,6 +168,17 @@ Tiers("run only the long computations on the image's version of Node, if it is t
   for (const name of ['model/model', 'simulation/commitSeeds.slow', 'processes/voters.slow'])
     assert.is(nodeFor(`test/${name}.test.ts`, env), process.execPath, name);
 });
+
+Tiers(
+  "hide the developer's object store from all files, and extra certificates from those that download nothing",
+  () => {
+    const certificates = { NODE_EXTRA_CA_CERTS: '/etc/proxy.pem' };
+    const env = { ...certificates, ARCHIVE_URL: 's3://real', PATH: '/bin' };
+    assert.equal(environmentFor('test/processes/voters.slow.test.ts', env), { PATH: '/bin' });
+    for (const name of ['package/installed', 'image/image', 'processes/windows'])
+      assert.equal(environmentFor(`test/${name}.slow.test.ts`, env), { ...certificates, PATH: '/bin' }, name);
+  },
+);
 
 Tiers('skip Unix-only tests on Windows', () => {
   assert.equal(
