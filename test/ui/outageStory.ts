@@ -182,7 +182,8 @@ export class OutageRecorder {
       .locator('.outage.major', { has: this.incidents.locator('strong', { hasText: headline }) })
       .first();
     if (!(await card.locator('.details').isVisible())) await card.getByRole('button').first().click();
-    assert.not.match(await card.innerText(), /ongoing|cut off/);
+    const text = await card.innerText();
+    assert.not.match(text, /ongoing|cut off/, `the card says: ${text}`);
     const isNamed = async (): Promise<true | undefined> => {
       if (headline.test(await this.overview.locator('.last-incident').innerText())) return true;
       const view = (await this.cluster.node(1).call('/incidents?since=5m')).json as unknown as IncidentsView;
