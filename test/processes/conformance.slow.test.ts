@@ -9,11 +9,13 @@ import { fileURLToPath } from 'node:url';
 import { DurableStream, IdempotentProducer } from '@durable-streams/client';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { pause, type RealCluster, type RealNode } from '../support/realCluster.ts';
+import { longTimeouts, pause, type RealCluster, type RealNode } from '../support/realCluster.ts';
 import { SharedCluster } from '../support/sharedCluster.ts';
 
 const Protocol = suite('the Durable Streams protocol');
-const shared = new SharedCluster(Protocol, { env: { LONG_POLL_MS: '1000', ALLOWED_ORIGINS: 'https://example.com' } });
+const shared = new SharedCluster(Protocol, {
+  env: { ...longTimeouts, LONG_POLL_MS: '1000', ALLOWED_ORIGINS: 'https://example.com' },
+});
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
 
 const restartEveryMs = 5_000;
@@ -133,7 +135,10 @@ Protocol("the protocol's idempotent producer loses and doubles nothing while lea
     const stream = await DurableStream.create({ url, contentType: 'application/json' });
     const producer = new IdempotentProducer(stream, 'producer', { onError: (error) => errors.push(error) });
     let count = 0;
-    const writing = setInterval(() => producer.append(JSON.stringify(count++)), 2);
+    // The producer sends five batches at a time. Keep it busy, but do not let its queue grow without bound on a slow machine.
+    const writing = setInterval(() => {
+      if (producer.inFlightCount < 50) producer.append(JSON.stringify(count++));
+    }, 2);
     try {
       for (let kills = 0; kills < 3; kills++) {
         await pause(300);

@@ -7,7 +7,15 @@ import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { type Ran, run } from '../command/running.ts';
 import { messagesIn } from '../history/messages.ts';
 import { startLoad } from '../support/loadClient.ts';
-import { type RealCluster, type RealNode, untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
+import {
+  longTimeouts,
+  type RealCluster,
+  type RealNode,
+  untilTrue,
+  withCluster,
+  withRunningCluster,
+} from '../support/realCluster.ts';
+import { Rounds } from '../support/rounds.ts';
 
 const Rescue = suite('a rescue');
 
@@ -22,9 +30,9 @@ const listOf = async (node: RealNode): Promise<readonly (readonly [number, strin
   messagesIn(await node.messages()).map(({ id, text }) => [id, text]);
 
 Rescue('keeps every message of the surviving log, and the cluster grows again', async () => {
-  await withRunningCluster({}, async (cluster) => {
+  await withRunningCluster({ env: longTimeouts }, async (cluster) => {
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
-    const load = startLoad({ targets: cluster.targets, connections: 8 });
+    const load = startLoad({ targets: cluster.targets, connections: 8, rounds: new Rounds() });
     await load.progress(300);
     assert.match((await rescue(cluster, first)).err, /another process|runs|uses/i, 'its folder is locked');
     await cluster.kill(1);

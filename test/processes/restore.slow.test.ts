@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { messagesIn } from '../history/messages.ts';
-import { type RealCluster, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { longTimeouts, type RealCluster, untilTrue, withRunningCluster } from '../support/realCluster.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const page = readFileSync(join(root, 'docs/backup.md'), 'utf8');
@@ -70,7 +70,7 @@ Restore('copy every message to a new cluster once, in order and under its old id
   const folder = mkdtempSync(join(tmpdir(), 'dlog-restore-'));
   const file = (): Buffer => readFileSync(join(folder, 'messages.ndjson'));
   try {
-    await withRunningCluster({}, async (cluster) => {
+    await withRunningCluster({ env: longTimeouts }, async (cluster) => {
       await fill(cluster, numbers(4_000));
       await fillOdd(cluster);
       const backup = async (heading: string, said: RegExp): Promise<void> => {
@@ -88,7 +88,7 @@ Restore('copy every message to a new cluster once, in order and under its old id
     const contents = contentsOf(file());
     assert.is(contents.length, odd.length + 4_002);
 
-    await withRunningCluster({}, async (cluster) => {
+    await withRunningCluster({ env: longTimeouts }, async (cluster) => {
       const restore = typed(commands('Restore'), cluster);
       // The first attempt is killed halfway through.
       const wrapper = [join(root, 'docs/restore.mjs'), ...cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`)];

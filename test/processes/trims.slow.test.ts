@@ -5,7 +5,14 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { run } from '../command/running.ts';
-import { pause, printNote, type RealNode, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import {
+  longTimeouts,
+  pause,
+  printNote,
+  type RealNode,
+  untilTrue,
+  withRunningCluster,
+} from '../support/realCluster.ts';
 
 const Trims = suite('a log with time-based retention');
 
@@ -19,7 +26,7 @@ const bytesOf = ({ dataDir }: RealNode): number =>
   );
 
 Trims('uses bounded disk space, and no reader silently skips trimmed messages', async () => {
-  await withRunningCluster({ env: { SEGMENT_MB: '16' } }, async (cluster) => {
+  await withRunningCluster({ env: { ...longTimeouts, SEGMENT_MB: '16' } }, async (cluster) => {
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
     const urls = cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}`);
     const viewOf = async (node: RealNode): Promise<ClusterView> =>

@@ -7,8 +7,16 @@ import { run } from '../command/running.ts';
 import { longestGap } from '../history/checkers.ts';
 import { messagesIn } from '../history/messages.ts';
 import { now, startLoad } from '../support/loadClient.ts';
-import { printNote, type RealCluster, type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
+import {
+  longTimeouts,
+  printNote,
+  type RealCluster,
+  type RealNode,
+  untilTrue,
+  withCluster,
+} from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
+import { Rounds } from '../support/rounds.ts';
 import { begunBy, failedStart } from '../support/upgrade.ts';
 
 const Voters = suite('membership changes');
@@ -33,11 +41,11 @@ async function lose(cluster: RealCluster, id: number): Promise<void> {
 }
 
 Voters('lose and duplicate nothing, and barely delay clients', async () => {
-  await withCluster({}, async (cluster) => {
+  await withCluster({ env: longTimeouts }, async (cluster) => {
     await begunBy(keptReleases[0] as string, cluster);
     const second = cluster.node(2);
     const fourth = await cluster.join(4, [2]);
-    const load = startLoad({ targets: cluster.targets, connections: 16, retryByKey: true });
+    const load = startLoad({ targets: cluster.targets, connections: 16, retryByKey: true, rounds: new Rounds() });
     await load.progress(500);
     const beganAt = now();
 
@@ -97,7 +105,7 @@ for (const release of keptReleases) {
   Voters(
     `after a format upgrade: nodes rolled back to ${release} change nothing, and recover with this release`,
     async () => {
-      await withCluster({}, async (cluster) => {
+      await withCluster({ env: longTimeouts }, async (cluster) => {
         await begunBy(release, cluster);
         const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
         const write = async (text: string): Promise<void> => assert.is((await third.post(text)).status, 200);
