@@ -6,6 +6,7 @@ import { precompiled } from '../support/precompiled/precompiled.ts';
 import { untilTrue } from '../support/waiting.ts';
 
 const verb = fileURLToPath(new URL('./verb.js', import.meta.url));
+precompiled(verb); // The first call blocks this process, so make it before any cluster runs.
 
 export interface Ran {
   readonly code: number | null;

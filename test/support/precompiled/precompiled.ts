@@ -17,12 +17,11 @@ const digestOf = (...parts: readonly string[]): string => hash('sha256', parts.j
 /** Its content changes whenever a source file or a dependency does. */
 const buildStamp = pathOf('../../../.bootstrap-stamp');
 
-const starters = new Map<string, string>();
-
-/** Returns the path of a script that does the same as `script`, but starts sooner. The first call for a build creates it. */
+/**
+ * Returns the path of a script that does the same as `script`, but starts sooner. The first call for a build creates it, removes
+ * those of earlier builds, and blocks this process for a few seconds.
+ */
 export function precompiled(script: string): string {
-  const known = starters.get(script);
-  if (known !== undefined) return known;
   const build = digestOf(readFileSync(buildStamp, 'utf8'));
   const folder = join(cache, build, digestOf(script, readFileSync(script, 'latin1'), process.version));
   if (!existsSync(folder)) {
@@ -32,7 +31,5 @@ export function precompiled(script: string): string {
     for (const name of readdirSync(cache))
       if (name !== build) rmSync(join(cache, name), { recursive: true, force: true });
   }
-  const starter = join(folder, 'start.cjs');
-  starters.set(script, starter);
-  return starter;
+  return join(folder, 'start.cjs');
 }

@@ -19,6 +19,8 @@ import { redeliveries, waitMsMax } from './checks.ts';
 import { groupSettings, type JobDelivery } from './records.ts';
 
 const workerScript = fileURLToPath(new URL('./worker.js', import.meta.url));
+precompiled(workerScript); // The first call blocks this process, so make it before any cluster runs.
+
 /** How long a worker may take to stop. This limit only detects hangs. */
 const stopWithinMs = 60_000;
 /** If a run ends before any job was delivered again, each fault strikes up to this many times in all. */
