@@ -1,4 +1,6 @@
 /** Sessions. Each has its own read position and write queue, and all sessions of a client share its connections. */
+
+import { Stream, type StreamParts } from './appendFrom.ts';
 import type { OpenSocket } from './appendSocket.ts';
 import type { Consume } from './consumer.ts';
 import { InvalidAnswer, LogError } from './errors.ts';
@@ -9,7 +11,6 @@ import type { Nodes } from './nodes.ts';
 import { Reader, type Source } from './reader.ts';
 import { StreamReplica } from './replica.ts';
 import type { Transport } from './request.ts';
-import { Stream, type StreamParts } from './stream.ts';
 import { appendAll, deleteStream, type StreamSource } from './streamCalls.ts';
 import { readStream } from './streamReader.ts';
 import { Attempts } from './tries.ts';

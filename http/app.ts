@@ -7,7 +7,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import Router from '@koa/router';
 import Koa, { type Context } from 'koa';
 import { refuse } from './answer/answer.ts';
-import { Refusal } from './answer/errors.ts';
+import { HttpError } from './answer/errors.ts';
 import { type Answer, DirectExchange, type DirectRoute, type Exchange } from './answer/exchange.ts';
 import { FailureLog, pathOf } from './answer/failureLog.ts';
 import { createGuard } from './auth/guards.ts';
@@ -161,7 +161,7 @@ function createRequestWrapper(edge: Edge): RequestWrapper {
     } catch (bug) {
       const error = bug instanceof Error ? bug : new Error(String(bug));
       edge.log.write('error', 'http_bug', error.message, { stack: error.stack ?? '', path: pathOf(exchange) });
-      refuse(exchange, new Refusal('INTERNAL'));
+      refuse(exchange, new HttpError('INTERNAL'));
     }
     const now = performance.now();
     eventLoop.answered(now, socket);
@@ -188,10 +188,10 @@ const routeOf = (ctx: Context): string => ctx._matchedRoute ?? ctx.state.route ?
 
 /** Responds when no route matched: the path is unknown, or does not support the method. */
 function answerUnrouted(ctx: Context): void {
-  if (ctx.status === 404) refuse(ctx, new Refusal('NOT_FOUND'));
+  if (ctx.status === 404) refuse(ctx, new HttpError('NOT_FOUND'));
   else if (ctx.status === 405 || ctx.status === 501) {
     ctx.res.statusMessage = ''; // The router's status text for 501 would not match our status.
-    refuse(ctx, new Refusal('METHOD_NOT_ALLOWED'));
+    refuse(ctx, new HttpError('METHOD_NOT_ALLOWED'));
   } else if (ctx.method === 'OPTIONS') {
     // The router has prepared the response, but Koa would send it only after we have counted it.
     ctx.respond = false;

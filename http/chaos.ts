@@ -4,7 +4,7 @@
  * Every fault heals by itself within `faultMsMax`. The exception is `POST /kill` without a body, after which the node stays down.
  */
 import type { NodeId } from '../actors/protocol/epoch.ts';
-import { Refusal } from './answer/errors.ts';
+import { HttpError } from './answer/errors.ts';
 import type { ActiveFault } from './live/protocol.ts';
 
 export type ChaosOrder =
@@ -49,12 +49,12 @@ const membersOf = {
 export type Given = Readonly<Record<string, unknown>>;
 
 /** Validates a request. Pure. */
-export function orderOf(what: ChaosOrder['what'], given: Given, nodes: readonly NodeId[]): ChaosOrder | Refusal {
+export function orderOf(what: ChaosOrder['what'], given: Given, nodes: readonly NodeId[]): ChaosOrder | HttpError {
   const known: readonly string[] = membersOf[what];
-  const invalid = (detail: string): Refusal => new Refusal('PARAMETER_INVALID', detail);
+  const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
   const surplus = Object.keys(given).find((name) => !known.includes(name));
   if (surplus !== undefined)
-    return new Refusal(
+    return new HttpError(
       'UNKNOWN_PARAMETER',
       `${JSON.stringify(surplus.slice(0, 40))}; this endpoint accepts ${known.join(', ')}`,
     );

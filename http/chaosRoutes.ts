@@ -8,7 +8,7 @@ import type { Context } from 'koa';
 import type { NodeId } from '../actors/protocol/epoch.ts';
 import type { NodeStatus } from '../actors/status.ts';
 import { abandon, refuse, sendJson } from './answer/answer.ts';
-import { Refusal } from './answer/errors.ts';
+import { HttpError } from './answer/errors.ts';
 import { writeAuditLog } from './auth/auditLog.ts';
 import { isLocal } from './auth/guards.ts';
 import { type ChaosOrder, orderOf } from './chaos.ts';
@@ -28,12 +28,12 @@ const nodesOf = ({ nodeId, peers, voters }: NodeStatus): readonly NodeId[] => [
 ];
 
 async function giveOrder(edge: Needs, ctx: Context, what: ChaosOrder['what']): Promise<void> {
-  if (!isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
+  if (!isLocal(ctx)) return refuse(ctx, new HttpError('NOT_FOUND'));
   const { limits, bodyRoom: room } = edge;
   const given = await objectIn(ctx, { maxBytes: bodyBytesMax, stallMs: limits.stallMs, room });
   if (given === undefined) return abandon(ctx);
-  const order = given instanceof Refusal ? given : orderOf(what, given, nodesOf(edge.node.status()));
-  if (order instanceof Refusal) return refuse(ctx, order);
+  const order = given instanceof HttpError ? given : orderOf(what, given, nodesOf(edge.node.status()));
+  if (order instanceof HttpError) return refuse(ctx, order);
   const { chaos, log } = edge;
   log.write('warn', 'chaos_ordered', `chaos request: ${what}`, { ...order });
   const { what: _, ...asked } = order;
@@ -41,7 +41,7 @@ async function giveOrder(edge: Needs, ctx: Context, what: ChaosOrder['what']): P
   if (what === 'kill') await auditKill(edge, ctx);
   const why = chaos ? await chaos.order(order) : 'this node can only kill itself';
   if (why === undefined) sendJson(ctx, 200, { active: chaos?.active() ?? [] });
-  else refuse(ctx, new Refusal('CHAOS_REFUSED', why));
+  else refuse(ctx, new HttpError('CHAOS_REFUSED', why));
 }
 
 /** A call that may kill this process is recorded beforehand. */
@@ -59,7 +59,7 @@ export const heal: Ordered = (edge, ctx) => giveOrder(edge, ctx, 'heal');
 /** With a body, this can kill any node. Without one, it kills this node at once. */
 export async function killNode(edge: Needs, ctx: Context): Promise<void> {
   if (hasBody(ctx.req)) return giveOrder(edge, ctx, 'kill');
-  if (!isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
+  if (!isLocal(ctx)) return refuse(ctx, new HttpError('NOT_FOUND'));
   await auditKill(edge, ctx);
   edge.kill?.(); // This only returns in tests.
   sendJson(ctx, 200, { killed: true });

@@ -16,7 +16,7 @@ import { type AddressInfo, Server as NetServer, type Socket } from 'node:net';
 import type { NodeFacade } from '../actors/facade.ts';
 import type { LogLines } from '../actors/ports.ts';
 import { eventStreamType, jsonType, retryEventOf } from './answer/answer.ts';
-import { type ErrorCode, Refusal } from './answer/errors.ts';
+import { type ErrorCode, HttpError } from './answer/errors.ts';
 import { createHandlers } from './app.ts';
 import { Access, type AccessOptions, type NamedToken } from './auth/access.ts';
 import type { Chaos } from './chaos.ts';
@@ -195,7 +195,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
   });
   const onRequest = (req: IncomingMessage, res: ServerResponse): void => {
     if (surplus.has(req.socket)) {
-      if (isEventSource(req.headers)) return refuseUnprocessed(res, new Refusal('TOO_MANY_CONNECTIONS'), true);
+      if (isEventSource(req.headers)) return refuseUnprocessed(res, new HttpError('TOO_MANY_CONNECTIONS'), true);
       // Health checks are still answered, or a load balancer would remove a node that is merely full.
       if (!isHealth(req)) return answerRaw(req.socket, 'TOO_MANY_CONNECTIONS');
       res.shouldKeepAlive = false;
@@ -209,7 +209,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
     });
     if (why === null) return;
     edge.metrics.observe('surplus', 503, 0, false);
-    refuseUnprocessed(res, new Refusal('OVERLOADED', why.detail), why.closes);
+    refuseUnprocessed(res, new HttpError('OVERLOADED', why.detail), why.closes);
   };
   server.on('request', onRequest);
   serveUpgrades(server, onRequest);
@@ -268,7 +268,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
       endLongLivedRequests();
       connections.closeSilent();
       listener.closeHandshakes();
-      edge.bodyRoom.refuseAll(new Refusal('STOPPING'));
+      edge.bodyRoom.refuseAll(new HttpError('STOPPING'));
       for (const stream of edge.streams) stream.endWithin(0.8 * limits.stopGraceMs);
       // A connection becomes idle when its response ends, so we check repeatedly.
       const sweep = setInterval(() => {
@@ -290,7 +290,7 @@ export function createHttpServer(options: HttpOptions): HttpServer {
 }
 
 /** Refuses a request without processing it. The response follows any that are pending on the connection. */
-function refuseUnprocessed(res: ServerResponse, refusal: Refusal, closes: boolean): void {
+function refuseUnprocessed(res: ServerResponse, refusal: HttpError, closes: boolean): void {
   const isTail = isEventSource(res.req.headers);
   const body = isTail ? retryEventOf(refusal) : `${refusal.toJson(true)}\n`;
   res.writeHead(isTail ? 200 : refusal.status, {
@@ -328,7 +328,7 @@ function answerRaw(socket: Socket, code: ErrorCode): void {
     socket.destroy();
     return;
   }
-  const refusal = new Refusal(code);
+  const refusal = new HttpError(code);
   const body = `${refusal.toJson(true)}\n`;
   const { retryAfterMs } = refusal;
   const again = retryAfterMs === undefined ? '' : `\r\nRetry-After: ${Math.ceil(retryAfterMs / 1000)}`;

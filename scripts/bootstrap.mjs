@@ -39,21 +39,33 @@ const scripts = {
   serve: 'scripts/serve.js',
   test: 'scripts/test/main.js',
   model: 'test/model/run.js',
-  'test:kubernetes': 'test/kubernetes/main.js',
-  torture: 'test/torture/torture.js',
+  'test:kubernetes': 'tools/kubernetes/main.js',
+  torture: 'tools/torture/torture.js',
   simulate: 'test/simulation/simulate.js',
   cloud: 'scripts/cloud/main.js',
   wan: 'scripts/wan/main.js',
   image: 'scripts/image/main.js',
   package: 'scripts/package/main.js',
-  bench: 'test/bench/bench.js',
+  bench: 'tools/bench/bench.js',
   experiment: 'scripts/experiment/main.js',
   example: 'scripts/example/main.js',
   demo: 'scripts/demo/main.js',
   report: 'scripts/report/main.js',
   keep: 'test/releases/keep.js',
 };
-const sourceFolders = ['actors', 'transport', 'storage', 'http', 'client', 'ui', 'scripts', 'examples', 'test'];
+const sourceFolders = [
+  'actors',
+  'transport',
+  'storage',
+  'http',
+  'client',
+  'ui',
+  'scripts',
+  'examples',
+  'testing',
+  'tools',
+  'test',
+];
 const isSource = (name) => /\.(?:tsx?|mjs|css|html|json|svg)$/.test(name);
 const lockFile = join(root, '.bootstrap-lock');
 const lockRenewMs = 1_000;

@@ -6,16 +6,16 @@
  */
 import type { Disk, DiskCallback, DiskFile, DiskOutcome } from '../actors/ports.ts';
 
-const answer = <T>(done: DiskCallback<T>, outcome: DiskOutcome<T>): void => void setImmediate(done, outcome);
-const ok = <T>(done: DiskCallback<T>, value: T): void => answer(done, { ok: true, value });
-const fail = <T>(done: DiskCallback<T>, kind: 'missing' | 'exists', name: string): void =>
-  answer(done, { ok: false, error: { kind, message: `${name}: ${kind}` } });
+/** Calls a callback later, because a port never answers before its call has returned. */
+type Defer = (callback: () => void) => unknown;
 
 class MemoryFile implements DiskFile {
   readonly name: string;
   readonly content: Buffer;
+  readonly #defer: Defer;
 
-  constructor(name: string, content: Buffer) {
+  constructor(name: string, content: Buffer, defer: Defer) {
+    this.#defer = defer;
     this.name = name;
     this.content = content;
   }
@@ -25,7 +25,8 @@ class MemoryFile implements DiskFile {
   }
 
   read(offset: number, length: number, done: DiskCallback<Buffer>): void {
-    ok(done, Buffer.from(this.content.subarray(offset, offset + length)));
+    const value = Buffer.from(this.content.subarray(offset, offset + length));
+    this.#defer(() => done({ ok: true, value }));
   }
 
   write(offset: number, parts: readonly Uint8Array[], done: DiskCallback): void {
@@ -34,14 +35,21 @@ class MemoryFile implements DiskFile {
       this.content.set(part, at);
       at += part.length;
     }
-    ok(done, undefined);
+    this.#defer(() => done({ ok: true, value: undefined }));
   }
 
   close(): void {}
 }
 
-export function memoryDisk(totalBytes = Number.POSITIVE_INFINITY): Disk {
-  const files = new Map<string, Buffer>();
+export function memoryDisk(
+  totalBytes = Number.POSITIVE_INFINITY,
+  files = new Map<string, Buffer>(),
+  defer: Defer = setImmediate,
+): Disk {
+  const answer = <T>(done: DiskCallback<T>, outcome: DiskOutcome<T>): void => void defer(() => done(outcome));
+  const ok = <T>(done: DiskCallback<T>, value: T): void => answer(done, { ok: true, value });
+  const fail = <T>(done: DiskCallback<T>, kind: 'missing' | 'exists', name: string): void =>
+    answer(done, { ok: false, error: { kind, message: `${name}: ${kind}` } });
   const used = (): number => [...files.values()].reduce((sum, { length }) => sum + length, 0);
   return {
     list: (done) => ok(done, [...files.keys()].sort()),
@@ -52,11 +60,11 @@ export function memoryDisk(totalBytes = Number.POSITIVE_INFINITY): Disk {
       }
       const content = Buffer.alloc(bytes);
       files.set(name, content);
-      ok(done, new MemoryFile(name, content));
+      ok(done, new MemoryFile(name, content, defer));
     },
     open(name, done) {
       const content = files.get(name);
-      if (content) ok(done, new MemoryFile(name, content));
+      if (content) ok(done, new MemoryFile(name, content, defer));
       else fail(done, 'missing', name);
     },
     rename(from, to, done) {

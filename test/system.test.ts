@@ -6,7 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type AnyActorRef, createActor, createMachine, type EventObject, setup } from 'xstate';
 import { deliverInOrder, type Scope, service, type Tap } from '../actors/runtime/system.ts';
-import { VirtualClock } from './support/virtualClock.ts';
+import { VirtualClock } from '../testing/virtualClock.ts';
 
 const Queue = suite("a node's event queue");
 

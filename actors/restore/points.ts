@@ -9,7 +9,7 @@ import { orDamage } from './timelines.ts';
 export type Before = { readonly id: number } | { readonly seconds: number };
 
 /** The archive or the folder does not allow what was asked. The message says what to do instead. */
-export class Refusal extends ArchiveError {
+export class RestoreRefused extends ArchiveError {
   constructor(message: string) {
     super('conflict', message);
   }
@@ -46,7 +46,9 @@ export function* earliestPoint(reader: TimelineReader): Task<Boundary> {
   const { next, fault } = yield* reader.seek((point) => isRestorable(reader, point));
   if (next) return next;
   const { timeline } = reader.oldest;
-  throw fault ?? new Refusal(`no point of the timeline ${timeline} can be restored: it lacks the start of the log`);
+  throw (
+    fault ?? new RestoreRefused(`no point of the timeline ${timeline} can be restored: it lacks the start of the log`)
+  );
 }
 
 /** The earliest id, and the earliest whole millisecond, with which a restore includes this point. */

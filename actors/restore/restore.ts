@@ -18,7 +18,7 @@ import { entryOfRescue, leapFrom, rescued } from '../protocol/membership/rescue.
 import { itemBytes } from '../store/segments/group.ts';
 import { type LogItem, type RecoverOutcome, SegmentedLog, type WriteOutcome } from '../store/segments/segments.ts';
 import { firstBoots, recoverNode, type StartOutcome } from '../store/startup.ts';
-import { type Before, findPoint, Refusal, startAt, withAdvice } from './points.ts';
+import { type Before, findPoint, RestoreRefused, startAt, withAdvice } from './points.ts';
 import { diskFailed, StagedFolder } from './stagedFolder.ts';
 import { type Found, TimelineReader } from './timelineReader.ts';
 import { type Highest, highestOfLog, isDamage, type Source } from './timelines.ts';
@@ -153,7 +153,8 @@ function* checkFolder(disk: Disk, point: Boundary, entry: Batch, input: RestoreI
   const outcome = yield* wait<StartOutcome>((done) =>
     recoverNode({ ...quiet, nodeId, voters: [nodeId], disk, segmentBytes, random, keyMemory, onSegment }, done),
   );
-  const fail = (why: string): Refusal => new Refusal(`the restored folder fails its check: ${why}. Try another disk`);
+  const fail = (why: string): RestoreRefused =>
+    new RestoreRefused(`the restored folder fails its check: ${why}. Try another disk`);
   if (outcome.kind === 'failed') throw fail(outcome.reason);
   const { identity, log: recovered } = outcome.recovered;
   const { beginning, last, commit } = new LogicalLog(recovered, 0, identity.roster);

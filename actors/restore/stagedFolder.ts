@@ -7,9 +7,10 @@ import type { Disk, DiskCallback, DiskFile, DiskOutcome } from '../ports.ts';
 import { encodeSlot, type Identity, slotBytes } from '../protocol/formats/identityRecord.ts';
 import { identityName, stagedIdentityName } from '../store/identityFile.ts';
 import { segmentName, segmentsAmong, zeroParts } from '../store/segments/segmentFiles.ts';
-import { Refusal } from './points.ts';
+import { RestoreRefused } from './points.ts';
 
-export const diskFailed = (message: string): Refusal => new Refusal(`the data folder cannot be written: ${message}`);
+export const diskFailed = (message: string): RestoreRefused =>
+  new RestoreRefused(`the data folder cannot be written: ${message}`);
 
 function* call<T>(start: (done: DiskCallback<T>) => void): Task<T> {
   const outcome = yield* wait<DiskOutcome<T>>(start);
@@ -94,7 +95,9 @@ export class StagedFolder {
     const known = new Set([...remains, ...tolerated]);
     const other = names.find((name) => !known.has(name));
     if (other === undefined) return remains;
-    throw new Refusal(`the data folder is not empty: it holds ${other}. Move its files away, or use a new folder`);
+    throw new RestoreRefused(
+      `the data folder is not empty: it holds ${other}. Move its files away, or use a new folder`,
+    );
   }
 
   *begin(remains: readonly string[]): Task {

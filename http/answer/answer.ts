@@ -5,7 +5,7 @@
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { isEventSource } from '../request/accept.ts';
 import { discardRest } from '../request/body.ts';
-import type { Refusal } from './errors.ts';
+import type { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 import { signInPageFor, signInPolicy } from './signInPage.ts';
 
@@ -60,7 +60,7 @@ export const sendMessages = (ctx: Exchange, json: string, token: Lamport): void 
   send(ctx, 200, jsonType, json, ['Lamport-Time', String(token)]);
 
 /** Sends an error. `retrySafe` means that the request is a read, changed nothing, or has an idempotency key. */
-export function refuse(ctx: Exchange, refusal: Refusal, retrySafe = refusal.outcome === 'not_done'): void {
+export function refuse(ctx: Exchange, refusal: HttpError, retrySafe = refusal.outcome === 'not_done'): void {
   const { res, state } = ctx;
   if (res.headersSent) {
     res.destroy(); // It is too late to send an error, but a broken stream at least does not look complete.
@@ -95,8 +95,9 @@ function sendPage(ctx: Exchange, status: number, page: string, more: readonly st
  * An `EventSource` gives up on an error status. So it gets a transient error as a stream that ends immediately, with a `retry`
  * field that says when to reconnect and a comment that tells a human reader why.
  */
-export const isTransient = ({ status }: Refusal): boolean => status >= 500;
-export const retryEventOf = ({ code, retryAfterMs = 5000 }: Refusal): string => `retry: ${retryAfterMs}\n: ${code}\n\n`;
+export const isTransient = ({ status }: HttpError): boolean => status >= 500;
+export const retryEventOf = ({ code, retryAfterMs = 5000 }: HttpError): string =>
+  `retry: ${retryAfterMs}\n: ${code}\n\n`;
 
 /** Sends no response, because the client disconnected before its request was complete. */
 export function abandon(ctx: Exchange): void {

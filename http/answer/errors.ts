@@ -1,7 +1,7 @@
 /**
  * Every error that a client can get, in one table from code to status, message and hint. docs/api.md lists the table.
  *
- * - An error is a value, `Refusal`. Parsers and readers return it, and routes send it. Nothing here throws.
+ * - An error is a value, `HttpError`. Parsers and readers return it, and routes send it. Nothing here throws.
  * - A client sees a stable `code`, the `outcome` of its write, and a hint. It never sees a stack trace.
  */
 import type { RequestError, RequestErrorCode } from '../../actors/facade.ts';
@@ -296,7 +296,7 @@ export const errors = {
 export type ErrorCode = keyof typeof errors;
 export type ErrorFields = Readonly<Record<string, string | number>>;
 
-export class Refusal {
+export class HttpError {
   readonly code: ErrorCode;
   /** Details of this particular occurrence. */
   readonly detail: string | undefined;
@@ -337,5 +337,5 @@ export class Refusal {
   }
 }
 
-export const refusalOf = (failure: RequestError): Refusal =>
-  new Refusal(failure.code, failure.detail, undefined, failure);
+export const refusalOf = (failure: RequestError): HttpError =>
+  new HttpError(failure.code, failure.detail, undefined, failure);

@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { LogFields } from '../../actors/ports.ts';
-import type { Refusal } from './errors.ts';
+import type { HttpError } from './errors.ts';
 
 declare module 'koa' {
   interface ExtendableContext {
@@ -31,7 +31,7 @@ export interface Exchange {
   /** False if the response bypasses Koa. */
   respond?: boolean | undefined;
   /** What the log and the metrics should record, where that differs from the response. */
-  readonly state: { refusal?: Refusal; status?: number; tail?: boolean; asked?: string; result?: LogFields };
+  readonly state: { refusal?: HttpError; status?: number; tail?: boolean; asked?: string; result?: LogFields };
   logId(): string | null;
 }
 

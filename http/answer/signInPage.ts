@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { html, Markup } from '../docs/markup.ts';
 import { negotiate } from '../request/accept.ts';
 import { languageOf } from '../request/language.ts';
-import type { Refusal } from './errors.ts';
+import type { HttpError } from './errors.ts';
 import { policyForStyle } from './fixedAnswer.ts';
 
 const words = {
@@ -19,7 +19,7 @@ const style =
 export const signInPolicy = policyForStyle(style);
 
 /** Returns undefined if the refusal is not about the token, or the caller is a program. */
-export function signInPageFor({ method, url = '', headers }: IncomingMessage, { code }: Refusal): string | undefined {
+export function signInPageFor({ method, url = '', headers }: IncomingMessage, { code }: HttpError): string | undefined {
   if ((code !== 'TOKEN_REQUIRED' && code !== 'RIGHT_MISSING') || method !== 'GET' || !url.startsWith('/')) return;
   const [path = '', query] = url.split('?', 2);
   // Java's HTTP client prefers HTML too, so API routes also require a header that browsers send when they navigate.

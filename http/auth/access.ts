@@ -10,7 +10,7 @@
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { isEncrypted } from '../connections/tls.ts';
 import { opensWrites } from '../connections/upgrades.ts';
 import { covers } from './covers.ts';
@@ -98,12 +98,12 @@ export class Access {
   }
 
   /** Returns undefined if the request may proceed. It needs one of the rights in `enough`; by default any valid token will do. */
-  refusalOf(req: IncomingMessage, enough: readonly Grant[] = []): Refusal | undefined {
+  refusalOf(req: IncomingMessage, enough: readonly Grant[] = []): HttpError | undefined {
     if (!this.#asks(req)) return undefined;
     const caller = this.callerOf(req);
-    if (caller === undefined) return new Refusal('TOKEN_REQUIRED');
+    if (caller === undefined) return new HttpError('TOKEN_REQUIRED');
     if (enough.length === 0 || enough.some((right) => caller.may.some((held) => covers(held, right)))) return undefined;
-    return new Refusal(
+    return new HttpError(
       'RIGHT_MISSING',
       `this needs ${enough.join(' or ')}; ${caller.name} only has ${caller.may.join(', ')}`,
     );

@@ -10,7 +10,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Answer } from '../answer/exchange.ts';
 import { opensReads } from '../connections/upgrades.ts';
 import { type Access, isWrite } from './access.ts';
@@ -22,7 +22,7 @@ export interface GuardOptions {
   readonly maxHeaderCount: number;
 }
 
-export type Guard = (req: IncomingMessage, res: Pick<Answer, 'setHeader'>) => Refusal | undefined;
+export type Guard = (req: IncomingMessage, res: Pick<Answer, 'setHeader'>) => HttpError | undefined;
 
 export const isLoopback = (address: string | undefined): boolean =>
   address !== undefined && (address === '::1' || address.startsWith('127.') || address.startsWith('::ffff:127.'));
@@ -73,25 +73,25 @@ export function createGuard(options: GuardOptions): Guard {
 
   return (req, res) => {
     const { headers, url = '' } = req;
-    if (url.length > options.maxUrlBytes) return new Refusal('URL_TOO_LONG', `at most ${options.maxUrlBytes} bytes`);
+    if (url.length > options.maxUrlBytes) return new HttpError('URL_TOO_LONG', `at most ${options.maxUrlBytes} bytes`);
     // A URL in absolute form includes the host. It is parsed only when the router needs it, which could throw.
-    if (!url.startsWith('/') && url !== '*' && !URL.canParse(url)) return new Refusal('MALFORMED_URL');
+    if (!url.startsWith('/') && url !== '*' && !URL.canParse(url)) return new HttpError('MALFORMED_URL');
     if (req.rawHeaders.length > 2 * options.maxHeaderCount) {
-      return new Refusal('HEADERS_TOO_LARGE', `at most ${options.maxHeaderCount} headers`);
+      return new HttpError('HEADERS_TOO_LARGE', `at most ${options.maxHeaderCount} headers`);
     }
     if (headers.expect !== undefined && headers.expect.toLowerCase() !== '100-continue') {
-      return new Refusal('HEADER_INVALID', 'Expect must be 100-continue or absent');
+      return new HttpError('HEADER_INVALID', 'Expect must be 100-continue or absent');
     }
-    if (namesTwoHosts(req)) return new Refusal('MALFORMED_REQUEST', 'Host was sent twice');
+    if (namesTwoHosts(req)) return new HttpError('MALFORMED_REQUEST', 'Host was sent twice');
     if (headers.host !== undefined && !isOurs(headers.host) && isLoopback(req.socket.localAddress)) {
-      return new Refusal(
+      return new HttpError(
         'FOREIGN_HOST',
         `${JSON.stringify(headers.host.slice(0, 100))} is not an allowed host name for this server`,
       );
     }
     if (headers.origin !== undefined && origins.has(headers.origin.toLowerCase())) allowPage(res, headers.origin);
     if ((isWrite(req) || opensReads(req)) && !isAllowedOrigin(req))
-      return new Refusal('FOREIGN_ORIGIN', headers.origin?.slice(0, 100));
+      return new HttpError('FOREIGN_ORIGIN', headers.origin?.slice(0, 100));
     return options.access.refusalOf(req) ?? refusePrecondition(req);
   };
 }
@@ -100,7 +100,7 @@ export function createGuard(options: GuardOptions): Guard {
  * A caller that sends a precondition relies on it, so a write must not go ahead without evaluating it (RFC 9110 §13.1).
  * The only one that a node evaluates is If-Match on PATCH /cluster. If-Modified-Since and If-Range apply to reads alone.
  */
-function refusePrecondition(req: IncomingMessage): Refusal | undefined {
+function refusePrecondition(req: IncomingMessage): HttpError | undefined {
   if (!isWrite(req)) return undefined;
   const { headers, method } = req;
   if (headers['if-match'] !== undefined && method !== 'PATCH') return unsupported('If-Match');
@@ -109,8 +109,8 @@ function refusePrecondition(req: IncomingMessage): Refusal | undefined {
   return undefined;
 }
 
-const unsupported = (header: string): Refusal =>
-  new Refusal('HEADER_INVALID', `${header} is not supported on this endpoint, so nothing was written`, {
+const unsupported = (header: string): HttpError =>
+  new HttpError('HEADER_INVALID', `${header} is not supported on this endpoint, so nothing was written`, {
     hint: 'Remove the header; only PATCH /cluster takes a condition, in If-Match. To retry an append safely, send an Idempotency-Key.',
   });
 

@@ -2,7 +2,7 @@
 
 import type { RouterMiddleware } from '@koa/router';
 import { refuse } from '../answer/answer.ts';
-import type { Refusal } from '../answer/errors.ts';
+import type { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { ClientRequest } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -14,7 +14,7 @@ export function requireRights(
   { access }: Pick<Edge, 'access'>,
   { req }: Exchange,
   needs: readonly Grant[],
-): Refusal | undefined {
+): HttpError | undefined {
   const refusal = access.refusalOf(req, needs);
   if (!refusal && req instanceof ClientRequest) req.needs = needs;
   return refusal;

@@ -1,7 +1,7 @@
 /** The routes for signing a browser in and out. */
 import type { Context } from 'koa';
 import { jsonType, refuse, send, sendJson } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 
 type Needs = Pick<Edge, 'access'>;
@@ -19,7 +19,7 @@ export function getSession({ access }: Needs, ctx: Context): void {
 /** `POST /session`: exchanges a bearer token for a cookie. A cookie cannot be used to get a new one. */
 export function postSession({ access }: Needs, ctx: Context): void {
   const caller = access.bearerOf(ctx.req);
-  if (access.isNeeded && caller === undefined) return refuse(ctx, new Refusal('TOKEN_REQUIRED'));
+  if (access.isNeeded && caller === undefined) return refuse(ctx, new HttpError('TOKEN_REQUIRED'));
   sendSession(ctx, true, caller && access.cookie(ctx.req, caller));
 }
 

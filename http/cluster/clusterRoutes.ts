@@ -8,7 +8,7 @@ import type { OrderOutcome, RequestError } from '../../actors/facade.ts';
 import { changeIn } from '../../actors/protocol/membership/changes.ts';
 import { maxVoters } from '../../actors/protocol/membership/configuration.ts';
 import { abandon, refuse, sendJson } from '../answer/answer.ts';
-import { Refusal, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import { isLocal } from '../auth/guards.ts';
 import type { Edge } from '../edge.ts';
 import { objectIn } from '../request/objectBody.ts';
@@ -31,16 +31,16 @@ export async function patchCluster(edge: Needs, ctx: Context): Promise<void> {
   // If tokens are configured, auth/guards.ts has already checked this one. Without tokens, only local callers are allowed.
   if (!access.isNeeded && !isLocal(ctx)) return refuse(ctx, onlyHere());
   const revision = revisionIn(ctx.req.headers['if-match']);
-  if (revision instanceof Refusal) return refuse(ctx, revision);
+  if (revision instanceof HttpError) return refuse(ctx, revision);
   const given = await objectIn(ctx, { maxBytes: bodyBytesMax, stallMs: limits.stallMs, room });
   if (given === undefined) return abandon(ctx);
-  if (given instanceof Refusal) return refuse(ctx, given);
+  if (given instanceof HttpError) return refuse(ctx, given);
   const change = changeIn(given);
-  if (change === null) return refuse(ctx, new Refusal('PARAMETER_INVALID', accepted));
+  if (change === null) return refuse(ctx, new HttpError('PARAMETER_INVALID', accepted));
   ctx.state.asked = JSON.stringify(change);
   log.write('info', 'cluster_change_asked', 'received a request to change the cluster', { change: ctx.state.asked });
   const tooOld = leaderTooOld(viewOf(node.cluster()));
-  if (tooOld !== null) return refuse(ctx, new Refusal('CLUSTER_REFUSED', tooOld));
+  if (tooOld !== null) return refuse(ctx, new HttpError('CLUSTER_REFUSED', tooOld));
   const before = node.cluster().revision;
   const outcome = await node.order({ revision, change });
   if (outcome.kind !== 'done') return refuse(ctx, refusalIn(outcome));
@@ -53,22 +53,22 @@ const accepted =
   '{"first_id": 1200000}, {"keep": {"bytes": 50000000000, "seconds": 604800}}, {"next_id": 1200000}, ' +
   '{"archive": {"seconds": 2592000}}, or {"archive": "off"}';
 
-const onlyHere = (): Refusal =>
-  new Refusal('TOKEN_REQUIRED', 'this node has no API token, so only its own machine may change the cluster', {
+const onlyHere = (): HttpError =>
+  new HttpError('TOKEN_REQUIRED', 'this node has no API token, so only its own machine may change the cluster', {
     hint: 'Send the request from the machine that runs the node, or give all nodes an API_TOKEN.',
   });
 
 /** Parses `If-Match`. Returns null if the change is unconditional. */
-function revisionIn(header: string | undefined): number | null | Refusal {
+function revisionIn(header: string | undefined): number | null | HttpError {
   if (header === undefined || header === '*') return null;
   const revision = parseInteger(/^"(\d+)"$/.exec(header.trim())?.[1] ?? '');
-  return revision ?? new Refusal('HEADER_INVALID', 'If-Match must be the ETag of GET /cluster, such as "7"');
+  return revision ?? new HttpError('HEADER_INVALID', 'If-Match must be the ETag of GET /cluster, such as "7"');
 }
 
-function refusalIn(outcome: Exclude<OrderOutcome | RequestError, { kind: 'done' }>): Refusal {
+function refusalIn(outcome: Exclude<OrderOutcome | RequestError, { kind: 'done' }>): HttpError {
   if (outcome.kind === 'trouble') return refusalOf(outcome);
-  if (outcome.kind === 'refused') return new Refusal(outcome.code, outcome.reason);
+  if (outcome.kind === 'refused') return new HttpError(outcome.code, outcome.reason);
   const hint =
     'The change may have been applied, or may still be. Check GET /cluster. It is safe to repeat the request.';
-  return new Refusal('OUTCOME_UNKNOWN', 'no leader completed the change in time', { hint }, { outcome: 'unknown' });
+  return new HttpError('OUTCOME_UNKNOWN', 'no leader completed the change in time', { hint }, { outcome: 'unknown' });
 }

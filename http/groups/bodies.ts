@@ -4,7 +4,7 @@ import { covers, deadLettersOf, groupLimits, type Receipt } from '../../actors/p
 import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts';
 import type { AppendRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { nameIn } from '../request/query.ts';
 import { checkedJson, elementsOf, membersOf } from '../streams/json.ts';
 import { appendsOf } from '../streams/transactions.ts';
@@ -18,13 +18,13 @@ export const defaultLeaseMessages = 100;
 /** Reads the fields of a body, and remembers the first error. An empty body has no fields, and `null` counts as absent. */
 class Fields {
   readonly #members: ReadonlyMap<string, Buffer>;
-  error: Refusal | undefined;
+  error: HttpError | undefined;
 
   constructor(body: Buffer, known: readonly string[]) {
     const json = checkedJson(body.length > 0 ? body : Buffer.from('{}'));
-    const members = json instanceof Refusal ? undefined : membersOf(json);
+    const members = json instanceof HttpError ? undefined : membersOf(json);
     this.#members = members ?? new Map();
-    if (json instanceof Refusal) this.error = json;
+    if (json instanceof HttpError) this.error = json;
     if (!members) this.fail('the body must be a JSON object that has no field twice');
     for (const name of this.#members.keys())
       if (!known.includes(name))
@@ -32,7 +32,7 @@ class Fields {
   }
 
   fail(detail: string): null {
-    this.error ??= new Refusal('PARAMETER_INVALID', detail);
+    this.error ??= new HttpError('PARAMETER_INVALID', detail);
     return null;
   }
   raw(name: string): Buffer | undefined {
@@ -54,7 +54,7 @@ class Fields {
 const cut = (text: string): string =>
   text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(maxTextBytes)).read);
 
-export function putRequestIn(name: string, body: Buffer): PutGroupRequest | Refusal {
+export function putRequestIn(name: string, body: Buffer): PutGroupRequest | HttpError {
   const fields = new Fields(body, ['streams', 'from', 'lease_ms', 'backoff_ms', 'tries']);
   const streams = fields.text('streams') ?? '';
   const fault = streamsError(name, streams);
@@ -81,7 +81,7 @@ export function streamsError(group: string, streams: string): string | null {
   return error && `"streams" is invalid: ${error}`;
 }
 
-export function claimIn(body: Buffer): Pick<ClaimRequest, 'worker' | 'max'> | Refusal {
+export function claimIn(body: Buffer): Pick<ClaimRequest, 'worker' | 'max'> | HttpError {
   const fields = new Fields(body, ['worker', 'max']);
   const worker = cut(fields.text('worker') ?? '');
   const max = fields.integer('max', 1, groupLimits.leaseMessages) ?? defaultLeaseMessages;
@@ -95,14 +95,14 @@ export interface ReceiptCall {
 }
 const receiptFields = { renew: ['receipt'], ack: ['receipt', 'appends'], fail: ['receipt', 'appends', 'error'] };
 
-export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | Refusal {
+export function receiptCallIn(kind: ReceiptKind, body: Buffer): ReceiptCall | HttpError {
   const fields = new Fields(body, receiptFields[kind]);
   const receipt = parseReceipt(fields.text('receipt') ?? '');
   if (!receipt) fields.fail('"receipt" must be a receipt from a claim');
   const error = fields.text('error');
   const json = fields.raw('appends');
   const list = json ? (elementsOf(json) ?? fields.fail('"appends" must be a list')) : [];
-  if (!receipt || !list || fields.error) return fields.error as Refusal;
+  if (!receipt || !list || fields.error) return fields.error as HttpError;
   const appends = appendsOf(list, { otherOperations: 1 });
-  return appends instanceof Refusal ? appends : { receipt, error: error && cut(error), appends };
+  return appends instanceof HttpError ? appends : { receipt, error: error && cut(error), appends };
 }

@@ -4,8 +4,8 @@ import type { ReadRequest } from '../../actors/facade.ts';
 import { type GroupRefusalReason, isGroupRefusal } from '../../actors/protocol/groups/operations.ts';
 import { deadLettersOf, type GroupRow, groupLimits } from '../../actors/protocol/groups/rows.ts';
 import type { Group } from '../../actors/protocol/groups/table.ts';
-import type { Refusal as LoggedRefusal } from '../../actors/protocol/streams/operations.ts';
-import { type ErrorCode, Refusal } from '../answer/errors.ts';
+import type { Refusal } from '../../actors/protocol/streams/operations.ts';
+import { type ErrorCode, HttpError } from '../answer/errors.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { type FailureReason, failureOf } from '../streams/answers.ts';
@@ -14,20 +14,20 @@ import { viewAt } from '../streams/views.ts';
 type Needs = Pick<Edge, 'node' | 'access'>;
 
 /** If only writes need a token, anyone may read, so a token needs no right for that. */
-export const denialToLook = ({ access }: Needs, { req }: Context, streams: string): Refusal | undefined =>
+export const denialToLook = ({ access }: Needs, { req }: Context, streams: string): HttpError | undefined =>
   access.tokenFor === 'all' ? access.refusalOf(req, [`read:${streams.replace('*', '')}`]) : undefined;
 
 export const denialToUse = (
   edge: Needs,
   ctx: Context,
   group: Pick<GroupRow, 'name' | 'streams'>,
-): Refusal | undefined =>
+): HttpError | undefined =>
   denialToLook(edge, ctx, group.streams) ?? requireRights(edge, ctx, [`write:${deadLettersOf(group.name)}`]);
 
 /** Finds a group that the caller may use. Only a linearizable read can tell that there is none (R52). */
-export async function groupFor(edge: Needs, ctx: Context, name: string, read: ReadRequest): Promise<Group | Refusal> {
+export async function groupFor(edge: Needs, ctx: Context, name: string, read: ReadRequest): Promise<Group | HttpError> {
   const view = await viewAt(edge.node, read);
-  if (view instanceof Refusal) return view;
+  if (view instanceof HttpError) return view;
   const group = view.table.groups.named(name);
   if (group) return denialToUse(edge, ctx, group.row) ?? group;
   return read.linearizable
@@ -47,11 +47,11 @@ const failures: Readonly<Record<GroupRefusalReason, readonly [code: ErrorCode, d
   receiptInvalid: ['PARAMETER_INVALID', 'has no message that matches this receipt'],
 };
 
-export function groupFailureOf(reason: GroupRefusalReason, group: string): Refusal {
+export function groupFailureOf(reason: GroupRefusalReason, group: string): HttpError {
   const [code, detail] = failures[reason];
-  return new Refusal(code, `the group ${JSON.stringify(group)} ${detail}`, { group });
+  return new HttpError(code, `the group ${JSON.stringify(group)} ${detail}`, { group });
 }
 
 /** The error for a refused write, which may have failed at the group or at one of its appends. */
-export const errorFor = ({ reason, name, stream }: LoggedRefusal, group: string): Refusal =>
+export const errorFor = ({ reason, name, stream }: Refusal, group: string): HttpError =>
   isGroupRefusal(reason) ? groupFailureOf(reason, group) : failureOf(reason as FailureReason, name, stream);

@@ -6,7 +6,7 @@ import type { Outcome } from '../../actors/protocol/groups/delivery.ts';
 import type { GroupRow, Position } from '../../actors/protocol/groups/rows.ts';
 import { bytesOf } from '../../actors/protocol/streams/steps.ts';
 import { jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
-import { Refusal, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { withArchiveWait } from '../messages/archiveWait.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
@@ -28,18 +28,18 @@ const archiveWaitMs = 5000;
 /** After one claim has waited in vain, the others hardly wait for a while. Otherwise old streams would keep all workers busy. */
 const afterHang = { forMs: 15_000, waitMs: 250 };
 
-const postponed = new Refusal('ARCHIVE_UNAVAILABLE', "the group's next messages could not be read a moment ago");
+const postponed = new HttpError('ARCHIVE_UNAVAILABLE', "the group's next messages could not be read a moment ago");
 
 export async function postClaim(edge: Needs, ctx: Context, name: string): Promise<void> {
   const call = await callOf(edge, ctx, { timeouts: { min: 0, max: maxTimeoutMs, otherwise: defaultTimeoutMs } });
   if (!call) return;
   const wanted = claimIn(call.body);
-  if (wanted instanceof Refusal) return refuse(ctx, wanted);
+  if (wanted instanceof HttpError) return refuse(ctx, wanted);
   const { tails, liveReaders, limits } = edge;
   if (liveReaders.count >= limits.maxLiveReaders)
     return refuse(
       ctx,
-      new Refusal('TOO_MANY_TAILS', `a node serves at most ${limits.maxLiveReaders} live readers and claims`),
+      new HttpError('TOO_MANY_TAILS', `a node serves at most ${limits.maxLiveReaders} live readers and claims`),
     );
   liveReaders.count++;
   ctx.state.tail = true;
@@ -49,14 +49,14 @@ export async function postClaim(edge: Needs, ctx: Context, name: string): Promis
   ctx.res.once('close', end);
   tails.add(end);
   const giveUpAt = performance.now() + call.timeoutMs + archiveWaitMs;
-  let outage: Refusal | undefined;
+  let outage: HttpError | undefined;
   try {
     while (!isGone(ctx)) {
       // The last try starts with a linearizable read, so that "nothing" is true, and workers leave a node that is cut off.
       const isLastTry = waiting.signal.aborted;
       const read = { ...step, lamportTime: call.lamportTime ?? 0, linearizable: isLastTry };
       const group = await groupFor(edge, ctx, name, read);
-      if (group instanceof Refusal) return refuse(ctx, group);
+      if (group instanceof HttpError) return refuse(ctx, group);
       const claim = [{ head: { kind: 'claim', group: group.row.id, ...wanted }, messages: [] }] as const;
       const result = await edge.claims.inTurn(group.row.id, waiting.signal, () => submit(edge, ctx, claim, step));
       if (result === undefined) return;
@@ -101,8 +101,13 @@ async function readLease(
  * Answers the claim with the lease's messages or with an error, and resolves to true. Otherwise the claim may try another stream:
  * the result is false if the lease had nothing for the worker, and the archive's error if the stream has been postponed.
  */
-async function answerWith(edge: Needs, ctx: Context, group: GroupRow, position: Position): Promise<boolean | Refusal> {
-  const fail = (refusal: Refusal): true => {
+async function answerWith(
+  edge: Needs,
+  ctx: Context,
+  group: GroupRow,
+  position: Position,
+): Promise<boolean | HttpError> {
+  const fail = (refusal: HttpError): true => {
     refuse(ctx, refusal);
     return true;
   };
@@ -128,7 +133,7 @@ async function answerWith(edge: Needs, ctx: Context, group: GroupRow, position: 
   // If the dead letter is refused, the lease stays, so that this stream fails only one claim in each lease time (R56).
   const skip = lease.skip(outcome);
   if (skip.some(({ messages }) => bytesOf(messages) > maxLetterBytes))
-    return fail(new Refusal('BODY_TOO_LARGE', `a dead letter has at most ${maxLetterBytes} bytes`));
+    return fail(new HttpError('BODY_TOO_LARGE', `a dead letter has at most ${maxLetterBytes} bytes`));
   const result = await submit(edge, ctx, skip, step);
   if (result?.head?.kind !== 'refused') return result === undefined;
   const { reason } = result.head;

@@ -4,7 +4,7 @@ import type { StreamsView } from '../../actors/facade.ts';
 import { deadLettersOf, type GroupRow, type Position } from '../../actors/protocol/groups/rows.ts';
 import type { Group } from '../../actors/protocol/groups/table.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { parametersOf } from '../request/query.ts';
 import { viewFor } from '../streams/views.ts';
@@ -75,15 +75,15 @@ export function streamListsOf({ table }: Pick<StreamsView, 'table'>, group: Grou
   };
 }
 
-async function viewOf({ node }: Needs, ctx: Context): Promise<StreamsView | Refusal> {
+async function viewOf({ node }: Needs, ctx: Context): Promise<StreamsView | HttpError> {
   const query = parametersOf(ctx.url, ['consistency', 'timeout']);
-  return query instanceof Refusal ? query : viewFor(node, ctx, query);
+  return query instanceof HttpError ? query : viewFor(node, ctx, query);
 }
 
 /** Lists the groups whose streams the caller may read. */
 export async function listGroups(edge: Needs, ctx: Context): Promise<void> {
   const view = await viewOf(edge, ctx);
-  if (view instanceof Refusal) return refuse(ctx, view);
+  if (view instanceof HttpError) return refuse(ctx, view);
   const lines = view.table.groups.all
     .filter(({ row }) => !denialToLook(edge, ctx, row.streams))
     .sort((a, b) => (a.row.name < b.row.name ? -1 : 1))
@@ -93,7 +93,7 @@ export async function listGroups(edge: Needs, ctx: Context): Promise<void> {
 
 export async function getGroup(edge: Needs, ctx: Context, name: string): Promise<void> {
   const view = await viewOf(edge, ctx);
-  if (view instanceof Refusal) return refuse(ctx, view);
+  if (view instanceof HttpError) return refuse(ctx, view);
   const group = view.table.groups.named(name);
   if (!group) return refuse(ctx, groupFailureOf('groupNotFound', name));
   const denial = denialToLook(edge, ctx, group.row.streams);

@@ -3,7 +3,7 @@ import type Router from '@koa/router';
 import type { RouterContext } from '@koa/router';
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { nameAccepted, namePattern } from '../auth/tokenFile.ts';
 import type { Edge } from '../edge.ts';
 import type { ReceiptKind } from './bodies.ts';
@@ -19,7 +19,7 @@ export function addGroupRoutes(router: Router, edge: Edge): void {
     (ctx: RouterContext): Promise<void> | void => {
       const { name = '' } = ctx.params;
       if (namePattern.test(name)) return handle(edge, ctx, name);
-      return refuse(ctx, new Refusal('PARAMETER_INVALID', `a group's name must be ${nameAccepted}`));
+      return refuse(ctx, new HttpError('PARAMETER_INVALID', `a group's name must be ${nameAccepted}`));
     };
   const withReceipt = (kind: ReceiptKind) => named((edge, ctx, name) => postReceipt(edge, ctx, name, kind));
   router.get('/v1/groups', (ctx) => listGroups(edge, ctx));

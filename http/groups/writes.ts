@@ -4,7 +4,7 @@ import type { GroupId } from '../../actors/protocol/groups/rows.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { refuse, sendJson, sendNothing } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { type Call, callOf, type Result, submit, type WriteNeeds } from '../streams/calls.ts';
 import { denialToAppend, offsetsOf } from '../streams/transactions.ts';
 import { putRequestIn, type ReceiptKind, receiptCallIn } from './bodies.ts';
@@ -15,7 +15,7 @@ export async function putGroup(edge: WriteNeeds, ctx: Context, name: string): Pr
   const call = await callOf(edge, ctx);
   if (!call) return;
   const request = putRequestIn(name, call.body);
-  if (request instanceof Refusal) return refuse(ctx, request);
+  if (request instanceof HttpError) return refuse(ctx, request);
   const denial = denialToUse(edge, ctx, request);
   if (denial) return refuse(ctx, denial);
   const result = await submit(edge, ctx, [{ head: request, messages: [] }], call);
@@ -33,7 +33,7 @@ export async function postReceipt(edge: WriteNeeds, ctx: Context, name: string, 
   const call = await callOf(edge, ctx, { isKeyed: true });
   if (!call) return;
   const wanted = receiptCallIn(kind, call.body);
-  if (wanted instanceof Refusal) return refuse(ctx, wanted);
+  if (wanted instanceof HttpError) return refuse(ctx, wanted);
   const { receipt, error, appends } = wanted;
   const denial = denialToAppend(edge, ctx, appends);
   if (denial) return refuse(ctx, denial);
@@ -52,7 +52,7 @@ async function writeTo(
 ): Promise<Result | undefined> {
   for (;;) {
     const group = await groupFor(edge, ctx, name, { timeoutMs: call.timeoutMs });
-    if (group instanceof Refusal) return void refuse(ctx, group);
+    if (group instanceof HttpError) return void refuse(ctx, group);
     const result = await submit(edge, ctx, [{ head: requestFor(group.row.id), messages: [] }, ...appends], call);
     if (result?.head?.kind !== 'refused') return result;
     // This node may have been behind, and a newer group may have the name by now.

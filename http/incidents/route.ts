@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context } from 'koa';
 import { refuse, sendJson } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { parametersOf } from '../request/query.ts';
 import { contextMs } from './incidentHistory.ts';
@@ -25,9 +25,9 @@ const turnMs = 2;
 
 export async function getIncidents(edge: Needs, ctx: Context): Promise<void> {
   const query = parametersOf(ctx.req.url ?? '', ['from', 'to', 'since']);
-  if (query instanceof Refusal) return refuse(ctx, query);
+  if (query instanceof HttpError) return refuse(ctx, query);
   const span = spanIn(query, Date.now());
-  if (span instanceof Refusal) return refuse(ctx, span);
+  if (span instanceof HttpError) return refuse(ctx, span);
   const { nodeId, peers } = edge.node.status();
   const farthestMs = Math.max(0, ...peers.map(({ rttMs }) => rttMs ?? 0));
   const known = Date.now() - noticedMs - Math.ceil(roundTrips * farthestMs);

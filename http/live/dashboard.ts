@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 import type { Context, Middleware, Next } from 'koa';
 import serveStatic from 'koa-static';
 import { refuse, send } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { fixedAnswer, sendFixed } from '../answer/fixedAnswer.ts';
 import { html } from '../docs/markup.ts';
 import { negotiate } from '../request/accept.ts';
@@ -66,12 +66,12 @@ export function dashboard(folder: string = builtFolder): Middleware {
     const linked = (text: string): string => (ctx.path === filesPath ? text.replaceAll('="./', '="../') : text);
     if (page !== undefined) return sendFixed(ctx, fixedAnswer(htmlType, linked(page), policyFor(ctx.headers.host)));
     if (!asksForHtml(ctx))
-      return refuse(ctx, new Refusal('NOT_FOUND', 'the dashboard is not built; run npm run build'));
+      return refuse(ctx, new HttpError('NOT_FOUND', 'the dashboard is not built; run npm run build'));
     send(ctx, 404, htmlType, linked(notBuilt));
   };
 
   const sendFile = async (ctx: Context, name: string): Promise<void> => {
-    if (!fileName.test(name)) return refuse(ctx, new Refusal('NOT_FOUND'));
+    if (!fileName.test(name)) return refuse(ctx, new HttpError('NOT_FOUND'));
     ctx.set({
       'Content-Security-Policy': policyFor(ctx.headers.host),
       'X-Content-Type-Options': 'nosniff',
@@ -88,7 +88,7 @@ export function dashboard(folder: string = builtFolder): Middleware {
         ctx.body = await shelf.contentOf(file, `${response.get('Last-Modified')} ${response.length}`);
     });
     ctx.path = path;
-    if (!ctx.body) return refuse(ctx, new Refusal('NOT_FOUND'));
+    if (!ctx.body) return refuse(ctx, new HttpError('NOT_FOUND'));
     if (ctx.fresh) ctx.status = 304;
     ctx.state.status = ctx.status; // Koa sends it later.
   };

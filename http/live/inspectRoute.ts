@@ -4,7 +4,7 @@
  */
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { isLocal } from '../auth/guards.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
@@ -16,9 +16,9 @@ type Needs = Pick<Edge, 'inspector' | 'liveSockets' | 'limits'>;
 /** Resolves when the listener has disconnected. */
 export async function openInspect(edge: Needs, ctx: Context): Promise<void> {
   const { inspector, limits } = edge;
-  if (!inspector || !isLocal(ctx)) return refuse(ctx, new Refusal('NOT_FOUND'));
-  if (!opensReads(ctx.req)) return refuse(ctx, new Refusal('UPGRADE_REQUIRED'));
-  if (inspector.isFull) return refuse(ctx, new Refusal('TOO_MANY_VIEWERS', 'too many inspectors'));
+  if (!inspector || !isLocal(ctx)) return refuse(ctx, new HttpError('NOT_FOUND'));
+  if (!opensReads(ctx.req)) return refuse(ctx, new HttpError('UPGRADE_REQUIRED'));
+  if (inspector.isFull) return refuse(ctx, new HttpError('TOO_MANY_VIEWERS', 'too many inspectors'));
   const webSocket: ServerSocket | undefined = acceptWebSocket(edge.liveSockets, ctx);
   if (!webSocket) return;
   const closed = new Promise((resolve) => webSocket.once('close', resolve));

@@ -1,7 +1,7 @@
 /** The WebSocket at `GET /live`: turns a handshake into a viewer, and validates what the viewer sends. */
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensReads, type ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -24,9 +24,9 @@ const maxWantsPerSecond = 20;
 /** Resolves when the viewer has disconnected. */
 export async function openLive(edge: Needs, ctx: Context): Promise<void> {
   const { feed, limits } = edge;
-  if (!opensReads(ctx.req)) return refuse(ctx, new Refusal('UPGRADE_REQUIRED'));
+  if (!opensReads(ctx.req)) return refuse(ctx, new HttpError('UPGRADE_REQUIRED'));
   if (feed.size >= limits.maxViewers)
-    return refuse(ctx, new Refusal('TOO_MANY_VIEWERS', `this node has ${feed.size} open`));
+    return refuse(ctx, new HttpError('TOO_MANY_VIEWERS', `this node has ${feed.size} open`));
   const webSocket = acceptWebSocket(edge.liveSockets, ctx);
   if (!webSocket) return;
   const closed = new Promise((resolve) => webSocket.once('close', resolve));
@@ -45,9 +45,9 @@ export async function openLive(edge: Needs, ctx: Context): Promise<void> {
   });
   webSocket.on('error', (error) => refuseIt(...brokenBy(error)));
   webSocket.onLast = () => refuseIt(closeCodes.normal, '');
-  let goneFor: Refusal | undefined;
+  let goneFor: HttpError | undefined;
   const onGone = (detail: string): void => {
-    goneFor = new Refusal('REQUEST_TIMEOUT', detail);
+    goneFor = new HttpError('REQUEST_TIMEOUT', detail);
     webSocket.terminate();
   };
   const unwatch = watch(webSocket, ctx.req.socket, limits, { onGone, onStalled: onGone });

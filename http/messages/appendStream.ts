@@ -14,7 +14,7 @@ import type { Appended, RequestError, RunOutcomes } from '../../actors/facade.ts
 import { bodyHashOf, keyIn } from '../../actors/protocol/dedup/keys.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { type ErrorCode, Refusal, refusalOf } from '../answer/errors.ts';
+import { type ErrorCode, HttpError, refusalOf } from '../answer/errors.ts';
 import { takePlainFrames } from '../connections/plainFrames.ts';
 import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
@@ -62,7 +62,7 @@ interface SubmittedWrite {
 /** How the stream ends at frame `n`, once all earlier frames are acknowledged. */
 interface Ending {
   readonly n: number;
-  readonly refusal: Refusal | undefined;
+  readonly refusal: HttpError | undefined;
 }
 
 const joinedBytesMax = 48 * 1024;
@@ -75,7 +75,7 @@ const maxWritesInTurn = 256;
 export class AppendStream {
   readonly closed: Promise<void>;
   /** Why the stream ended, if it failed. */
-  refusal: Refusal | undefined;
+  refusal: HttpError | undefined;
   readonly #edge: AppendStreamNeeds;
   readonly #webSocket: ServerSocket;
   readonly #settings: StreamSettings;
@@ -109,14 +109,14 @@ export class AppendStream {
   }
 
   /** Ends the stream with this error after the frames received so far have been acknowledged. */
-  refuse(refusal: Refusal): void {
+  refuse(refusal: HttpError): void {
     this.#endAt({ n: this.#next, refusal });
   }
 
   /** Called when the node stops. Submitted writes are still acknowledged, and the rest are refused. */
   end(): void {
     if (this.#ended) return;
-    const refusal = new Refusal('STOPPING');
+    const refusal = new HttpError('STOPPING');
     const [waiting] = this.#gathered;
     if (waiting) this.#ending = { n: waiting.first, refusal };
     this.#gathered = [];
@@ -145,10 +145,10 @@ export class AppendStream {
     else this.#turnSoon();
   }
 
-  #gatherMessage(frame: Buffer): Refusal | undefined {
+  #gatherMessage(frame: Buffer): HttpError | undefined {
     const data = utf8Of(frame);
-    if (data instanceof Refusal) return data;
-    if (data.length > maxMessageBytes) return new Refusal('MESSAGE_TOO_LARGE', `it has ${data.length} bytes`);
+    if (data instanceof HttpError) return data;
+    if (data.length > maxMessageBytes) return new HttpError('MESSAGE_TOO_LARGE', `it has ${data.length} bytes`);
     const bytes = data.length + messageOverheadBytes;
     this.#bytes += bytes;
     // A run has a single `keySince`, so resent frames and new frames must not share one.
@@ -161,9 +161,9 @@ export class AppendStream {
     return undefined;
   }
 
-  #gatherBatch(data: Buffer): Refusal | undefined {
+  #gatherBatch(data: Buffer): HttpError | undefined {
     const contents = parseBatch('ndjson', data);
-    if (contents instanceof Refusal) return contents;
+    if (contents instanceof HttpError) return contents;
     const bytes = data.length + contents.length * messageOverheadBytes;
     this.#bytes += bytes;
     this.#gather(contents as Buffer[], bytes);
@@ -329,16 +329,16 @@ export class AppendStream {
   };
 
   /** The error covers all later frames too, so it is `not_done` only if every write in flight is known to be. */
-  #refusalOfFailed(failure: RequestError): Refusal {
+  #refusalOfFailed(failure: RequestError): HttpError {
     const isSure = this.#asked.every(({ outcome }) => outcome?.kind === 'trouble' && outcome.outcome === 'not_done');
     return refusalOf(isSure ? failure : { ...failure, outcome: 'unknown' });
   }
 
-  #refusalOfBroken(error: Error & { code?: string }): Refusal {
+  #refusalOfBroken(error: Error & { code?: string }): HttpError {
     if (!error.code?.endsWith('PAYLOAD_LENGTH') && !error.code?.endsWith('MESSAGE_LENGTH')) {
-      return new Refusal('MALFORMED_REQUEST', error.message);
+      return new HttpError('MALFORMED_REQUEST', error.message);
     }
-    return new Refusal(this.#settings.format === 'text' ? 'MESSAGE_TOO_LARGE' : 'BATCH_TOO_LARGE', error.message);
+    return new HttpError(this.#settings.format === 'text' ? 'MESSAGE_TOO_LARGE' : 'BATCH_TOO_LARGE', error.message);
   }
 
   // ---------------------------------------------------------------------------------------------------- the end
@@ -385,10 +385,10 @@ export class AppendStream {
 const lineOf = (n: number, firstId: number, count: number, firstLamport: Lamport): string =>
   `{"n":${n},"first_id":${firstId},"count":${count},"lamport_timestamp":${firstLamport}}\n`;
 
-const unknown = (code: ErrorCode): Refusal => new Refusal(code, undefined, undefined, { outcome: 'unknown' });
+const unknown = (code: ErrorCode): HttpError => new HttpError(code, undefined, undefined, { outcome: 'unknown' });
 
 /** RFC 6455 §7.4.1; 1013 is registered as "try again later". */
-function closeCodeOf({ code, status }: Refusal): number {
+function closeCodeOf({ code, status }: HttpError): number {
   if (code === 'STOPPING') return 1001;
   if (code === 'INTERNAL') return 1011;
   if (status === 413) return 1009;

@@ -1,7 +1,7 @@
 /** A block is the part of the log that is read for a client at once. It is encoded piece by piece, as the client consumes it. */
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
-import { type Refusal, refusalOf } from '../answer/errors.ts';
+import { type HttpError, refusalOf } from '../answer/errors.ts';
 import type { Turns } from '../connections/turns.ts';
 import { maxTimeoutMs } from '../request/query.ts';
 import { archiveRead } from './archiveWait.ts';
@@ -54,7 +54,7 @@ export async function readBlock(
   { node, longReads }: Source,
   range: Range,
   { form, first, maxBytes, waitMs = maxTimeoutMs }: BlockOptions,
-): Promise<Block | Refusal> {
+): Promise<Block | HttpError> {
   const { afterId, upToId } = range;
   const read = () => node.read(afterId, upToId, maxBytes);
   const readLocally = () => (upToId - afterId > fewMessages ? longReads.run(read) : read());

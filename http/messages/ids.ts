@@ -5,12 +5,12 @@
  * starts before a gap shows the gap by its ids.
  */
 import type { NodeFacade } from '../../actors/facade.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 
 type Node = Pick<NodeFacade, 'idsAfter'>;
 
 /** Returns MESSAGE_GONE if a gap follows this id, and null if the next message exists or may still be written. */
-export function gapAfter(node: Node, afterId: number): Refusal | null {
+export function gapAfter(node: Node, afterId: number): HttpError | null {
   const { first, missing } = node.idsAfter(afterId);
   if (missing === null) return null;
   const which = first === afterId + 2 ? `message ${afterId + 1}` : `messages ${afterId + 1} to ${first - 1}`;
@@ -18,7 +18,7 @@ export function gapAfter(node: Node, afterId: number): Refusal | null {
     missing === 'trimmed'
       ? 'can no longer be read: the log was trimmed'
       : 'cannot be read: anything acknowledged there was lost with a majority of the nodes';
-  return new Refusal('MESSAGE_GONE', `${which} ${why}`, { first_id: first, last_id: newestUpTo(node, afterId) });
+  return new HttpError('MESSAGE_GONE', `${which} ${why}`, { first_id: first, last_id: newestUpTo(node, afterId) });
 }
 
 /** Returns the highest message id that is at most `id`, or 0 if there is none. */

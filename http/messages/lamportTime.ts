@@ -11,28 +11,28 @@
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, RequestError } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { parseInteger } from '../request/query.ts';
 
 /** Parses the request's `Lamport-Time`, after checking that its `Log-Id`, if any, names this log. */
-export function lamportTimeOf(node: NodeFacade, { headers }: IncomingMessage): Lamport | undefined | Refusal {
+export function lamportTimeOf(node: NodeFacade, { headers }: IncomingMessage): Lamport | undefined | HttpError {
   const meant = headers['log-id'];
   if (meant !== undefined && meant !== node.logId())
     return otherLog(node, `you asked for log ${String(meant).slice(0, 100)}`);
   const text = headers['lamport-time'];
   if (text === undefined) return undefined;
   const value = typeof text === 'string' ? parseInteger(text) : undefined;
-  return value ?? new Refusal('HEADER_INVALID', 'Lamport-Time must be an integer from an earlier response');
+  return value ?? new HttpError('HEADER_INVALID', 'Lamport-Time must be an integer from an earlier response');
 }
 
 export const nextToken = (asked: Lamport | undefined, newestShown: Lamport): Lamport =>
   asked === undefined || newestShown > asked ? newestShown : asked;
 
 /** The error for a client that has read from or written to another log. */
-export function otherLog(node: NodeFacade, why: string): Refusal {
+export function otherLog(node: NodeFacade, why: string): HttpError {
   const logId = node.logId();
-  if (logId === null) return new Refusal('LOG_NOT_CAUGHT_UP', `${why}, but this node has no entries yet`);
-  return new Refusal('LOG_REPLACED', `${why}, but this is log ${logId}`, { log_id: logId });
+  if (logId === null) return new HttpError('LOG_NOT_CAUGHT_UP', `${why}, but this node has no entries yet`);
+  return new HttpError('LOG_REPLACED', `${why}, but this is log ${logId}`, { log_id: logId });
 }
 
 /** How long to wait for the leader to confirm where its log ends. */

@@ -8,7 +8,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, ReadPoint } from '../../actors/facade.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { integerOf, parseInteger, type Query } from '../request/query.ts';
 import type { Range } from './encode.ts';
 import { idAhead, idBeforeLast } from './ids.ts';
@@ -21,7 +21,7 @@ export interface TailPlace extends Range {
   readonly isFromEnd: boolean;
 }
 
-const without = (names: string): Refusal => new Refusal('PARAMETER_INVALID', `${names} cannot be combined`);
+const without = (names: string): HttpError => new HttpError('PARAMETER_INVALID', `${names} cannot be combined`);
 const noLimit = Number.MAX_SAFE_INTEGER;
 
 /** Without `after` or `last`, a read starts at the oldest retained message. */
@@ -29,13 +29,13 @@ export function rangeOf(
   node: NodeFacade,
   query: Query,
   { lastId }: ReadPoint,
-): (Range & { readonly limit: number }) | Refusal {
+): (Range & { readonly limit: number }) | HttpError {
   const after = integerOf(query, 'after', { otherwise: 0 });
-  if (after instanceof Refusal) return after;
+  if (after instanceof HttpError) return after;
   const last = integerOf(query, 'last', { otherwise: 0 });
-  if (last instanceof Refusal) return last;
+  if (last instanceof HttpError) return last;
   const limit = integerOf(query, 'limit', { otherwise: noLimit });
-  if (limit instanceof Refusal) return limit;
+  if (limit instanceof HttpError) return limit;
   if (query.has('last') && query.has('after')) return without('last and after');
   const first = query.has('last') ? idBeforeLast(node, lastId, last) : node.idsAfter(0).first - 1;
   const afterId = query.has('after') ? after : first;
@@ -47,9 +47,9 @@ export function tailPlaceOf(
   query: Query,
   point: ReadPoint,
   { headers }: IncomingMessage,
-): TailPlace | Refusal {
+): TailPlace | HttpError {
   const range = rangeOf(node, query, point);
-  if (range instanceof Refusal) return range;
+  if (range instanceof HttpError) return range;
   // After a reconnect, we could not tell where the tail had started, so we could not count `limit` from there.
   if (query.has('last') && query.has('limit')) return without('in a live tail, last and limit');
   const said = headers['last-event-id'];
@@ -57,7 +57,7 @@ export function tailPlaceOf(
   if (typeof said !== 'string' || said === '') return { ...range, logId: undefined, isFromEnd };
   const [id = '', logId] = said.split('@', 2);
   const afterId = parseInteger(id);
-  if (afterId === undefined) return new Refusal('HEADER_INVALID', 'Last-Event-ID must be a message id');
+  if (afterId === undefined) return new HttpError('HEADER_INVALID', 'Last-Event-ID must be a message id');
   const { limit } = range;
   const isBack = afterId >= range.afterId && afterId <= range.upToId; // The client is resuming a tail of this URL.
   return { afterId, upToId: isBack ? range.upToId : idAhead(node, afterId, limit), limit, logId, isFromEnd };

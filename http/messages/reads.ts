@@ -3,7 +3,7 @@ import type { Context } from 'koa';
 import type { Message, NodeFacade, ReadPoint } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { refuse, sendMessages, sendNothing } from '../answer/answer.ts';
-import { Refusal, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import { isEventSource, negotiate } from '../request/accept.ts';
 import { consistencyOf, parametersOf, parseInteger, type Query, timeoutOf } from '../request/query.ts';
 import { archiveRead, archiveWaitFor } from './archiveWait.ts';
@@ -32,15 +32,15 @@ async function open(
   edge: TailNeeds,
   ctx: Context,
   parameters: readonly string[] = readParameters,
-): Promise<Opened | Refusal> {
+): Promise<Opened | HttpError> {
   const query = parametersOf(ctx.req.url ?? '', parameters);
-  if (query instanceof Refusal) return query;
+  if (query instanceof HttpError) return query;
   const timeoutMs = timeoutOf(query);
-  if (timeoutMs instanceof Refusal) return timeoutMs;
+  if (timeoutMs instanceof HttpError) return timeoutMs;
   const linearizable = consistencyOf(query);
-  if (linearizable instanceof Refusal) return linearizable;
+  if (linearizable instanceof HttpError) return linearizable;
   const lamportTime = lamportTimeOf(edge.node, ctx.req);
-  if (lamportTime instanceof Refusal) return lamportTime;
+  if (lamportTime instanceof HttpError) return lamportTime;
   const point = await edge.node.readPoint({
     timeoutMs,
     ...(lamportTime !== undefined && { lamportTime }),
@@ -57,14 +57,14 @@ async function open(
 
 export async function getMessages(edge: TailNeeds, ctx: Context): Promise<void> {
   const type = negotiate(ctx.req.headers.accept, listTypes);
-  if (type === undefined) return refuse(ctx, new Refusal('NOT_ACCEPTABLE', listTypes.join(', ')));
+  if (type === undefined) return refuse(ctx, new HttpError('NOT_ACCEPTABLE', listTypes.join(', ')));
   const opened = await open(edge, ctx, listParameters);
-  if (opened instanceof Refusal) return refuse(ctx, opened, true);
+  if (opened instanceof HttpError) return refuse(ctx, opened, true);
   const { query, point, waitMs, tokenOf } = opened;
   const { node } = edge;
   if (type === 'text/event-stream') {
     const place = tailPlaceOf(node, query, point, ctx.req);
-    if (place instanceof Refusal) return refuse(ctx, place);
+    if (place instanceof HttpError) return refuse(ctx, place);
     if (place.afterId >= place.upToId) return sendNothing(ctx); // The limit is reached. A 204 stops an `EventSource` for good.
     // An `EventSource` gives up on an error status, so tail.ts reports a gap to it as an event instead.
     const isOther = place.logId !== undefined && place.logId !== node.logId();
@@ -73,13 +73,13 @@ export async function getMessages(edge: TailNeeds, ctx: Context): Promise<void> 
     // Once the headers are out, it is too late for a 503. The node caches what this reads.
     const startsInArchive = !isOther && node.isArchived(place.afterId + 1) && !gapAfter(node, place.afterId);
     const first = startsInArchive && (await find(node, place.afterId + 1, waitMs));
-    if (first instanceof Refusal) return refuse(ctx, first);
+    if (first instanceof HttpError) return refuse(ctx, first);
     const tails = edge.tails.size - edge.liveReaders.count;
-    if (tails >= edge.limits.maxTails) return refuse(ctx, new Refusal('TOO_MANY_TAILS', `${tails} are open`));
+    if (tails >= edge.limits.maxTails) return refuse(ctx, new HttpError('TOO_MANY_TAILS', `${tails} are open`));
     return sendTail(edge, ctx, { place, point, token: tokenOf(point.lastLamport) });
   }
   const range = rangeOf(node, query, point);
-  if (range instanceof Refusal) return refuse(ctx, range);
+  if (range instanceof HttpError) return refuse(ctx, range);
   const gone = gapAfter(node, range.afterId);
   if (gone) return refuse(ctx, gone);
   const form = type === 'application/json' ? jsonArray : ndjson;
@@ -99,7 +99,7 @@ interface Found {
   readonly writeId: number;
 }
 
-async function find(node: NodeFacade, id: number, waitMs: number): Promise<Found | Refusal | undefined> {
+async function find(node: NodeFacade, id: number, waitMs: number): Promise<Found | HttpError | undefined> {
   const read = node.read(id - 1, id, 1);
   const batches = await (node.isArchived(id) ? archiveRead(read, waitMs) : read);
   if ('kind' in batches) return refusalOf(batches);
@@ -122,21 +122,21 @@ async function find(node: NodeFacade, id: number, waitMs: number): Promise<Found
   return undefined;
 }
 
-async function lookUp(edge: TailNeeds, { point, waitMs }: Opened, text: string): Promise<Found | Refusal> {
+async function lookUp(edge: TailNeeds, { point, waitMs }: Opened, text: string): Promise<Found | HttpError> {
   const id = parseInteger(text);
-  if (id === undefined) return new Refusal('PARAMETER_INVALID', 'a message id must be a whole number');
+  if (id === undefined) return new HttpError('PARAMETER_INVALID', 'a message id must be a whole number');
   // Check for a gap first, because a trimmed message may still be on disk.
   const gone = id >= 1 && gapAfter(edge.node, id - 1);
   if (gone) return gone;
   const found = id >= 1 && id <= point.lastId ? await find(edge.node, id, waitMs) : undefined;
-  return found ?? new Refusal('MESSAGE_NOT_FOUND', `no message ${id}; the newest on this node is ${point.lastId}`);
+  return found ?? new HttpError('MESSAGE_NOT_FOUND', `no message ${id}; the newest on this node is ${point.lastId}`);
 }
 
 export async function getMessage(edge: TailNeeds, ctx: Context): Promise<void> {
   const opened = await open(edge, ctx);
-  if (opened instanceof Refusal) return refuse(ctx, opened, true);
+  if (opened instanceof HttpError) return refuse(ctx, opened, true);
   const found = await lookUp(edge, opened, ctx.params.id);
-  if (found instanceof Refusal) return refuse(ctx, found);
+  if (found instanceof HttpError) return refuse(ctx, found);
   sendMessages(ctx, `${encodeMessage(found.message)}\n`, opened.tokenOf(found.message.lamport));
 }
 
@@ -153,11 +153,11 @@ export function relationOf(a: Found, b: Found): Relation {
 
 export async function getRelation(edge: TailNeeds, ctx: Context): Promise<void> {
   const opened = await open(edge, ctx);
-  if (opened instanceof Refusal) return refuse(ctx, opened, true);
+  if (opened instanceof HttpError) return refuse(ctx, opened, true);
   const a = await lookUp(edge, opened, ctx.params.a);
-  if (a instanceof Refusal) return refuse(ctx, a);
+  if (a instanceof HttpError) return refuse(ctx, a);
   const b = await lookUp(edge, opened, ctx.params.b);
-  if (b instanceof Refusal) return refuse(ctx, b);
+  if (b instanceof HttpError) return refuse(ctx, b);
   const newest = Math.max(a.message.lamport, b.message.lamport);
   sendMessages(ctx, `{"relation":"${relationOf(a, b)}"}\n`, opened.tokenOf(newest));
 }

@@ -8,7 +8,7 @@
  */
 import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { type ErrorFields, Refusal } from '../answer/errors.ts';
+import { type ErrorFields, HttpError } from '../answer/errors.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../request/query.ts';
 import { loneSurrogate, utf8Of } from '../request/text.ts';
 import { hasMorePunctuationThan, jsonFaultAt } from './json.ts';
@@ -25,7 +25,7 @@ const maxSearchedLength = 1024 * 1024;
 export type BodyType = 'json' | 'ndjson' | 'form' | 'text';
 
 /** No Content-Type means text. */
-export function bodyTypeOf(contentType: string | undefined): BodyType | Refusal {
+export function bodyTypeOf(contentType: string | undefined): BodyType | HttpError {
   if (contentType === undefined) return 'text';
   if (contentType === 'application/json') return 'json';
   const [type = '', ...parameters] = contentType.split(';').map((part) => part.trim().toLowerCase());
@@ -33,23 +33,23 @@ export function bodyTypeOf(contentType: string | undefined): BodyType | Refusal 
     if (!parameter.startsWith('charset=')) continue;
     const charset = parameter.slice(8).replaceAll('"', '');
     if (charset !== 'utf-8' && charset !== 'utf8' && charset !== 'us-ascii') {
-      return new Refusal('MEDIA_TYPE_UNSUPPORTED', `charset ${charset} is not accepted`);
+      return new HttpError('MEDIA_TYPE_UNSUPPORTED', `charset ${charset} is not accepted`);
     }
   }
   if (type === 'application/json') return 'json';
   if (type === 'application/x-ndjson') return 'ndjson';
   if (type === 'application/x-www-form-urlencoded') return 'form';
   if (type === 'text/plain') return 'text';
-  return new Refusal('MEDIA_TYPE_UNSUPPORTED', `${type} is not accepted`);
+  return new HttpError('MEDIA_TYPE_UNSUPPORTED', `${type} is not accepted`);
 }
 
 /** Parses the single message of a `POST /`. */
-export function parseMessage(type: BodyType, body: Buffer): Buffer | Refusal {
+export function parseMessage(type: BodyType, body: Buffer): Buffer | HttpError {
   const bytes = utf8Of(body);
-  if (bytes instanceof Refusal) return bytes;
-  if (bytes.length === 0) return new Refusal('MESSAGE_MISSING');
+  if (bytes instanceof HttpError) return bytes;
+  if (bytes.length === 0) return new HttpError('MESSAGE_MISSING');
   if (type === 'text') return bounded(bytes);
-  if (type === 'ndjson') return new Refusal('MEDIA_TYPE_UNSUPPORTED', 'send batches to /messages');
+  if (type === 'ndjson') return new HttpError('MEDIA_TYPE_UNSUPPORTED', 'send batches to /messages');
   const plain = plainMessage(bytes);
   if (plain) return bounded(plain);
   const text = bytes.toString('utf8');
@@ -57,7 +57,7 @@ export function parseMessage(type: BodyType, body: Buffer): Buffer | Refusal {
   if (type === 'form' && !/^[ \t\r\n]*\{/.test(text)) return messageOfForm(text);
   if (hasMorePunctuationThan(maxMarks, bytes)) return tooManyValues();
   const value = parseJson(text);
-  return value instanceof Refusal ? value : messageOf(value);
+  return value instanceof HttpError ? value : messageOf(value);
 }
 
 /** Matches `{"message":"…"}` as libraries write it, without escapes. It is applied to UTF-8 bytes decoded as Latin-1. */
@@ -71,50 +71,50 @@ function plainMessage(bytes: Buffer): Buffer | undefined {
 }
 
 /** A form encodes a line break as %0A, so a literal one at the end comes from the file that was posted, and is dropped. */
-function messageOfForm(text: string): Buffer | Refusal {
+function messageOfForm(text: string): Buffer | HttpError {
   let end = text.length;
   while (text[end - 1] === '\n' || text[end - 1] === '\r') end--;
   const form = parseForm(text.slice(0, end));
-  if (form instanceof Refusal) return form;
+  if (form instanceof HttpError) return form;
   const message = form.get('message');
-  if (message === undefined) return new Refusal('MESSAGE_MISSING');
+  if (message === undefined) return new HttpError('MESSAGE_MISSING');
   const other = [...form.keys()].find((name) => name !== 'message');
   if (other === undefined) return messageOfField(message);
   const detail = `${nameIn(other)} is not a valid form field; only message is accepted; ${ampersandAdvice}`;
-  return new Refusal('UNKNOWN_PARAMETER', detail);
+  return new HttpError('UNKNOWN_PARAMETER', detail);
 }
 
 /** Takes a message from a form field or query parameter. Programs put whole files there, so it is decoded like a body. */
-export function messageOfField(text: string): Buffer | Refusal {
+export function messageOfField(text: string): Buffer | HttpError {
   const bytes = utf8Of(Buffer.from(text, 'utf8'));
-  return bytes instanceof Refusal ? bytes : bounded(bytes);
+  return bytes instanceof HttpError ? bytes : bounded(bytes);
 }
 
-const tooManyValues = (): Refusal =>
-  new Refusal('BODY_TOO_LARGE', `more than ${maxMarks} brackets, commas, colons and line breaks outside of strings`);
+const tooManyValues = (): HttpError =>
+  new HttpError('BODY_TOO_LARGE', `more than ${maxMarks} brackets, commas, colons and line breaks outside of strings`);
 
 /** Parses the messages of a `POST /messages`. */
-export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | Refusal {
+export function parseBatch(type: BodyType, body: Buffer): readonly Buffer[] | HttpError {
   const bytes = utf8Of(body);
-  if (bytes instanceof Refusal) return bytes;
+  if (bytes instanceof HttpError) return bytes;
   if (bytes.length > maxBatchBodyBytes)
-    return new Refusal('BODY_TOO_LARGE', `as UTF-8 it is larger than ${maxBatchBodyBytes} bytes`);
+    return new HttpError('BODY_TOO_LARGE', `as UTF-8 it is larger than ${maxBatchBodyBytes} bytes`);
   const plain = type === 'ndjson' ? plainLines(bytes) : undefined;
   if (plain) return plain;
   if (hasMorePunctuationThan(maxMarks, bytes)) return tooManyValues();
   if (type === 'ndjson') return parseLines(bytes.toString('utf8'));
   if (type !== 'json') {
-    return new Refusal('MEDIA_TYPE_UNSUPPORTED', 'batches must be application/json or application/x-ndjson');
+    return new HttpError('MEDIA_TYPE_UNSUPPORTED', 'batches must be application/json or application/x-ndjson');
   }
   const value = parseJson(bytes.toString('utf8'));
-  if (value instanceof Refusal) return value;
-  if (!Array.isArray(value)) return new Refusal('BATCH_MALFORMED', 'the body is not an array');
-  if (value.length === 0) return new Refusal('BATCH_EMPTY');
-  if (value.length > maxMessagesInWrite) return new Refusal('BATCH_TOO_LARGE', `it has ${value.length} messages`);
+  if (value instanceof HttpError) return value;
+  if (!Array.isArray(value)) return new HttpError('BATCH_MALFORMED', 'the body is not an array');
+  if (value.length === 0) return new HttpError('BATCH_EMPTY');
+  if (value.length > maxMessagesInWrite) return new HttpError('BATCH_TOO_LARGE', `it has ${value.length} messages`);
   const contents: Buffer[] = [];
   for (let element = 0; element < value.length; element++) {
     const content = messageOf(value[element]);
-    if (content instanceof Refusal) return at(content, `element ${element}`, { element });
+    if (content instanceof HttpError) return at(content, `element ${element}`, { element });
     contents.push(content);
   }
   return contents;
@@ -137,7 +137,7 @@ function plainLines(bytes: Buffer): readonly Buffer[] | undefined {
 }
 
 /** Parses NDJSON, counting lines from 1. Skips blank lines, and the byte order marks that concatenating files leaves behind. */
-function parseLines(text: string): readonly Buffer[] | Refusal {
+function parseLines(text: string): readonly Buffer[] | HttpError {
   const contents: Buffer[] = [];
   let line = 0;
   for (let start = 0; start < text.length; ) {
@@ -149,13 +149,13 @@ function parseLines(text: string): readonly Buffer[] | Refusal {
     start = end + 1;
     if (isBlank(json)) continue;
     if (contents.length === maxMessagesInWrite)
-      return new Refusal('BATCH_TOO_LARGE', `line ${line} exceeds the message limit`);
+      return new HttpError('BATCH_TOO_LARGE', `line ${line} exceeds the message limit`);
     const value = parseJson(json);
-    const content = value instanceof Refusal ? value : messageOf(value);
-    if (content instanceof Refusal) return at(content, `line ${line}`, { line });
+    const content = value instanceof HttpError ? value : messageOf(value);
+    if (content instanceof HttpError) return at(content, `line ${line}`, { line });
     contents.push(content);
   }
-  return contents.length === 0 ? new Refusal('BATCH_EMPTY') : contents;
+  return contents.length === 0 ? new HttpError('BATCH_EMPTY') : contents;
 }
 
 const byteOrderMark = 0xfeff;
@@ -163,42 +163,42 @@ const byteOrderMark = 0xfeff;
 /** Only JSON's own white space counts as blank. Other Unicode spaces are an error. */
 const isBlank = (line: string): boolean => line === '' || /^[ \t\r]*$/.test(line);
 
-const at = ({ code, detail, fields }: Refusal, place: string, where: ErrorFields): Refusal =>
-  new Refusal(code, detail === undefined ? place : `${place}: ${detail}`, { ...where, ...fields });
+const at = ({ code, detail, fields }: HttpError, place: string, where: ErrorFields): HttpError =>
+  new HttpError(code, detail === undefined ? place : `${place}: ${detail}`, { ...where, ...fields });
 
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    if (text.length > maxSearchedLength) return new Refusal('MALFORMED_JSON');
+    if (text.length > maxSearchedLength) return new HttpError('MALFORMED_JSON');
     const position = jsonFaultAt(text);
     const found = position < text.length ? JSON.stringify(text.slice(position, position + 10)) : 'the end';
-    return new Refusal('MALFORMED_JSON', `at position ${position}, before ${found}`, { position });
+    return new HttpError('MALFORMED_JSON', `at position ${position}, before ${found}`, { position });
   }
 }
 
-function messageOf(value: unknown): Buffer | Refusal {
+function messageOf(value: unknown): Buffer | HttpError {
   let message = value;
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
-    if (!Object.hasOwn(value, 'message')) return new Refusal('MESSAGE_MISSING');
+    if (!Object.hasOwn(value, 'message')) return new HttpError('MESSAGE_MISSING');
     message = (value as { message: unknown }).message;
   }
-  if (typeof message !== 'string') return new Refusal('MESSAGE_NOT_TEXT', `found ${kindOf(message)}`);
+  if (typeof message !== 'string') return new HttpError('MESSAGE_NOT_TEXT', `found ${kindOf(message)}`);
   const content = Buffer.from(message, 'utf8');
   // Skip the check for ASCII: only a string that is longer in UTF-8 than in UTF-16 units can contain a surrogate.
   if (content.length > message.length && loneSurrogate.test(message)) {
-    return new Refusal('NOT_UTF8', 'it contains an unpaired surrogate');
+    return new HttpError('NOT_UTF8', 'it contains an unpaired surrogate');
   }
   return bounded(content);
 }
 
 const kindOf = (value: unknown): string => (value === null ? 'null' : Array.isArray(value) ? 'an array' : typeof value);
 
-const bounded = (content: Buffer): Buffer | Refusal =>
-  content.length <= maxMessageBytes ? content : new Refusal('MESSAGE_TOO_LARGE', `it has ${content.length} bytes`);
+const bounded = (content: Buffer): Buffer | HttpError =>
+  content.length <= maxMessageBytes ? content : new HttpError('MESSAGE_TOO_LARGE', `it has ${content.length} bytes`);
 
 /** A key must be printable ASCII, so its length in characters equals its length in bytes. */
-export function checkKey(key: string | string[]): string | Refusal {
+export function checkKey(key: string | string[]): string | HttpError {
   if (typeof key === 'string' && key.length >= 1 && key.length <= maxKeyBytes && /^[\x20-\x7e]+$/.test(key)) return key;
-  return new Refusal('HEADER_INVALID', `Idempotency-Key must be 1 to ${maxKeyBytes} printable ASCII characters`);
+  return new HttpError('HEADER_INVALID', `Idempotency-Key must be 1 to ${maxKeyBytes} printable ASCII characters`);
 }

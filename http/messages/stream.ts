@@ -11,7 +11,7 @@ import type { Context } from 'koa';
 import type { ReadPoint } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { begin, refuse, send } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { type Block, readBlock, turnsFor } from './blocks.ts';
 import type { Form, Piece, Range } from './encode.ts';
@@ -107,7 +107,7 @@ export async function sendList(
   }: { range: Range; form: Form; point: ReadPoint; waitMs: number; tokenOf(newestShown: Lamport): Lamport },
 ): Promise<void> {
   const { afterId, upToId } = range;
-  const read = (at: number): Promise<Block | Refusal> =>
+  const read = (at: number): Promise<Block | HttpError> =>
     readBlock(
       edge,
       { afterId: at, upToId },
@@ -122,7 +122,7 @@ export async function sendList(
   const opening = await read(afterId);
   const gone = gapAfter(edge.node, afterId);
   if (gone) return refuse(ctx, gone);
-  if (opening instanceof Refusal) return refuse(ctx, opening);
+  if (opening instanceof HttpError) return refuse(ctx, opening);
   let block = opening;
   let first: Piece | undefined;
   await turnsFor(edge, block).run(() => {
@@ -148,7 +148,7 @@ export async function sendList(
   while (block.at < upToId && !outlet.closed) {
     const before = block.at;
     const next = await read(before);
-    if (next instanceof Refusal || edge.node.idsAfter(before).missing === 'trimmed') return outlet.fail();
+    if (next instanceof HttpError || edge.node.idsAfter(before).missing === 'trimmed') return outlet.fail();
     block = next;
     await outlet.writeBlock(block);
     if (block.at === before && !outlet.closed) return reportBroken(edge, { afterId: before, upToId }, outlet);

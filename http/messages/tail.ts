@@ -11,7 +11,7 @@ import type { Context } from 'koa';
 import type { NodeFacade, ReadPoint, RequestError } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { begin, retryEventOf } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { isEventSource } from '../request/accept.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
@@ -76,7 +76,7 @@ export async function sendTail(
       }
       const block = await tailBlocks.read({ afterId: at, upToId });
       if (node.idsAfter(at).missing) break;
-      if (block instanceof Refusal)
+      if (block instanceof HttpError)
         return isEventSource(ctx.req.headers) ? outlet.end(retryEventOf(block)) : outlet.fail();
       await outlet.writeBlock(block);
       if (at === block.at && !outlet.closed) return reportBroken(edge, { afterId: at, upToId }, outlet);

@@ -1,6 +1,6 @@
 /** Lets live tails at the same position share one read and one encoding. Most tails are at the end of the log. */
 import type { NodeFacade } from '../../actors/facade.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { Block, readBlock, type Source } from './blocks.ts';
 import { eventStream, type Piece, type Range } from './encode.ts';
 import type { LongReads } from './longReads.ts';
@@ -18,21 +18,21 @@ interface Shared {
 export class TailBlocks {
   readonly #source: Source;
   #range: Range = { afterId: -1, upToId: -1 };
-  #shared: Promise<Shared | Refusal> | undefined;
+  #shared: Promise<Shared | HttpError> | undefined;
 
   constructor(node: NodeFacade, longReads: LongReads) {
     this.#source = { node, longReads };
   }
 
   /** Reads one block of committed messages from the start of the range. */
-  async read(range: Range): Promise<Block | Refusal> {
+  async read(range: Range): Promise<Block | HttpError> {
     if (!this.#shared || range.afterId !== this.#range.afterId || range.upToId !== this.#range.upToId) {
       this.#range = range;
       this.#shared = this.#read(range);
     }
     const reading = this.#shared;
     const shared = await reading;
-    if (shared instanceof Refusal) {
+    if (shared instanceof HttpError) {
       if (this.#shared === reading) this.#shared = undefined; // The next tail must try again.
       return shared;
     }
@@ -40,9 +40,9 @@ export class TailBlocks {
     return new Block({ at: range.afterId, lastId, isMuch }, piecesOf(shared));
   }
 
-  async #read(range: Range): Promise<Shared | Refusal> {
+  async #read(range: Range): Promise<Shared | HttpError> {
     const block = await readBlock(this.#source, range, { form: eventStream, first: false, maxBytes: blockBytes });
-    return block instanceof Refusal ? block : { block, made: [] };
+    return block instanceof HttpError ? block : { block, made: [] };
   }
 }
 

@@ -3,7 +3,7 @@ import type { Context } from 'koa';
 import type { MetricsReading } from '../../actors/facade.ts';
 import type { ClusterStatus, NodeStatus, Role } from '../../actors/status.ts';
 import { refuse, send, sendJson } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { isLocal } from '../auth/guards.ts';
 import { roundedLag } from '../cluster/clusterView.ts';
 import { isLeader } from '../cluster/status.ts';
@@ -23,7 +23,7 @@ const types = ['application/json', 'text/plain', 'application/openmetrics-text']
 
 export function getMetrics(edge: Needs, ctx: Context): void {
   const type = negotiate(ctx.req.headers.accept, types);
-  if (type === undefined) refuse(ctx, new Refusal('NOT_ACCEPTABLE', types.join(', ')));
+  if (type === undefined) refuse(ctx, new HttpError('NOT_ACCEPTABLE', types.join(', ')));
   else if (type === 'application/json') sendJson(ctx, 200, planOf(edge.node.metrics()));
   else sendText(edge, ctx, type);
 }
@@ -266,5 +266,5 @@ export function resetMetrics({ node, metrics }: Needs, ctx: Context): void {
     node.resetMetrics();
     metrics.reset();
     sendJson(ctx, 200, { reset: true });
-  } else refuse(ctx, new Refusal('NOT_FOUND'));
+  } else refuse(ctx, new HttpError('NOT_FOUND'));
 }

@@ -14,7 +14,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { gunzipSync } from 'node:zlib';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Answer } from '../answer/exchange.ts';
 
 export interface BodyBounds {
@@ -29,7 +29,7 @@ export class BodyBudget {
   readonly maxBytes: number;
   heldBytes = 0;
   /** One callback for each incomplete body, which refuses that body. */
-  readonly refusals = new Set<(refusal: Refusal) => void>();
+  readonly refusals = new Set<(refusal: HttpError) => void>();
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes;
@@ -38,7 +38,7 @@ export class BodyBudget {
   get coming(): number {
     return this.refusals.size;
   }
-  refuseAll(refusal: Refusal): void {
+  refuseAll(refusal: HttpError): void {
     for (const refuse of this.refusals) refuse(refusal);
   }
 }
@@ -56,24 +56,24 @@ export function readBody(
   req: IncomingMessage,
   res: Pick<Answer, 'writeContinue'>,
   bounds: BodyBounds,
-): Promise<Buffer | Refusal | undefined> {
+): Promise<Buffer | HttpError | undefined> {
   const encoding = req.headers['content-encoding']?.toLowerCase() ?? 'identity';
   if (encoding === 'identity') return readBytes(req, res, bounds);
   if (encoding !== 'gzip')
     return Promise.resolve(
-      new Refusal('MEDIA_TYPE_UNSUPPORTED', `Content-Encoding ${encoding} is not accepted; use gzip`),
+      new HttpError('MEDIA_TYPE_UNSUPPORTED', `Content-Encoding ${encoding} is not accepted; use gzip`),
     );
   return readBytes(req, res, bounds).then((body) => (Buffer.isBuffer(body) ? unpacked(body, bounds.maxBytes) : body));
 }
 
 /** This is synchronous, because zlib would otherwise occupy the threads that write the log. The limit bounds its time. */
-function unpacked(body: Buffer, maxBytes: number): Buffer | Refusal {
+function unpacked(body: Buffer, maxBytes: number): Buffer | HttpError {
   try {
     return body.length === 0 ? body : gunzipSync(body, { maxOutputLength: maxBytes });
   } catch (error) {
     if (error instanceof RangeError)
-      return new Refusal('BODY_TOO_LARGE', `this endpoint accepts at most ${maxBytes} bytes after decompression`);
-    return new Refusal('MALFORMED_REQUEST', 'the body is not valid gzip, although its Content-Encoding says so');
+      return new HttpError('BODY_TOO_LARGE', `this endpoint accepts at most ${maxBytes} bytes after decompression`);
+    return new HttpError('MALFORMED_REQUEST', 'the body is not valid gzip, although its Content-Encoding says so');
   }
 }
 
@@ -81,11 +81,11 @@ function readBytes(
   req: IncomingMessage,
   res: Pick<Answer, 'writeContinue'>,
   { maxBytes, stallMs, room }: BodyBounds,
-): Promise<Buffer | Refusal | undefined> {
+): Promise<Buffer | HttpError | undefined> {
   const { headers } = req;
-  const tooLarge = (): Refusal => new Refusal('BODY_TOO_LARGE', `this endpoint accepts at most ${maxBytes} bytes`);
-  const tooSlow = (): Refusal =>
-    new Refusal('REQUEST_TIMEOUT', `the body arrived at less than ${minBytesPerSecond} bytes per second`);
+  const tooLarge = (): HttpError => new HttpError('BODY_TOO_LARGE', `this endpoint accepts at most ${maxBytes} bytes`);
+  const tooSlow = (): HttpError =>
+    new HttpError('REQUEST_TIMEOUT', `the body arrived at less than ${minBytesPerSecond} bytes per second`);
   const declared = headers['content-length'];
   if (declared !== undefined && Number(declared) > maxBytes) return Promise.resolve(tooLarge());
   if (!hasBody(req)) return Promise.resolve(empty);
@@ -105,7 +105,7 @@ function readBytes(
       window = { beganAt: now, length };
       return bytesPerSecond < minBytesPerSecond;
     };
-    const finish = (outcome: Buffer | Refusal | undefined): void => {
+    const finish = (outcome: Buffer | HttpError | undefined): void => {
       if (isOver) return;
       isOver = true;
       room.heldBytes -= length;
@@ -119,7 +119,7 @@ function readBytes(
       room.heldBytes += chunk.length;
       if (length > maxBytes) return finish(tooLarge());
       if (room.heldBytes > room.maxBytes)
-        return finish(new Refusal('OVERLOADED', `the ${room.maxBytes} bytes for incoming request bodies are in use`));
+        return finish(new HttpError('OVERLOADED', `the ${room.maxBytes} bytes for incoming request bodies are in use`));
       if (at === 0) {
         body = chunk; // The first chunk is nearly always the whole body.
         if (length === Number(declared)) finish(body);
@@ -139,7 +139,7 @@ function readBytes(
       req.on('timeout', () => {
         const at = length;
         const giveUp = (): void => {
-          if (length === at) finish(new Refusal('REQUEST_TIMEOUT', `the body stalled for ${stallMs} ms`));
+          if (length === at) finish(new HttpError('REQUEST_TIMEOUT', `the body stalled for ${stallMs} ms`));
         };
         setImmediate(giveUp); // The event loop reads sockets between the timers and this callback.
       });

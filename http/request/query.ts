@@ -5,7 +5,7 @@
  * number. Calls that read or write messages also refuse unknown parameters, so that a misspelled `limit` does not return the
  * whole log.
  */
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { utf8Of } from './text.ts';
 
 export type Query = ReadonlyMap<string, string>;
@@ -15,19 +15,19 @@ const maxPairs = 1000;
 const none: Query = new Map();
 
 /** `text` is a query or an application/x-www-form-urlencoded body: `a=1&b=2`, with plus for space. */
-export function parseForm(text: string): Query | Refusal {
+export function parseForm(text: string): Query | HttpError {
   const query = new Map<string, string>();
   const pairs = text.split('&', maxPairs + 1);
-  if (pairs.length > maxPairs) return new Refusal('PARAMETER_INVALID', `more than ${maxPairs} parameters`);
+  if (pairs.length > maxPairs) return new HttpError('PARAMETER_INVALID', `more than ${maxPairs} parameters`);
   for (const pair of pairs) {
     if (pair === '') continue;
     const equals = pair.indexOf('=');
     const name = decode(equals < 0 ? pair : pair.slice(0, equals));
     const value = decode(equals < 0 ? '' : pair.slice(equals + 1));
     if (name === undefined || value === undefined) {
-      return new Refusal('MALFORMED_URL', `cannot decode ${JSON.stringify(pair.slice(0, 60))}`);
+      return new HttpError('MALFORMED_URL', `cannot decode ${JSON.stringify(pair.slice(0, 60))}`);
     }
-    if (query.has(name)) return new Refusal('PARAMETER_INVALID', `${nameIn(name)} was given twice`);
+    if (query.has(name)) return new HttpError('PARAMETER_INVALID', `${nameIn(name)} was given twice`);
     query.set(name, value);
   }
   return query;
@@ -41,12 +41,12 @@ function decode(text: string): string | undefined {
   }
 }
 
-export function parseQuery(url: string): Query | Refusal {
+export function parseQuery(url: string): Query | HttpError {
   const at = url.indexOf('?');
   if (at < 0) return none;
   // Node presents raw bytes as Latin-1. curl sends what the user typed, which is normally UTF-8.
   const bytes = utf8Of(Buffer.from(url.slice(at + 1), 'latin1'));
-  if (bytes instanceof Refusal) return new Refusal('MALFORMED_URL', `the query is not UTF-8: ${bytes.detail}`);
+  if (bytes instanceof HttpError) return new HttpError('MALFORMED_URL', `the query is not UTF-8: ${bytes.detail}`);
   return parseForm(bytes.toString('utf8'));
 }
 
@@ -54,14 +54,14 @@ export function parseQuery(url: string): Query | Refusal {
 export const ampersandAdvice = 'encode & in a message as %26, as curl --data-urlencode does';
 
 /** Parses the query, and refuses any parameter that is not in `known`. */
-export function parametersOf(url: string, known: readonly string[]): Query | Refusal {
+export function parametersOf(url: string, known: readonly string[]): Query | HttpError {
   const query = parseQuery(url);
-  if (query instanceof Refusal) return query;
+  if (query instanceof HttpError) return query;
   for (const [name, value] of query) {
     if (known.includes(name)) continue;
     const advice = value === '' && query.has('message') ? `; ${ampersandAdvice}` : '';
     const detail = `${nameIn(name)} is not a parameter of this endpoint, which accepts ${known.join(', ')}${advice}`;
-    return new Refusal('UNKNOWN_PARAMETER', detail);
+    return new HttpError('UNKNOWN_PARAMETER', detail);
   }
   return query;
 }
@@ -84,23 +84,23 @@ export function integerOf(
   query: Query,
   name: string,
   { min = 0, max = Number.MAX_SAFE_INTEGER, otherwise }: { min?: number; max?: number; otherwise: number },
-): number | Refusal {
+): number | HttpError {
   const text = query.get(name);
   if (text === undefined) return otherwise;
   const value = parseInteger(text);
   if (value !== undefined && value >= min && value <= max) return value;
-  return new Refusal('PARAMETER_INVALID', `${name} must be an integer from ${min} to ${max}`);
+  return new HttpError('PARAMETER_INVALID', `${name} must be an integer from ${min} to ${max}`);
 }
 
 export const defaultTimeoutMs = 10_000;
 export const maxTimeoutMs = 60_000;
 
-export const timeoutOf = (query: Query): number | Refusal =>
+export const timeoutOf = (query: Query): number | HttpError =>
   integerOf(query, 'timeout', { min: 1, max: maxTimeoutMs, otherwise: defaultTimeoutMs });
 
 /** Whether the read must be linearizable. */
-export function consistencyOf(query: Query): boolean | Refusal {
+export function consistencyOf(query: Query): boolean | HttpError {
   const text = query.get('consistency');
   if (text === undefined || text === 'session') return false;
-  return text === 'linearizable' || new Refusal('PARAMETER_INVALID', 'consistency must be session or linearizable');
+  return text === 'linearizable' || new HttpError('PARAMETER_INVALID', 'consistency must be session or linearizable');
 }

@@ -3,9 +3,9 @@ import type { Context } from 'koa';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import type { GroupRefusalReason } from '../../actors/protocol/groups/operations.ts';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
-import type { Refusal as LoggedRefusal, RefusalReason } from '../../actors/protocol/streams/operations.ts';
+import type { Refusal, RefusalReason } from '../../actors/protocol/streams/operations.ts';
 import type { Producer, StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { type ErrorCode, Refusal } from '../answer/errors.ts';
+import { type ErrorCode, HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { offsetText } from './offsets.ts';
 
@@ -88,8 +88,8 @@ const failures: Readonly<Record<FailureReason, readonly [code: ErrorCode, detail
   streamFull: ['STREAM_FULL', `would exceed the ${streamLimits.keptBytes} bytes that a kept stream may have`],
 };
 
-export function failureOf(reason: FailureReason, name: string, stream: LoggedRefusal['stream'] = null): Refusal {
+export function failureOf(reason: FailureReason, name: string, stream: Refusal['stream'] = null): HttpError {
   const [code, detail] = failures[reason];
   const tail = stream && { tail: offsetText(stream.tail) };
-  return new Refusal(code, `the stream ${JSON.stringify(name)} ${detail}`, { stream: name, ...tail });
+  return new HttpError(code, `the stream ${JSON.stringify(name)} ${detail}`, { stream: name, ...tail });
 }

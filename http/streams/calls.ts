@@ -5,7 +5,7 @@ import type { Operation } from '../../actors/protocol/streams/operations.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { abandon, refuse } from '../answer/answer.ts';
-import { Refusal, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { lamportTimeOf, nextToken } from '../messages/lamportTime.ts';
@@ -40,23 +40,23 @@ export async function callOf(
   ctx: Exchange,
   { isKeyed = false, timeouts = writeTimeouts } = {},
 ): Promise<Call | undefined> {
-  const fail = (refusal: Refusal): undefined => void refuse(ctx, refusal);
+  const fail = (refusal: HttpError): undefined => void refuse(ctx, refusal);
   const busy = node.writeRefusal();
   if (busy) return fail(refusalOf(busy));
   const query = parseQuery(ctx.req.url ?? '');
-  if (query instanceof Refusal) return fail(query);
+  if (query instanceof HttpError) return fail(query);
   const timeoutMs = integerOf(query, 'timeout', timeouts);
-  if (timeoutMs instanceof Refusal) return fail(timeoutMs);
+  if (timeoutMs instanceof HttpError) return fail(timeoutMs);
   const lamportTime = lamportTimeOf(node, ctx.req);
-  if (lamportTime instanceof Refusal) return fail(lamportTime);
+  if (lamportTime instanceof HttpError) return fail(lamportTime);
   const key = isKeyed ? keyOf(ctx.req) : undefined;
-  if (key instanceof Refusal) return fail(key);
+  if (key instanceof HttpError) return fail(key);
   const keySince = isKeyed ? keySinceOf(ctx.req, key) : undefined;
-  if (keySince instanceof Refusal) return fail(keySince);
+  if (keySince instanceof HttpError) return fail(keySince);
   const bounds = { maxBytes: maxBatchBodyBytes, stallMs: limits.stallMs, room: bodyRoom };
   const body = ctx.whole ?? (await readBody(ctx.req, ctx.res, bounds));
   if (body === undefined) return void abandon(ctx);
-  return body instanceof Refusal ? fail(body) : { body, timeoutMs, lamportTime, key, keySince };
+  return body instanceof HttpError ? fail(body) : { body, timeoutMs, lamportTime, key, keySince };
 }
 
 /** If the write fails without a logged result, this answers the client and resolves to undefined. */
@@ -69,7 +69,7 @@ export async function submit(
   const now = node.streams.view();
   const view =
     now.kind === 'view' && now.format >= formatOfStreams ? now : await viewAt(node, { timeoutMs: options.timeoutMs });
-  if (view instanceof Refusal) return void refuse(ctx, view);
+  if (view instanceof HttpError) return void refuse(ctx, view);
   const outcome = await node.streams.write(steps, options);
   await turns.run(() => {}); // One commit may answer a thousand calls.
   if (outcome.kind === 'trouble') {

@@ -8,23 +8,23 @@ import {
   noMessage,
 } from '../../actors/protocol/streams/requests.ts';
 import type { Producer } from '../../actors/protocol/streams/rows.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { parseInteger } from '../request/query.ts';
 import { parseOffset } from './offsets.ts';
 
 export const streamsPath = '/v1/stream/';
 
 /** `path` is still percent-encoded. A prefix is `*`, or a name followed by `/*`. */
-export function nameOf(path: string, { allowsPrefix = false } = {}): string | Refusal {
+export function nameOf(path: string, { allowsPrefix = false } = {}): string | HttpError {
   if (!path.startsWith(streamsPath))
-    return new Refusal('STREAM_NAME_INVALID', `the path must begin with ${streamsPath}`);
+    return new HttpError('STREAM_NAME_INVALID', `the path must begin with ${streamsPath}`);
   try {
     const text = path.slice(streamsPath.length);
     const name = /[%\x80-\xff]/.test(text) ? decodeURIComponent(text.replace(/[\x80-\xff]/g, escapeByte)) : text;
     const error = allowsPrefix && name === '*' ? null : nameError(allowsPrefix ? name.replace(/\/\*$/, '') : name);
-    return error === null ? name : new Refusal('STREAM_NAME_INVALID', error);
+    return error === null ? name : new HttpError('STREAM_NAME_INVALID', error);
   } catch {
-    return new Refusal('STREAM_NAME_INVALID', 'a stream name must be percent-encoded UTF-8');
+    return new HttpError('STREAM_NAME_INVALID', 'a stream name must be percent-encoded UTF-8');
   }
 }
 /** Node presents raw bytes as Latin-1. */
@@ -33,14 +33,14 @@ const escapeByte = (byte: string): string => `%${byte.charCodeAt(0).toString(16)
 /** Reads headers, and remembers the first error. */
 class Headers {
   readonly #headers: IncomingHttpHeaders;
-  error: Refusal | undefined;
+  error: HttpError | undefined;
 
   constructor(headers: IncomingHttpHeaders) {
     this.#headers = headers;
   }
 
   fail(detail: string): null {
-    this.error ??= new Refusal('HEADER_INVALID', detail);
+    this.error ??= new HttpError('HEADER_INVALID', detail);
     return null;
   }
   raw(name: string): string | null {
@@ -75,7 +75,7 @@ const rfc3339 = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:[Zz]|[+-]\d\
 const parseTime = (text: string): string | undefined =>
   rfc3339.test(text) && !Number.isNaN(Date.parse(text)) ? text : undefined;
 
-export function createRequestOf(name: string, given: IncomingHttpHeaders): CreateRequest | Refusal {
+export function createRequestOf(name: string, given: IncomingHttpHeaders): CreateRequest | HttpError {
   const headers = new Headers(given);
   const ttlSeconds = headers.integer('Stream-TTL');
   const expiresAt = headers.parsed('Stream-Expires-At', parseTime, 'a time such as 2030-01-31T12:00:00Z');
@@ -95,11 +95,11 @@ function forkOf(headers: Headers): ForkRequest | null {
   if (path === null)
     return offset === null && subOffset === null ? null : headers.fail('a fork needs Stream-Forked-From');
   const source = nameOf(path);
-  if (source instanceof Refusal) return headers.fail(`Stream-Forked-From is invalid: ${source.detail}`);
+  if (source instanceof HttpError) return headers.fail(`Stream-Forked-From is invalid: ${source.detail}`);
   return { source, offset, subOffset: subOffset ?? 0, resolved: null };
 }
 
-export function appendRequestOf(name: string, given: IncomingHttpHeaders): AppendRequest | Refusal {
+export function appendRequestOf(name: string, given: IncomingHttpHeaders): AppendRequest | HttpError {
   const headers = new Headers(given);
   const parseExpected = (text: string): number | undefined => (text === '-1' ? noMessage : parseOffset(text));
   const expected = headers.parsed('Stream-Expected-Offset', parseExpected, `-1 or ${anOffset}`);

@@ -1,5 +1,5 @@
 /** Takes JSON apart without parsing its values, so that messages are stored as the client wrote them, large numbers included. */
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { hasMorePunctuationThan, jsonFaultAt } from '../messages/json.ts';
 import { utf8Of } from '../request/text.ts';
 
@@ -8,17 +8,17 @@ const maxPunctuation = 1_000_000;
 const [quote, backslash, comma, colon, openArray, closeArray, openObject, closeObject] = Buffer.from('"\\,:[]{}');
 
 /** Returns the body as valid JSON in UTF-8, without the white space around it. */
-export function checkedJson(body: Buffer): Buffer | Refusal {
+export function checkedJson(body: Buffer): Buffer | HttpError {
   const bytes = utf8Of(body);
-  if (bytes instanceof Refusal) return bytes;
+  if (bytes instanceof HttpError) return bytes;
   if (hasMorePunctuationThan(maxPunctuation, bytes))
-    return new Refusal('BATCH_TOO_LARGE', `a body has at most ${maxPunctuation} JSON values and names`);
+    return new HttpError('BATCH_TOO_LARGE', `a body has at most ${maxPunctuation} JSON values and names`);
   const text = bytes.toString('utf8');
   try {
     JSON.parse(text);
     return trimmed(bytes);
   } catch {
-    return new Refusal('MALFORMED_JSON', `the JSON is invalid at character ${jsonFaultAt(text) + 1}`);
+    return new HttpError('MALFORMED_JSON', `the JSON is invalid at character ${jsonFaultAt(text) + 1}`);
   }
 }
 

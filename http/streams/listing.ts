@@ -4,7 +4,7 @@ import type { Context } from 'koa';
 import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { begin, refuse, send } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
 import { type ListNeeds, ResponseStream } from '../messages/stream.ts';
@@ -19,15 +19,15 @@ const ndjson = 'application/x-ndjson';
 
 export async function listStreams(edge: ListNeeds & Pick<Edge, 'access'>, ctx: Context): Promise<void> {
   const query = parametersOf(ctx.url, ['prefix', 'delimiter', 'after', 'limit', 'consistency', 'timeout']);
-  if (query instanceof Refusal) return refuse(ctx, query);
+  if (query instanceof HttpError) return refuse(ctx, query);
   const limit = integerOf(query, 'limit', { min: 1, max: streamLimits.streams, otherwise: pageRows });
-  if (limit instanceof Refusal) return refuse(ctx, limit);
+  if (limit instanceof HttpError) return refuse(ctx, limit);
   const delimiter = query.get('delimiter');
   if (delimiter !== undefined && delimiter !== '/')
-    return refuse(ctx, new Refusal('PARAMETER_INVALID', 'the only delimiter is "/"'));
+    return refuse(ctx, new HttpError('PARAMETER_INVALID', 'the only delimiter is "/"'));
   const [prefix, after] = [query.get('prefix') ?? '', query.get('after') ?? ''];
   const view = requireRights(edge, ctx, [`read:${prefix}`]) ?? (await viewFor(edge.node, ctx, query));
-  if (view instanceof Refusal) return refuse(ctx, view);
+  if (view instanceof HttpError) return refuse(ctx, view);
   const page = pageOf(view.table.rows, { prefix, after, limit, hasFolders: delimiter === '/' });
   const sources = page.map((entry) => ('id' in entry ? view.table.sourceOf(entry) : undefined));
   const pieceAt = (at: number): string =>

@@ -3,7 +3,7 @@ import type { Context } from 'koa';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Edge } from '../edge.ts';
 import { type ListNeeds, ResponseStream } from '../messages/stream.ts';
 import { parseInteger } from '../request/query.ts';
@@ -24,7 +24,7 @@ const cursorAfter = (given: string | undefined): string =>
   String(Math.max(Math.floor((Date.now() - cursorEpochMs) / 20_000), (parseInteger(given ?? '') ?? 0) + 1));
 
 /** Waits for news, which is messages or the stream's end. Resolves to an empty list if it is time to end the response. */
-type NextNews = () => Promise<readonly StreamMessage[] | Refusal>;
+type NextNews = () => Promise<readonly StreamMessage[] | HttpError>;
 
 async function follow(
   edge: LiveNeeds,
@@ -55,7 +55,7 @@ async function follow(
         if (reader.isUpToDate) await response.sleep();
         else {
           const messages = await nextPiece(edge, response, reader);
-          if (messages instanceof Refusal || messages.length > 0) return messages;
+          if (messages instanceof HttpError || messages.length > 0) return messages;
         }
       }
       return [];
@@ -85,7 +85,7 @@ export function longPoll(
   const response = new ResponseStream(edge, ctx);
   return follow(edge, response, reader, { forMs: edge.limits.longPollMs, touches }, async (next) => {
     const messages = await next();
-    if (messages instanceof Refusal) return refuse(ctx, messages);
+    if (messages instanceof HttpError) return refuse(ctx, messages);
     const headers = { ...pieceHeaders(ctx, reader), 'Stream-Id': reader.row?.id, 'Stream-Cursor': cursorAfter(cursor) };
     if (messages.length === 0) return answer(ctx, 204, headers);
     const body = bodyOf(form, messages);
@@ -123,16 +123,16 @@ export function sendEvents(
   // Each piece is sent by a call of its own, so that an idle reader keeps no reference to the previous one.
   const sendFirst = async (): Promise<boolean> => {
     const first = await nextPiece(edge, response, reader);
-    if (first instanceof Refusal) refuse(ctx, first);
+    if (first instanceof HttpError) refuse(ctx, first);
     else {
       beginAnswer(ctx, 200, headers);
       await send(first);
     }
-    return !(first instanceof Refusal);
+    return !(first instanceof HttpError);
   };
   const sendNext = async (next: NextNews): Promise<boolean> => {
     const messages = await next();
-    if (messages instanceof Refusal) return false; // The client gets the error when it reconnects.
+    if (messages instanceof HttpError) return false; // The client gets the error when it reconnects.
     await send(messages);
     return messages.length > 0;
   };

@@ -9,7 +9,7 @@ import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import { streamWritesOf } from '../../actors/protocol/streams/logged.ts';
 import { hasGapBefore, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { Refusal, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import { firstPiece, offsetGone, pieceBytes, type Reader, unreadable } from './reader.ts';
 
 /** One call scans at most this much, and may then return nothing but a later offset. */
@@ -42,21 +42,21 @@ export class PrefixReader implements Reader {
   watch(changed: () => void): () => void {
     return this.#streams.watch(this.#prefix, changed);
   }
-  refresh(): Refusal | undefined {
+  refresh(): HttpError | undefined {
     const view = this.#streams.view();
     if (view.kind === 'trouble') return refusalOf(view);
     this.#view = view;
     return undefined;
   }
 
-  async next(): Promise<readonly StreamMessage[] | Refusal> {
+  async next(): Promise<readonly StreamMessage[] | HttpError> {
     for (let scanned = 0; scanned < maxScanBytes && !this.isUpToDate; ) {
       const refusal = this.offset + 1 < this.#view.start && (await this.#skipToStart());
       if (refusal) return refusal;
       if (this.#index === null && this.offset + 1 < this.#view.localStart) this.#skipToOldestStream();
       if (this.isUpToDate) break;
       const index = this.#index ?? (await this.#search());
-      if (index instanceof Refusal) return index;
+      if (index instanceof HttpError) return index;
       const batches = await this.#streams.scan(index, pieceBytes);
       if ('kind' in batches) return refusalOf(batches);
       const last = batches.at(-1);
@@ -87,7 +87,7 @@ export class PrefixReader implements Reader {
   }
 
   /** Moves to the log's start, unless one of the streams had a message between the offset and there (R50). */
-  async #skipToStart(): Promise<Refusal | undefined> {
+  async #skipToStart(): Promise<HttpError | undefined> {
     const { start } = this.#view;
     const changed = this.#changedBefore(start);
     const gone = offsetGone(`${this.#prefix}*`, this.offset);
@@ -106,7 +106,7 @@ export class PrefixReader implements Reader {
   }
 
   /** A binary search. Every entry takes at least one Lamport time, which narrows it down if the offset is recent. */
-  async #search(): Promise<Index | Refusal> {
+  async #search(): Promise<Index | HttpError> {
     const { commit, commitIndex, startIndex, localStart, localStartIndex } = this.#view;
     const firstIndex = this.offset + 1 >= localStart ? localStartIndex : startIndex;
     let low = Math.max(firstIndex - 1, commitIndex - (commit - this.offset));

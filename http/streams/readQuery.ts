@@ -1,6 +1,6 @@
 /** Parses the query of a stream read. The protocol says to ignore unknown parameters. Pure. */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { integerOf, type Query } from '../request/query.ts';
 import { parseOffset } from './offsets.ts';
 
@@ -17,14 +17,14 @@ export interface ReadQuery {
 }
 
 const maxLast = 1_000;
-const invalid = (detail: string): Refusal => new Refusal('PARAMETER_INVALID', detail);
+const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
 
-function booleanOf(query: Query, name: string, otherwise: boolean): boolean | Refusal {
+function booleanOf(query: Query, name: string, otherwise: boolean): boolean | HttpError {
   const text = query.get(name) ?? `${otherwise}`;
   return text === 'true' || text === 'false' ? text === 'true' : invalid(`${name} must be true or false`);
 }
 
-export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | Refusal {
+export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | HttpError {
   const text = query.get('offset') ?? '-1';
   const offset = text === '-1' ? 0 : text === 'first' || text === 'last' || text === 'now' ? text : parseOffset(text);
   if (offset === undefined)
@@ -33,10 +33,10 @@ export function readQueryOf(query: Query, isPrefix: boolean): ReadQuery | Refusa
   if (live !== undefined && live !== 'long-poll' && live !== 'sse') return invalid('live must be long-poll or sse');
   if (live && !query.has('offset')) return invalid('a live read needs an offset');
   const [hasEnvelopes, touches] = [booleanOf(query, 'envelope', false), booleanOf(query, 'touch', true)];
-  if (hasEnvelopes instanceof Refusal) return hasEnvelopes;
-  if (touches instanceof Refusal) return touches;
+  if (hasEnvelopes instanceof HttpError) return hasEnvelopes;
+  if (touches instanceof HttpError) return touches;
   const count = integerOf(query, 'last', { min: 1, max: maxLast, otherwise: 0 });
-  if (count instanceof Refusal) return count;
+  if (count instanceof HttpError) return count;
   const before = query.has('before') ? parseOffset(query.get('before') ?? '') : Number.POSITIVE_INFINITY;
   if (before === undefined || (query.has('before') && count === 0))
     return invalid('before must be an offset from an earlier response, and needs last');

@@ -13,7 +13,7 @@ import {
 } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { bytesOf } from '../../actors/protocol/streams/steps.ts';
-import { Refusal, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import { beginsInArchive } from '../messages/archiveWait.ts';
 import { failureOf } from './answers.ts';
 import { offsetText } from './offsets.ts';
@@ -38,12 +38,12 @@ export interface Reader {
    */
   watch(changed: () => void, isStalled?: () => boolean): () => void;
   /** Catches up with this node's commit. Returns why reading cannot go on, if so. */
-  refresh(): Refusal | undefined;
-  next(): Promise<readonly StreamMessage[] | Refusal>;
+  refresh(): HttpError | undefined;
+  next(): Promise<readonly StreamMessage[] | HttpError>;
 }
 
 /** Yields each range that must be read from the disk, and is resumed with what was found there. */
-export type Reading<Result> = Generator<StreamRange, Result | Refusal, readonly StreamChunk[]>;
+export type Reading<Result> = Generator<StreamRange, Result | HttpError, readonly StreamChunk[]>;
 
 export class StreamReader implements Reader {
   readonly #streams: StreamsFacade;
@@ -85,22 +85,22 @@ export class StreamReader implements Reader {
     });
   }
 
-  refresh(): Refusal | undefined {
+  refresh(): HttpError | undefined {
     const view = this.#streams.view();
     if (view.kind === 'trouble') return refusalOf(view);
     const row = this.#rowIn(view);
-    if (row instanceof Refusal) return row;
+    if (row instanceof HttpError) return row;
     this.row = row;
     this.#parts = partsOf(view.table, row);
     return undefined;
   }
-  #rowIn({ table }: StreamsView): StreamRow | Refusal {
+  #rowIn({ table }: StreamsView): StreamRow | HttpError {
     const row = table.get(this.row.id);
     return row && !row.isDeleted ? row : failureOf(row ? 'deleted' : 'notFound', this.row.name);
   }
 
   /** Returns the next messages. The list is empty only if the reader is up to date. */
-  async next(): Promise<readonly StreamMessage[] | Refusal> {
+  async next(): Promise<readonly StreamMessage[] | HttpError> {
     const reading = this.reading();
     let step = reading.next();
     while (!step.done) {
@@ -116,7 +116,7 @@ export class StreamReader implements Reader {
     for (const { row, upTo } of this.#parts) {
       if (upTo <= this.offset) continue;
       const chunks = this.#freshOf(row) ?? (yield* this.#read(row));
-      if (chunks instanceof Refusal) return chunks;
+      if (chunks instanceof HttpError) return chunks;
       const messages = firstPiece(messagesIn(this.row, chunks, this.offset, upTo));
       this.offset = messages.at(-1)?.offset ?? upTo;
       this.#dropFreshUpTo(this.offset);
@@ -155,15 +155,15 @@ export class StreamReader implements Reader {
     if (view.kind === 'trouble') return refusalOf(view);
     // Once a stream is deleted, a trim removes its messages even if it was kept. The reader must hear of the deletion.
     const current = this.#rowIn(view);
-    if (current instanceof Refusal) return current;
+    if (current instanceof HttpError) return current;
     if (view.start > before.start) return yield* this.#read(row); // A kept stream has moved to a new copy during the read.
     return this.offset + 1 >= view.start ? unreadable : offsetGone(this.row.name, this.offset);
   }
 }
 
-export const unreadable = new Refusal('LOG_NOT_CAUGHT_UP', 'this node cannot read that part of its log');
-export const offsetGone = (stream: string, after: Lamport): Refusal =>
-  new Refusal('OFFSET_GONE', `messages after ${offsetText(after)} have been trimmed`, { stream });
+export const unreadable = new HttpError('LOG_NOT_CAUGHT_UP', 'this node cannot read that part of its log');
+export const offsetGone = (stream: string, after: Lamport): HttpError =>
+  new HttpError('OFFSET_GONE', `messages after ${offsetText(after)} have been trimmed`, { stream });
 
 /** Each message counts this much more, so that a piece of tiny messages stays small in envelopes too. */
 const envelopeBytes = 64;

@@ -4,7 +4,7 @@ import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { archiveWaitFor, withArchiveWait } from '../messages/archiveWait.ts';
 import { ResponseStream } from '../messages/stream.ts';
 import { parseQuery, timeoutOf } from '../request/query.ts';
@@ -21,35 +21,35 @@ import { rowIn, viewFor } from './views.ts';
 /** `name` may end in `*`. */
 export async function getStream(edge: LiveNeeds, ctx: Context, name: string): Promise<void> {
   const query = parseQuery(ctx.url);
-  if (query instanceof Refusal) return refuse(ctx, query);
+  if (query instanceof HttpError) return refuse(ctx, query);
   const isPrefix = name.endsWith('*');
   const wanted = readQueryOf(query, isPrefix);
-  if (wanted instanceof Refusal) return refuse(ctx, wanted);
+  if (wanted instanceof HttpError) return refuse(ctx, wanted);
   const timeoutMs = timeoutOf(query);
-  if (timeoutMs instanceof Refusal) return refuse(ctx, timeoutMs);
+  if (timeoutMs instanceof HttpError) return refuse(ctx, timeoutMs);
   const { offset } = wanted;
   const view = await viewFor(edge.node, ctx, query, typeof offset === 'number' ? offset : 0);
-  if (view instanceof Refusal) return refuse(ctx, view);
+  if (view instanceof HttpError) return refuse(ctx, view);
   if (typeof offset === 'number' && offset > view.commit)
-    return refuse(ctx, new Refusal('PARAMETER_INVALID', `the log has not reached the offset ${offsetText(offset)}`));
+    return refuse(ctx, new HttpError('PARAMETER_INVALID', `the log has not reached the offset ${offsetText(offset)}`));
   const streams = withArchiveWait(edge.node.streams, archiveWaitFor(timeoutMs));
   if (isPrefix) {
     const after = offset === 'first' ? firstIn(view) : typeof offset === 'number' ? offset : view.commit;
     return read(edge, ctx, new PrefixReader(streams, view, name.slice(0, -1), after), envelopes, wanted);
   }
   const row = rowIn(view, name);
-  if (row instanceof Refusal) return refuse(ctx, row);
+  if (row instanceof HttpError) return refuse(ctx, row);
   if (ctx.method === 'HEAD') return describe(ctx, row);
   if (wanted.touches) edge.touches.read(row);
   if (wanted.last !== undefined) {
     const messages = await messagesBefore(streams, view, row, wanted.before, wanted.last);
-    if (messages instanceof Refusal) return refuse(ctx, messages);
+    if (messages instanceof HttpError) return refuse(ctx, messages);
     const next = Math.min(row.tail, wanted.before - 1);
     const headers = { ...streamHeaders(row, envelopes), ...positionHeaders(Math.max(0, next), false) };
     return answer(ctx, 200, headers, bodyOf(envelopes, messages));
   }
   const after = await startOf(streams, view, row, offset);
-  if (after instanceof Refusal) return refuse(ctx, after);
+  if (after instanceof HttpError) return refuse(ctx, after);
   const form = wanted.hasEnvelopes ? envelopes : { contentType: row.settings.contentType, hasEnvelopes: false };
   return read(edge, ctx, new StreamReader(streams, view, row, after), form, wanted);
 }
@@ -61,11 +61,11 @@ async function startOf(
   view: StreamsView,
   row: StreamRow,
   offset: ReadQuery['offset'],
-): Promise<Lamport | Refusal> {
+): Promise<Lamport | HttpError> {
   if (offset !== 'last')
     return offset === 'first' ? (row.settings.keep ? 0 : firstIn(view)) : offset === 'now' ? row.tail : offset;
   const newest = await messagesBefore(streams, view, row, Number.POSITIVE_INFINITY, 1);
-  return newest instanceof Refusal ? newest : newest[0] ? newest[0].offset - 1 : row.tail;
+  return newest instanceof HttpError ? newest : newest[0] ? newest[0].offset - 1 : row.tail;
 }
 
 function describe(ctx: Context, row: StreamRow): void {
@@ -82,13 +82,13 @@ async function read(edge: LiveNeeds, ctx: Context, reader: Reader, form: Form, w
   const { maxLiveReaders } = edge.limits;
   if (wanted.live && ctx.method === 'GET') {
     if (edge.liveReaders.count >= maxLiveReaders)
-      return refuse(ctx, new Refusal('TOO_MANY_TAILS', `a node serves at most ${maxLiveReaders} live readers`));
+      return refuse(ctx, new HttpError('TOO_MANY_TAILS', `a node serves at most ${maxLiveReaders} live readers`));
     ctx.state.tail = true;
     return (wanted.live === 'sse' ? sendEvents : longPoll)(edge, ctx, reader, form, wanted);
   }
   if (reader.row && !form.hasEnvelopes) return sendAll(edge, ctx, reader, reader.row, form, wanted.offset === 'now');
   const messages = await reader.next();
-  if (messages instanceof Refusal) return refuse(ctx, messages);
+  if (messages instanceof HttpError) return refuse(ctx, messages);
   answer(ctx, 200, { ...streamHeaders(reader.row, form), ...pieceHeaders(ctx, reader) }, bodyOf(form, messages));
 }
 
@@ -110,14 +110,14 @@ async function sendAll(
   };
   if (!isFromNow && ctx.get('If-None-Match') === etag) return answer(ctx, 304, headers);
   const first = await reader.next();
-  if (first instanceof Refusal) return refuse(ctx, first);
+  if (first instanceof HttpError) return refuse(ctx, first);
   if (reader.isUpToDate) return answer(ctx, 200, headers, bodyOf(form, first));
   beginAnswer(ctx, 200, headers);
   const response = new ResponseStream(edge, ctx);
   await response.write(bodyOf(form, first, { isLast: false }));
   for (let isLast = false; !isLast && !response.closed; ) {
     const next = await reader.next();
-    if (next instanceof Refusal) return response.fail(); // A read that was cut short must not look complete.
+    if (next instanceof HttpError) return response.fail(); // A read that was cut short must not look complete.
     isLast = reader.isUpToDate;
     await response.write(bodyOf(form, next, { isFirst: false, isLast }));
   }

@@ -2,7 +2,7 @@
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { refuse } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { DirectRoute, Exchange } from '../answer/exchange.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
@@ -23,7 +23,7 @@ function named<Call extends Exchange>(
 ): Promise<void> | void {
   const isRead = ctx.req.method === 'GET' || ctx.req.method === 'HEAD';
   const name = nameOf(path, { allowsPrefix: isRead });
-  if (name instanceof Refusal) return refuse(ctx, name);
+  if (name instanceof HttpError) return refuse(ctx, name);
   const refusal = requireRights(edge, ctx, [isRead ? `read:${name.replace('*', '')}` : `write:${name}`]);
   return refusal ? refuse(ctx, refusal) : handle(edge, ctx, name);
 }

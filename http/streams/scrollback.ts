@@ -3,7 +3,7 @@ import type { StreamsFacade, StreamsView } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { messagesIn, partsOf, rangeOfPart, type StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { type Refusal, refusalOf } from '../answer/errors.ts';
+import { type HttpError, refusalOf } from '../answer/errors.ts';
 import { failureOf } from './answers.ts';
 import { firstPiece, offsetGone, pieceBytes, unreadable } from './reader.ts';
 
@@ -17,7 +17,7 @@ export async function messagesBefore(
   stream: StreamRow,
   before: Lamport,
   count: number,
-): Promise<readonly StreamMessage[] | Refusal> {
+): Promise<readonly StreamMessage[] | HttpError> {
   let found: StreamMessage[] = [];
   const isFull = (): boolean => found.length >= count || firstPiece(found).length < found.length;
   for (const { row, upTo } of partsOf(view.table, stream).toReversed()) {

@@ -5,7 +5,7 @@ import { maxStreamsInWrite, nameError } from '../../actors/protocol/streams/limi
 import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { refuse, sendJson } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { type FailureReason, failureOf } from './answers.ts';
 import { callOf, submit, type WriteNeeds } from './calls.ts';
@@ -15,14 +15,14 @@ import { offsetText, parseOffset } from './offsets.ts';
 type Appends = readonly Step<AppendRequest>[];
 
 const fields = ['stream', 'values', 'base64', 'expected', 'keep'];
-const invalid = (detail: string): Refusal => new Refusal('PARAMETER_INVALID', detail);
+const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
 const parsed = (json: Buffer | undefined): unknown => json && JSON.parse(json.toString('utf8'));
 
 export async function postAppend(edge: WriteNeeds, ctx: Exchange): Promise<void> {
   const call = await callOf(edge, ctx, { isKeyed: true });
   if (!call) return;
   const steps = appendsIn(call.body);
-  if (steps instanceof Refusal) return refuse(ctx, steps);
+  if (steps instanceof HttpError) return refuse(ctx, steps);
   const denial = denialToAppend(edge, ctx, steps);
   if (denial) return refuse(ctx, denial);
   const result = await submit(edge, ctx, steps, call);
@@ -32,7 +32,7 @@ export async function postAppend(edge: WriteNeeds, ctx: Exchange): Promise<void>
   sendJson(ctx, 200, { offsets: offsetsOf(steps, result.at) });
 }
 
-export function denialToAppend({ access }: WriteNeeds, { req }: Exchange, steps: Appends): Refusal | undefined {
+export function denialToAppend({ access }: WriteNeeds, { req }: Exchange, steps: Appends): HttpError | undefined {
   return steps.map(({ head }) => access.refusalOf(req, [`write:${head.name}`])).find((refusal) => refusal);
 }
 
@@ -45,18 +45,18 @@ export function offsetsOf(steps: Appends, firstAt: Lamport): string[] {
   });
 }
 
-function appendsIn(body: Buffer): Appends | Refusal {
+function appendsIn(body: Buffer): Appends | HttpError {
   const json = checkedJson(body);
-  if (json instanceof Refusal) return json;
+  if (json instanceof HttpError) return json;
   const members = membersOf(json);
   const list = members?.size === 1 ? elementsOf(members.get('appends')) : undefined;
   return list?.length ? appendsOf(list) : invalid('the body must be {"appends":[…]}, with at least one append');
 }
 
 /** Parses the elements of an `appends` list. `otherOperations` share the write, and count towards its limit. */
-export function appendsOf(list: readonly Buffer[], { otherOperations = 0 } = {}): Appends | Refusal {
+export function appendsOf(list: readonly Buffer[], { otherOperations = 0 } = {}): Appends | HttpError {
   if (list.length > maxStreamsInWrite)
-    return new Refusal('BATCH_TOO_LARGE', `a write has at most ${maxStreamsInWrite} streams`);
+    return new HttpError('BATCH_TOO_LARGE', `a write has at most ${maxStreamsInWrite} streams`);
   const steps: Step<AppendRequest>[] = [];
   for (const [i, element] of list.entries()) {
     const step = appendIn(element);
@@ -67,7 +67,7 @@ export function appendsOf(list: readonly Buffer[], { otherOperations = 0 } = {})
   }
   const count = steps.reduce((sum, { messages }) => sum + 1 + messages.length, otherOperations);
   if (count <= maxMessagesInWrite) return steps;
-  return new Refusal(
+  return new HttpError(
     'BATCH_TOO_LARGE',
     `a write has at most ${maxMessagesInWrite - otherOperations} messages and appends together`,
   );

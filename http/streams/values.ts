@@ -2,7 +2,7 @@
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import { checkedJson, elementsOf } from './json.ts';
 import { offsetText } from './offsets.ts';
 
@@ -14,14 +14,14 @@ export const isJson = (contentType: string): boolean =>
 const maxValues = maxMessagesInWrite - 1;
 
 /** In a JSON stream, each element of an array is a message. In any other stream, the whole body is one. */
-export function messagesOf(contentType: string, body: Buffer): readonly Buffer[] | Refusal {
+export function messagesOf(contentType: string, body: Buffer): readonly Buffer[] | HttpError {
   if (body.length === 0) return [];
   if (!isJson(contentType)) return [body];
   const json = checkedJson(body);
-  if (json instanceof Refusal) return json;
+  if (json instanceof HttpError) return json;
   const values = elementsOf(json) ?? [json];
   return values.length > maxValues
-    ? new Refusal('BATCH_TOO_LARGE', `an append has at most ${maxValues} messages`)
+    ? new HttpError('BATCH_TOO_LARGE', `an append has at most ${maxValues} messages`)
     : values;
 }
 

@@ -7,7 +7,7 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
-import { Refusal, refusalOf } from '../answer/errors.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
 import { lamportTimeOf, nextToken } from '../messages/lamportTime.ts';
 import { consistencyOf, type Query, timeoutOf } from '../request/query.ts';
 import { failureOf, setHeaders } from './answers.ts';
@@ -18,7 +18,7 @@ const formatPollMs = 20;
  * A new cluster agrees on its format right after its first election, so on an empty log the call waits for that. A format that
  * supports trims shows that it has agreed already.
  */
-export async function viewAt(node: NodeFacade, request: ReadRequest): Promise<StreamsView | Refusal> {
+export async function viewAt(node: NodeFacade, request: ReadRequest): Promise<StreamsView | HttpError> {
   const deadline = performance.now() + request.timeoutMs;
   for (let { linearizable = false } = request; ; linearizable = true) {
     const timeoutMs = Math.max(1, deadline - performance.now());
@@ -29,7 +29,7 @@ export async function viewAt(node: NodeFacade, request: ReadRequest): Promise<St
     if (view.format >= formatOfStreams) return view;
     const hasAgreed = point.lastId > 0 || view.format >= formatOfTrims;
     if (linearizable && (hasAgreed || performance.now() + formatPollMs >= deadline))
-      return new Refusal('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
+      return new HttpError('FORMAT_TOO_OLD', `the cluster uses log format ${view.format}`);
     await sleep(formatPollMs);
   }
 }
@@ -40,23 +40,23 @@ export async function viewFor(
   ctx: Context,
   query: Query,
   offset: Lamport = 0,
-): Promise<StreamsView | Refusal> {
+): Promise<StreamsView | HttpError> {
   const linearizable = !query.has('consistency') || consistencyOf(query);
-  if (linearizable instanceof Refusal) return linearizable;
+  if (linearizable instanceof HttpError) return linearizable;
   const timeoutMs = timeoutOf(query);
-  if (timeoutMs instanceof Refusal) return timeoutMs;
+  if (timeoutMs instanceof HttpError) return timeoutMs;
   const token = lamportTimeOf(node, ctx.req);
-  if (token instanceof Refusal) return token;
+  if (token instanceof HttpError) return token;
   const view = await viewAt(node, {
     linearizable,
     lamportTime: Math.max(token ?? 0, linearizable ? 0 : offset),
     timeoutMs,
   });
-  if (!(view instanceof Refusal)) setHeaders(ctx, { 'Lamport-Time': nextToken(token, view.commit) });
+  if (!(view instanceof HttpError)) setHeaders(ctx, { 'Lamport-Time': nextToken(token, view.commit) });
   return view;
 }
 
-export function rowIn(view: StreamsView, name: string): StreamRow | Refusal {
+export function rowIn(view: StreamsView, name: string): StreamRow | HttpError {
   const row = view.table.named(name);
   return row && !row.isDeleted ? row : failureOf(row ? 'deleted' : 'notFound', name);
 }

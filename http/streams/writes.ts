@@ -5,7 +5,7 @@ import type { Lamport } from '../../actors/protocol/epoch.ts';
 import type { CreateRequest, ForkRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { refuse } from '../answer/answer.ts';
-import { Refusal } from '../answer/errors.ts';
+import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import { archiveWaitFor, withArchiveWait } from '../messages/archiveWait.ts';
 import { answer, type FailureReason, failureOf, positionHeaders, producerHeaders, setHeaders } from './answers.ts';
@@ -21,14 +21,14 @@ const tailAfter = ({ head, at }: Result, count: number): Lamport =>
 
 export async function putStream(edge: WriteNeeds, ctx: Context, name: string): Promise<void> {
   const request = createRequestOf(name, ctx.req.headers);
-  if (request instanceof Refusal) return refuse(ctx, request);
+  if (request instanceof HttpError) return refuse(ctx, request);
   const denial =
     request.fork && edge.access.tokenFor === 'all' && edge.access.refusalOf(ctx.req, [`read:${request.fork.source}`]);
   if (denial) return refuse(ctx, denial);
   const call = await callOf(edge, ctx);
   if (!call) return;
   const step = request.fork ? await forkStep(edge.node, request, request.fork, call) : createStep(request, call.body);
-  if (step instanceof Refusal) return refuse(ctx, step);
+  if (step instanceof HttpError) return refuse(ctx, step);
   const result = await submit(edge, ctx, [step], call);
   if (!result) return;
   const { head } = result;
@@ -43,7 +43,7 @@ export async function putStream(edge: WriteNeeds, ctx: Context, name: string): P
   if (reason !== 'deleted') return refuse(ctx, failureOf(reason as FailureReason, name));
   refuse(
     ctx,
-    new Refusal('STREAM_CONFLICT', 'this name is in use until the forks of the deleted stream are deleted too'),
+    new HttpError('STREAM_CONFLICT', 'this name is in use until the forks of the deleted stream are deleted too'),
   );
 }
 
@@ -51,9 +51,9 @@ function createStep(
   head: CreateRequest,
   body: Buffer,
   inherited: readonly Buffer[] = [],
-): Step<CreateRequest> | Refusal {
+): Step<CreateRequest> | HttpError {
   const messages = messagesOf(head.contentType ?? '', body);
-  return messages instanceof Refusal ? messages : { head, messages: [...inherited, ...messages] };
+  return messages instanceof HttpError ? messages : { head, messages: [...inherited, ...messages] };
 }
 
 /** Looks at the source, whose type decides how the body is split, and resolves the sub-offset (R48). */
@@ -62,9 +62,9 @@ async function forkStep(
   request: CreateRequest,
   fork: ForkRequest,
   { body, timeoutMs }: Call,
-): Promise<Step<CreateRequest> | Refusal> {
+): Promise<Step<CreateRequest> | HttpError> {
   const view = await viewAt(node, { linearizable: true, timeoutMs });
-  if (view instanceof Refusal) return view;
+  if (view instanceof HttpError) return view;
   const source = view.table.named(fork.source);
   if (!source) return failureOf('sourceNotFound', request.name);
   const { contentType } = source.settings;
@@ -73,11 +73,11 @@ async function forkStep(
   const offset = fork.offset ?? source.tail;
   const streams = withArchiveWait(node.streams, archiveWaitFor(timeoutMs));
   const next = await new StreamReader(streams, view, source, offset).next();
-  if (next instanceof Refusal) return next;
+  if (next instanceof HttpError) return next;
   // A sub-offset counts messages in a JSON stream. In any other, it counts the bytes of the next message.
   const last = next[isJson(contentType) ? fork.subOffset - 1 : 0];
   if (!last || (!isJson(contentType) && fork.subOffset > last.value.length))
-    return new Refusal('HEADER_INVALID', 'Stream-Fork-Sub-Offset is beyond the data that follows Stream-Fork-Offset');
+    return new HttpError('HEADER_INVALID', 'Stream-Fork-Sub-Offset is beyond the data that follows Stream-Fork-Offset');
   const resolved = { source: source.id, upTo: isJson(contentType) ? last.offset : offset };
   const cut = isJson(contentType) ? [] : [last.value.subarray(0, fork.subOffset)];
   return createStep({ ...head, fork: { ...fork, offset, resolved } }, body, cut);
@@ -85,12 +85,12 @@ async function forkStep(
 
 export async function postStream(edge: WriteNeeds, ctx: Exchange, name: string): Promise<void> {
   const request = appendRequestOf(name, ctx.req.headers);
-  if (request instanceof Refusal) return refuse(ctx, request);
+  if (request instanceof HttpError) return refuse(ctx, request);
   const call = await callOf(edge, ctx, { isKeyed: true });
   if (!call) return;
   const isPlainClose = request.close && call.body.length === 0;
   const messages = isPlainClose ? [] : appendedMessages(request.contentType, call.body);
-  if (messages instanceof Refusal) return refuse(ctx, messages);
+  if (messages instanceof HttpError) return refuse(ctx, messages);
   const step = { head: isPlainClose ? { ...request, contentType: null } : request, messages };
   const result = await submit(edge, ctx, [step], isPlainClose ? { ...call, key: undefined } : call);
   if (!result) return;
@@ -113,12 +113,12 @@ export async function postStream(edge: WriteNeeds, ctx: Exchange, name: string):
   refuse(ctx, failureOf(reason as FailureReason, name, stream));
 }
 
-function appendedMessages(contentType: string | null, body: Buffer): readonly Buffer[] | Refusal {
+function appendedMessages(contentType: string | null, body: Buffer): readonly Buffer[] | HttpError {
   const messages = messagesOf(contentType ?? '', body);
-  if (messages instanceof Refusal) return messages;
-  if (messages.length === 0) return new Refusal('BATCH_EMPTY');
+  if (messages instanceof HttpError) return messages;
+  if (messages.length === 0) return new HttpError('BATCH_EMPTY');
   return contentType === null
-    ? new Refusal('HEADER_INVALID', 'an append needs the Content-Type of its stream')
+    ? new HttpError('HEADER_INVALID', 'an append needs the Content-Type of its stream')
     : messages;
 }
 

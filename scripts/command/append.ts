@@ -5,7 +5,7 @@ import { quoted } from '../cluster/shell.ts';
 import { inSession, inWrites, type Job, toMessages, toStream } from './appending.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
-import { Ending, exitCodes } from './ending.ts';
+import { ExitError, exitCodes } from './exitError.ts';
 import { isPipe, linesOf, nameOf } from './inputs.ts';
 import { firstIn } from './missing.ts';
 import { withUpgradeHint } from './streamCalls.ts';
@@ -59,7 +59,7 @@ export const append = clientCommand({
       await talk.out.flush();
       // After exit code 1, a script may assume that nothing was written and append the input again.
       if (talk.signal.reason?.code === exitCodes.failed)
-        throw new Ending(
+        throw new ExitError(
           'partly',
           `${talk.signal.reason.message}\nAll messages were appended; only this report failed.`,
         );
@@ -98,7 +98,10 @@ async function* textsOf({ files, readerOf, from = 1 }: Input, signal: AbortSigna
     }
   }
   if (left > 0)
-    throw new Ending('failed', `--from ${from} is past the end of the input, which has ${from - 1 - left} messages.`);
+    throw new ExitError(
+      'failed',
+      `--from ${from} is past the end of the input, which has ${from - 1 - left} messages.`,
+    );
 }
 
 /**

@@ -7,7 +7,7 @@ import { type Log, LogError, type Tally } from '../../client/node.ts';
 import { quoted } from '../cluster/shell.ts';
 import { called } from './called.ts';
 import { type CommandContext, wordsOf } from './clientCommand.ts';
-import { Ending, exitCodes } from './ending.ts';
+import { ExitError, exitCodes } from './exitError.ts';
 import { piecesOf } from './pieces.ts';
 
 export interface Job {
@@ -150,8 +150,8 @@ interface Left extends Pick<Destination, 'read'> {
 function endingOf(error: unknown, { count, next, underWay, again, read }: Left): unknown {
   const outcome = error instanceof LogError ? error.outcome : undefined;
   if (count === 0 && (outcome === undefined || outcome === 'not_done')) return error;
-  if (error instanceof Ending && error.code === exitCodes.unheard) return error;
-  const isStopped = (error instanceof Ending && error.code === exitCodes.interrupted) || isAborted(error);
+  if (error instanceof ExitError && error.code === exitCodes.brokenPipe) return error;
+  const isStopped = (error instanceof ExitError && error.code === exitCodes.interrupted) || isAborted(error);
   const reason = isStopped ? [] : [error instanceof LogError ? wordsOf(error) : (error as Error).message];
   const isOpen = underWay > 0 && outcome === 'unknown';
   const behind = next + underWay;
@@ -162,7 +162,7 @@ function endingOf(error: unknown, { count, next, underWay, again, read }: Left):
         `If not, resume with: ${again(next)}`,
       ]
     : [`To resume: ${again(outcome === 'done' ? behind : next)}`];
-  return new Ending(isStopped ? 'interrupted' : 'partly', [...reason, ...way].join('\n'), { cause: error });
+  return new ExitError(isStopped ? 'interrupted' : 'partly', [...reason, ...way].join('\n'), { cause: error });
 }
 const isAborted = (error: unknown): boolean => error instanceof LogError && error.code === 'ABORTED';
 

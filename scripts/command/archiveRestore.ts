@@ -18,7 +18,7 @@ import { locationOf, urlHelp, withArchive } from './archiveSource.ts';
 import { warningsOf, wordsOfPoint, wordsOfProgress } from './archiveWords.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { sizeOf } from './size.ts';
 
 const name = `${called} archive restore`;
@@ -104,7 +104,7 @@ async function takeFolder(folder: string, marker: string | undefined): Promise<F
     makeFolder(folder);
     return await lockFolder(folder);
   } catch (error) {
-    throw new Ending('failed', explainDiskError(error as NodeJS.ErrnoException, folder) + hint);
+    throw new ExitError('failed', explainDiskError(error as NodeJS.ErrnoException, folder) + hint);
   }
 }
 

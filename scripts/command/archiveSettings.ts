@@ -7,7 +7,7 @@ import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { changeCluster, clusterNow, confirmState, type Seen, unchanged } from './clusterCalls.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { ageIn, ageLimit, secondsInDay } from './limits.ts';
 import { askNodes, knowsLeader, reports } from './nodes.ts';
 import { confirm } from './question.ts';
@@ -112,7 +112,7 @@ async function change({ url, view }: Seen, archive: ArchiveChange, talk: Command
   const giveUpAt = performance.now() + talk.target.timeoutMs;
   while ((await clusterNow(talk)).view.archive?.seconds !== wanted) {
     if (performance.now() > giveUpAt)
-      throw new Ending(
+      throw new ExitError(
         'partly',
         `The leader accepted the change, but the cluster does not show it. See: ${called} status`,
       );

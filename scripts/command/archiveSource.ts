@@ -15,7 +15,7 @@ import {
 import type { Arguments } from '../arguments.ts';
 import { messageOf } from '../node/messageOf.ts';
 import { tableOfTimelines, wordsOfBefore } from './archiveWords.ts';
-import { Ending, exitCodes } from './ending.ts';
+import { ExitError, exitCodes } from './exitError.ts';
 import { Progress } from './progress.ts';
 
 export const urlHelp = `URL is the cluster's ARCHIVE_URL (default: that variable), or one timeline below it. If it holds several timelines, the command
@@ -124,7 +124,7 @@ export async function withArchive(
     process.stdout.write(`${report}\n`);
     return exitCodes.done;
   } catch (error) {
-    if (!(error instanceof ArchiveError || error instanceof Ending)) throw error;
+    if (!(error instanceof ArchiveError || error instanceof ExitError)) throw error;
     tell(`${failed}: ${error instanceof ArchiveError ? wordsOfError(error) : error.message}`);
     return exitCodes.failed;
   } finally {

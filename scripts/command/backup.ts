@@ -10,7 +10,7 @@ import { bookmarkPathOf, loadBookmark, saveBookmark } from './backupBookmark.ts'
 import { BackupFile } from './backupFile.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand, withResumeHint, wordsOf } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { fileError } from './inputs.ts';
 import type { BackupJob } from './jobs.ts';
 import { firstIn, idAfter, lastIdIn, readAcrossGaps, wereTrimmed, wordsOfMissing } from './missing.ts';
@@ -118,8 +118,8 @@ async function copyMessages(file: BackupFile, { log, isStale, signal, progress, 
   return nextId;
 }
 
-const overtaken = ({ path, firstId, lastId }: BackupFile, startId: number): Ending =>
-  new Ending(
+const overtaken = ({ path, firstId, lastId }: BackupFile, startId: number): ExitError =>
+  new ExitError(
     'failed',
     `${path} ends with message ${lastId}, but the log now starts at id ${startId}: any messages in between were trimmed before they could be saved.\n` +
       `Keep the file, which holds messages ${firstId} to ${lastId}, and back up to a new one.`,
@@ -152,7 +152,7 @@ async function connectToFullestNode({
   signal.throwIfAborted();
   const errors = answers.map((answer) => (answer as PromiseRejectedResult).reason as LogError);
   const refusal = errors.find(({ code }) => code === 'TOKEN_REQUIRED' || code === 'RIGHT_MISSING');
-  throw refusal ? new Ending('failed', wordsOf(refusal)) : errors[0];
+  throw refusal ? new ExitError('failed', wordsOf(refusal)) : errors[0];
 }
 
 async function suggestStale({ target, progress }: CommandContext): Promise<void> {

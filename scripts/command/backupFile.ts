@@ -10,7 +10,7 @@ import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Message } from '../../client/node.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { InputFault, LineSplitter } from './lines.ts';
 import { BackupParser, lineOf, mayFollow, type Trailer, trailerLineOf } from './record.ts';
 
@@ -47,7 +47,7 @@ export class BackupFile {
     const handle = await open(path, constants.O_RDWR | constants.O_CREAT);
     const file = new BackupFile(path, handle, isNew);
     try {
-      if (!(await handle.stat()).isFile()) throw new Ending('failed', `${path} is not a regular file`);
+      if (!(await handle.stat()).isFile()) throw new ExitError('failed', `${path} is not a regular file`);
       await file.#scan();
       return file;
     } catch (error) {
@@ -158,7 +158,7 @@ export class BackupFile {
     await this.flush();
     if (trailer || this.#trailerBytes > 0) {
       if (fstatSync(this.#handle.fd).size !== this.bytes)
-        throw new Ending('failed', `Another backup is writing to ${this.path}. Try again when it has finished.`);
+        throw new ExitError('failed', `Another backup is writing to ${this.path}. Try again when it has finished.`);
       this.#replaceTrailer(trailer);
     }
     await this.#handle.sync();
@@ -183,11 +183,11 @@ export class BackupFile {
       at += writeSync(this.#handle.fd, bytes, at, bytes.length - at, this.#offset + at);
   }
 
-  #foreign(): Ending {
+  #foreign(): ExitError {
     return this.refusal('it does not end with messages of this log');
   }
-  refusal(why: string): Ending {
-    return new Ending(
+  refusal(why: string): ExitError {
+    return new ExitError(
       'failed',
       `${this.path} cannot be extended: ${why}. It was left unchanged; back up to a new file.`,
     );

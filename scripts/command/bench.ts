@@ -4,7 +4,7 @@ import { LogError, type Session } from '../../client/node.ts';
 import { ClosedLoop, type LoopClient } from '../closedLoop.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { firstLocalId } from './clusterCalls.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { askNode, askNodes } from './nodes.ts';
 import { aligned } from './table.ts';
 
@@ -124,7 +124,7 @@ async function measured(
 
 async function roundTrip(url: string): Promise<number> {
   const { health, reason } = await askNode(url);
-  if (health === undefined) throw new Ending('failed', `${url} failed while it was measured: ${reason}`);
+  if (health === undefined) throw new ExitError('failed', `${url} failed while it was measured: ${reason}`);
   return 1;
 }
 

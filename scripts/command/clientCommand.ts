@@ -9,7 +9,7 @@ import { type Accepted, Arguments, reportFaults } from '../arguments.ts';
 import { textIn } from '../node/textFile.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
-import { Ending, exitCodes } from './ending.ts';
+import { ExitError, exitCodes } from './exitError.ts';
 import { InputFault } from './lines.ts';
 import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
 import { Output } from './output.ts';
@@ -24,7 +24,7 @@ export interface CommandContext {
   readonly isJson: boolean;
   readonly out: Output;
   readonly progress: Progress;
-  /** Aborted on Ctrl-C or when the output fails. Its reason is the `Ending` that the command exits with. */
+  /** Aborted on Ctrl-C or when the output fails. Its reason is the `ExitError` that the command exits with. */
   readonly signal: AbortSignal;
 }
 
@@ -68,7 +68,7 @@ async function run(work: (talk: CommandContext) => Promise<void>, given: Argumen
   const interrupt = (): void => {
     if (performance.now() - interruptedAt > duplicateSigintMs) process.exit(exitCodes.interrupted); // A second Ctrl-C.
     interruptedAt = Math.min(interruptedAt, performance.now());
-    end.abort(new Ending('interrupted'));
+    end.abort(new ExitError('interrupted'));
   };
   process.on('SIGINT', interrupt);
   process.stderr.on('error', () => {}); // There is nowhere left to report this.
@@ -78,7 +78,7 @@ async function run(work: (talk: CommandContext) => Promise<void>, given: Argumen
   if (isOwnNode) acceptOwnCertificate();
   const log = connect(urls, { timeoutMs, notice: (text) => progress.tell(() => text), ...(auth && { auth }) });
   const { signal } = end;
-  let ending: Ending | undefined;
+  let ending: ExitError | undefined;
   try {
     await work({ log, target, files: given.files, isJson: given.has('json'), out, progress, signal });
   } catch (error) {
@@ -89,7 +89,7 @@ async function run(work: (talk: CommandContext) => Promise<void>, given: Argumen
   await out.flush();
   await log.close();
   process.off('SIGINT', interrupt);
-  if (signal.aborted && ending === undefined) ending = signal.reason as Ending;
+  if (signal.aborted && ending === undefined) ending = signal.reason as ExitError;
   if (ending !== undefined && ending.message !== '') process.stderr.write(`${ending.message}\n`);
   return ending?.code ?? exitCodes.done;
 }
@@ -104,14 +104,14 @@ function acceptOwnCertificate(): void {
   process.removeAllListeners('warning'); // Node would warn about that variable.
 }
 
-/** Turns an expected error into an `Ending`. Anything else is a bug, and is rethrown. */
-async function endingOf(error: unknown, signal: AbortSignal, { urls }: Target): Promise<Ending> {
-  if (error instanceof Ending) return error;
-  if (signal.aborted && signal.reason instanceof Ending) return signal.reason;
-  if (error instanceof InputFault) return new Ending('failed', error.message);
+/** Turns an expected error into an `ExitError`. Anything else is a bug, and is rethrown. */
+async function endingOf(error: unknown, signal: AbortSignal, { urls }: Target): Promise<ExitError> {
+  if (error instanceof ExitError) return error;
+  if (signal.aborted && signal.reason instanceof ExitError) return signal.reason;
+  if (error instanceof InputFault) return new ExitError('failed', error.message);
   if (!(error instanceof LogError)) throw error;
   const nodes = await askNodes(urls);
-  return hasLeader(nodes) ? new Ending('failed', wordsOf(error)) : withoutLeader(nodes);
+  return hasLeader(nodes) ? new ExitError('failed', wordsOf(error)) : withoutLeader(nodes);
 }
 
 /** Formats an error with its hint. */
@@ -120,4 +120,4 @@ export const wordsOf = ({ message, hint }: LogError): string => (hint === undefi
 export const resumeHint = 'To resume, run the same command again.';
 /** After Ctrl-C, says to run the command again. For commands that work out by themselves where to resume. */
 export const withResumeHint = (error: unknown, signal: AbortSignal): unknown =>
-  signal.aborted && signal.reason.code === exitCodes.interrupted ? new Ending('interrupted', resumeHint) : error;
+  signal.aborted && signal.reason.code === exitCodes.interrupted ? new ExitError('interrupted', resumeHint) : error;

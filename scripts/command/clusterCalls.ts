@@ -4,7 +4,7 @@ import type { Change } from '../../actors/protocol/membership/changes.ts';
 import { leaderTooOld, named } from '../../http/cluster/clusterAdvice.ts';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import type { CommandContext } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { callNode, type Failure, lacksRoute } from './nodeCall.ts';
 import { askNodes, hasLeader, knowsLeader, mixedLogs, type NodeAnswer, withoutLeader } from './nodes.ts';
 import type { Target } from './target.ts';
@@ -82,15 +82,15 @@ export async function clusterNow({ target, signal }: Caller): Promise<Seen> {
   }
   signal.throwIfAborted();
   const mixed = mixedLogs(nodes);
-  if (mixed !== undefined) throw new Ending('failed', mixed);
+  if (mixed !== undefined) throw new ExitError('failed', mixed);
   const seen = hasLeader(nodes) ? await clusterSeenBy(nodes, target) : undefined;
   signal.throwIfAborted();
   if (seen === undefined) throw withoutLeader(nodes);
   if ('view' in seen) return seen;
-  throw new Ending('failed', seen.words);
+  throw new ExitError('failed', seen.words);
 }
 
-export const unchanged = (why: string): Ending => new Ending('failed', `Nothing was changed: ${why}`);
+export const unchanged = (why: string): ExitError => new ExitError('failed', `Nothing was changed: ${why}`);
 
 /** Ends the command before it prompts if a node's release is too old for a change that needs this log format. */
 export function checkReleases(view: ClusterView, needed: number): void {
@@ -109,7 +109,7 @@ export type ChangeResult =
   | { readonly kind: 'refused'; readonly code: string; readonly words: string };
 
 /** Ends a command whose change may or may not have been made. */
-export class OutcomeUnknown extends Ending {
+export class OutcomeUnknown extends ExitError {
   /** The node answered that the leader has not finished yet. Otherwise the answer was lost. */
   readonly isUnderWay: boolean;
 
@@ -135,7 +135,7 @@ export async function changeCluster(
     isResult: (body, status) => status === 200 && Number.isSafeInteger(body.revision) && !('nodes' in body),
   });
   if (reply.kind === 'result') return { kind: 'done', revision: reply.body.revision };
-  if (reply.mayBeDone) throw signal.aborted ? new Ending('interrupted', unsure) : new OutcomeUnknown(url, reply);
+  if (reply.mayBeDone) throw signal.aborted ? new ExitError('interrupted', unsure) : new OutcomeUnknown(url, reply);
   const words = reply.kind === 'refused' ? reply.words : `${url} ${reply.words}`;
   return { kind: 'refused', code: reply.code ?? `${reply.status}`, words };
 }
@@ -150,7 +150,7 @@ export async function confirmState({ url, isLeader, view }: Seen, change: Change
   if ((isLeader && !is_changing) || leaderTooOld(view) !== null) return revision;
   const told = await changeCluster({ url, revision, change }, caller);
   if (told.kind === 'done') return told.revision;
-  throw new Ending(
+  throw new ExitError(
     'failed',
     `The cluster appears to be in this state already, but the leader has not confirmed it: ${told.words}`,
   );

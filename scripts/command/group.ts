@@ -4,7 +4,7 @@ import { LogError } from '../../client/node.ts';
 import { streamsError } from '../../http/groups/bodies.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { checkGroupName, GroupCalls } from './groupCalls.ts';
 import { wordsOfSettings } from './groups.ts';
 import { hasCode, StreamCalls, withUpgradeHint } from './streamCalls.ts';
@@ -52,11 +52,11 @@ export const group = clientCommand({
         await withUpgradeHint(given.has('delete') ? remove(calls, name, talk) : put(calls, wanted, talk));
       } catch (error) {
         const unsure = `The change may or may not have been made. To check: ${called} groups ${name}`;
-        if (talk.signal.aborted) throw new Ending('interrupted', unsure);
+        if (talk.signal.aborted) throw new ExitError('interrupted', unsure);
         if (error instanceof LogError && error.outcome === 'unknown')
-          throw new Ending('partly', `${error.message}\n${unsure}`);
+          throw new ExitError('partly', `${error.message}\n${unsure}`);
         if (hasCode(error, 'GROUP_NOT_FOUND'))
-          throw new Ending('failed', `There is no group ${name}. To create it, add --streams.`);
+          throw new ExitError('failed', `There is no group ${name}. To create it, add --streams.`);
         throw error;
       }
     };

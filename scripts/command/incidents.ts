@@ -6,7 +6,7 @@ import type { IncidentsView, NodePast, Outage } from '../../http/incidents/view.
 import { causeWords, duration, sentence } from '../../http/incidents/words.ts';
 import type { Arguments } from '../arguments.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { callNode, lacksRoute } from './nodeCall.ts';
 import { askNodes, knowsLeader, withoutLeader } from './nodes.ts';
 import { aligned } from './table.ts';
@@ -71,7 +71,7 @@ async function ask({ urls, auth, timeoutMs }: CommandContext['target'], query: s
       ? `${url} runs release 0.1.0, which keeps no incident history`
       : `Cannot read the incidents from ${url}: ${reply.words}`;
   }
-  throw failure === undefined ? withoutLeader(nodes) : new Ending('failed', failure);
+  throw failure === undefined ? withoutLeader(nodes) : new ExitError('failed', failure);
 }
 
 function tableOf({ nodes, from, to, known_until }: IncidentsView, hasDetails: boolean): string {

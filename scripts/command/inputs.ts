@@ -1,7 +1,7 @@
 /** Reads a command's input files in chunks. `-` is standard input. */
 import { createReadStream, statSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { type Line, LineSplitter } from './lines.ts';
 
 /** The chunk size for files. A pipe yields whatever it has buffered, so that those lines can be sent together. */
@@ -28,5 +28,5 @@ export const isPipe = (file: string): boolean =>
 /** Formats a system error as Unix tools do ("FILE: no such file or directory"). Other errors are returned unchanged. */
 export function fileError(file: string, error: unknown): unknown {
   const [, words] = /^E[A-Z]+: ([^,]+)/.exec(error instanceof Error ? error.message : '') ?? [];
-  return words === undefined ? error : new Ending('failed', `${nameOf(file)}: ${words}`, { cause: error });
+  return words === undefined ? error : new ExitError('failed', `${nameOf(file)}: ${words}`, { cause: error });
 }

@@ -3,7 +3,7 @@ import { absentVoters, adviceForAbsent, named } from '../../http/cluster/cluster
 import { hasMajority, reasonFor, stepsFor } from '../../http/cluster/clusterSteps.ts';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { called } from './called.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { callNode } from './nodeCall.ts';
 
 export interface Health {
@@ -68,8 +68,8 @@ export function stateOf(node: NodeAnswer): string {
 }
 
 /** Ends a command that needs a leader. */
-export const withoutLeader = (nodes: readonly NodeAnswer[]): Ending =>
-  new Ending('noLeader', [...nodes.map((node) => `${node.url}  ${stateOf(node)}`), ...adviceFor(nodes)].join('\n'));
+export const withoutLeader = (nodes: readonly NodeAnswer[]): ExitError =>
+  new ExitError('noLeader', [...nodes.map((node) => `${node.url}  ${stateOf(node)}`), ...adviceFor(nodes)].join('\n'));
 
 /** An old address may belong to another cluster by now. A command must not pick one of the two by chance. */
 export function mixedLogs(nodes: readonly NodeAnswer[]): string | undefined {

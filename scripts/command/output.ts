@@ -2,12 +2,12 @@
  * A command's buffered standard output.
  *
  * - A fast writer waits for the reader (backpressure), so little is buffered. Output from one event loop turn is one write.
- * - If the pipe is closed or the disk is full, `onEnd` is called with the `Ending` that the command should exit with.
+ * - If the pipe is closed or the disk is full, `onEnd` is called with the `ExitError` that the command should exit with.
  */
 import { createWriteStream, fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { neverWaitFor } from '../standardOutput.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { fileError } from './inputs.ts';
 
 const pieceLength = 64 * 1024;
@@ -26,7 +26,7 @@ export class Output {
       fd !== undefined && fstatSync(fd).isFile() ? createWriteStream('', { fd, autoClose: false }) : stream;
     this.#fail = (error) => {
       this.#hasFailed = true;
-      onEnd(error.code === 'EPIPE' ? new Ending('unheard') : fileError('standard output', error));
+      onEnd(error.code === 'EPIPE' ? new ExitError('brokenPipe') : fileError('standard output', error));
     };
     neverWaitFor(stream);
     this.#stream.on('error', this.#fail);

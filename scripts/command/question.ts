@@ -1,7 +1,7 @@
 /** Prompts for confirmation before an action that is hard to undo. */
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 
 /** Resolves with the line that the person types, or with '' if the input ends first (Ctrl-D). */
 export async function ask(question: string, signal?: AbortSignal): Promise<string> {
@@ -20,7 +20,7 @@ export async function ask(question: string, signal?: AbortSignal): Promise<strin
 export async function confirm(isSure: boolean, signal: AbortSignal): Promise<void> {
   if (isSure) return;
   if (!process.stdin.isTTY)
-    throw new Ending('misused', 'Nothing was changed. To confirm without a terminal, add --yes.');
+    throw new ExitError('usage', 'Nothing was changed. To confirm without a terminal, add --yes.');
   if (!/^\s*y(?:es)?\s*$/i.test(await ask('Continue? (y/n) ', signal)))
-    throw new Ending('failed', 'Nothing was changed.');
+    throw new ExitError('failed', 'Nothing was changed.');
 }

@@ -1,6 +1,6 @@
 /** `distributed-log read`: prints messages one per line, as text or in the API's JSON format. */
 import { clientCommand } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { readAcrossGaps, wereTrimmed, wordsOfMissing } from './missing.ts';
 import { planGroupRead } from './readGroup.ts';
 import { planStreamRead } from './readStream.ts';
@@ -52,7 +52,7 @@ the rest and exits with 1.
         await out.say(`${isTTY ? visible(line, isJson) : line}\n`);
       }
       if (isIncomplete)
-        throw new Ending('failed', 'The output is incomplete: messages were trimmed before they could be read.');
+        throw new ExitError('failed', 'The output is incomplete: messages were trimmed before they could be read.');
     };
   },
 });

@@ -14,7 +14,7 @@ import { type ErrorCode, errors } from '../../http/answer/errors.ts';
 import type { Arguments } from '../arguments.ts';
 import { called } from './called.ts';
 import type { CommandContext } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { checkGroupName, GroupCalls, type Lease } from './groupCalls.ts';
 import { storedLine } from './storedLines.ts';
 import { hasCode, StreamCalls, withUpgradeHint } from './streamCalls.ts';
@@ -29,7 +29,10 @@ export function planGroupRead(name: string, given: Arguments): (talk: CommandCon
   return (talk) =>
     withUpgradeHint(new GroupReader(name, given.has('follow'), talk).read(limit)).catch((error: unknown) => {
       if (!hasCode(error, 'GROUP_NOT_FOUND')) throw error;
-      throw new Ending('failed', `There is no group ${name}. To create it: ${called} group ${name} --streams STREAMS`);
+      throw new ExitError(
+        'failed',
+        `There is no group ${name}. To create it: ${called} group ${name} --streams STREAMS`,
+      );
     });
 }
 
@@ -108,7 +111,7 @@ class GroupReader {
       if (!(error instanceof LogError) || error.code === 'GROUP_NOT_FOUND') throw error;
       const isLost = error.code === 'LEASE_LOST';
       const words = `${isLost ? 'The lease has ended.' : error.message}\n${counted(printed, 'printed message')} may be delivered again.`;
-      if (!isLost || !this.#follows) throw new Ending('partly', words);
+      if (!isLost || !this.#follows) throw new ExitError('partly', words);
       process.stderr.write(`${words}\n`);
     }
   }

@@ -5,7 +5,7 @@ import { elementsOf, membersOf } from '../../http/streams/json.ts';
 import { parseOffset } from '../../http/streams/offsets.ts';
 import type { Arguments } from '../arguments.ts';
 import type { CommandContext } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { type Stored, storedLine } from './storedLines.ts';
 import { hasCode, withUpgradeHint } from './streamCalls.ts';
 
@@ -60,7 +60,7 @@ async function print(stream: NamedStream<Stored>, wanted: Range, limit: number, 
     }
   }
   if (isIncomplete)
-    throw new Ending('failed', 'The output is incomplete: messages were trimmed before they could be read.');
+    throw new ExitError('failed', 'The output is incomplete: messages were trimmed before they could be read.');
 }
 
 async function* messagesIn(

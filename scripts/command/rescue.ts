@@ -15,7 +15,7 @@ import { judge } from '../rescue/judgement.ts';
 import { askVoter, wordsOfAnswer } from '../rescue/voters.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
-import { Ending, exitCodes } from './ending.ts';
+import { ExitError, exitCodes } from './exitError.ts';
 import { ask } from './question.ts';
 
 const name = `${called} rescue`;
@@ -61,9 +61,9 @@ CLUSTER_SECRET and PEERS as the node.
       );
       return exitCodes.done;
     } catch (error) {
-      if (!(error instanceof Ending)) process.stderr.write(`Nothing was changed. ${folder}: ${messageOf(error)}\n`);
+      if (!(error instanceof ExitError)) process.stderr.write(`Nothing was changed. ${folder}: ${messageOf(error)}\n`);
       else process.stderr.write(`${error.message}\n`);
-      return error instanceof Ending ? error.code : exitCodes.failed;
+      return error instanceof ExitError ? error.code : exitCodes.failed;
     } finally {
       node?.close();
     }
@@ -87,20 +87,21 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
   const answers = new Map(asked.map(([{ disk }, answer]) => [disk, answer]));
   const nextId = wanted.nextId ?? node.nextId;
   const { mayRescue, words } = judge({ identity, configuration, position: log.last, lastId, sureId, nextId }, answers);
-  if (!mayRescue) throw new Ending('failed', `Nothing was changed. ${words}`);
+  if (!mayRescue) throw new ExitError('failed', `Nothing was changed. ${words}`);
   const least = log.nextId + minIdGap;
   if (nextId < least)
-    throw new Ending('misused', `Nothing was changed. --next-id: ${nextId}; accepted: integer ${least} or greater`);
+    throw new ExitError('usage', `Nothing was changed. --next-id: ${nextId}; accepted: integer ${least} or greater`);
   process.stderr.write(`${words}\n`);
   const said = wanted.lastId ?? (await typed(lastId));
-  if (said !== lastId) throw new Ending('failed', `Nothing was changed: the last message is ${lastId}, not ${said}.`);
+  if (said !== lastId)
+    throw new ExitError('failed', `Nothing was changed: the last message is ${lastId}, not ${said}.`);
   await node.rescue(nextId);
 }
 
 async function typed(lastId: number): Promise<number> {
   if (!process.stdin.isTTY)
-    throw new Ending('misused', `Nothing was changed. To confirm without a terminal, add --last-id ${lastId}`);
+    throw new ExitError('usage', `Nothing was changed. To confirm without a terminal, add --last-id ${lastId}`);
   const answer = await ask(`To confirm, type the id of the last message, ${lastId}: `);
-  if (!/^\s*\d{1,16}\s*$/.test(answer)) throw new Ending('failed', 'Nothing was changed.');
+  if (!/^\s*\d{1,16}\s*$/.test(answer)) throw new ExitError('failed', 'Nothing was changed.');
   return Number(answer);
 }

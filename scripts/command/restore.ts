@@ -11,7 +11,7 @@ import { LogError, type Message } from '../../client/node.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand, resumeHint, withResumeHint, wordsOf } from './clientCommand.ts';
 import { changeCluster, clusterNow } from './clusterCalls.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { isPipe, linesOf, nameOf } from './inputs.ts';
 import type { RestoreJob } from './jobs.ts';
 import { idAfter, lastIdIn, readAcrossGaps } from './missing.ts';
@@ -85,7 +85,7 @@ export async function restoreLog(job: RestoreJob): Promise<number> {
     }
     const { lastId, trailer } = parser;
     if (there > lastId)
-      throw new Ending('failed', `the cluster has message ${there}, but the backup ends at ${lastId}`);
+      throw new ExitError('failed', `the cluster has message ${there}, but the backup ends at ${lastId}`);
     if (trailer && trailer.nextId > nextId) await skipTo(trailer.nextId, job);
     await verify(parser, digest, job);
     if (trailer?.isStale) warn(`This backup was made with --stale: messages after id ${lastId} may be missing.\n`);
@@ -93,7 +93,7 @@ export async function restoreLog(job: RestoreJob): Promise<number> {
   } catch (error) {
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
     if (nextId === firstFreeId && (error.outcome ?? 'not_done') === 'not_done') throw error;
-    throw new Ending('partly', `${wordsOf(error)}\n${resumeHint}`);
+    throw new ExitError('partly', `${wordsOf(error)}\n${resumeHint}`);
   } finally {
     await existing.return(undefined);
   }
@@ -135,8 +135,8 @@ type Messages = AsyncGenerator<Message<string>, undefined>;
 const messagesIn = ({ log, signal }: RestoreJob): Messages =>
   readAcrossGaps(log.read.bind(log), { linearizable: true, signal });
 
-const notNew = (id: number): Ending =>
-  new Ending('failed', `message ${id} in the cluster does not come from this backup: the cluster is not new`);
+const notNew = (id: number): ExitError =>
+  new ExitError('failed', `message ${id} in the cluster does not come from this backup: the cluster is not new`);
 
 /** Checks that an earlier run of this restore has written the piece. */
 async function compare({ firstId, texts }: Piece, existing: Messages): Promise<void> {
@@ -159,11 +159,14 @@ async function skipTo(nextId: number, talk: Pick<CommandContext, 'target' | 'sig
     const { url, view } = await clusterNow(talk);
     const { format, revision } = view;
     if (format.known < formatOfGaps)
-      throw new Ending('failed', `The backup skips to id ${nextId}, which these nodes cannot do. Upgrade them first.`);
+      throw new ExitError(
+        'failed',
+        `The backup skips to id ${nextId}, which these nodes cannot do. Upgrade them first.`,
+      );
     const isUpgraded = format.agreed >= formatOfGaps;
     const change: Change = isUpgraded ? { next_id: nextId } : { format: format.known };
     const told = await changeCluster({ url, revision, change }, talk);
-    if (told.kind === 'refused') throw new Ending('failed', told.words);
+    if (told.kind === 'refused') throw new ExitError('failed', told.words);
     if (isUpgraded) return;
   }
 }
@@ -171,7 +174,7 @@ async function skipTo(nextId: number, talk: Pick<CommandContext, 'target' | 'sig
 async function write({ firstId, texts }: Piece, { log, signal }: RestoreJob): Promise<void> {
   const [found] = await log.appendBatch(texts, { key: `restore:${firstId}`, signal });
   if (found?.id !== firstId)
-    throw new Ending('failed', `message ${firstId} got id ${found?.id}: another client is writing to this cluster`);
+    throw new ExitError('failed', `message ${firstId} got id ${found?.id}: another client is writing to this cluster`);
 }
 
 const addTo = (digest: Hash, id: number, text: string): Hash => digest.update(`${id} ${text.length} ${text}`);
@@ -186,7 +189,7 @@ async function verify({ lastId, trailer }: BackupParser, expected: Hash, job: Re
   }
   const skipsIds = !trailer || (await idAfter(log, lastId, { linearizable: true, signal })) >= trailer.nextId;
   if (!skipsIds || !digest.digest().equals(expected.digest()))
-    throw new Ending(
+    throw new ExitError(
       'failed',
       'The restored log differs from the backup: it was written to or trimmed meanwhile. Restore into a new cluster that nothing else uses.',
     );

@@ -2,7 +2,7 @@
 import type { ArchiveProgressView, ArchiveView, RescueView } from '../../http/cluster/clusterView.ts';
 import { clientCommand } from './clientCommand.ts';
 import { clusterSeenBy, type Seen } from './clusterCalls.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { ageLimit, bothLimits } from './limits.ts';
 import { callNode } from './nodeCall.ts';
 import { adviceFor, askNodes, hasLeader, knowsLeader, mixedLogs, type NodeAnswer, stateOf } from './nodes.ts';
@@ -42,8 +42,8 @@ for example without the right token.
     );
     await out.flush();
     const words = (isJson ? fault : advice).join('\n');
-    if (!hasLeader(nodes)) throw new Ending('noLeader', words);
-    if (fault.length > 0) throw new Ending('failed', words);
+    if (!hasLeader(nodes)) throw new ExitError('noLeader', words);
+    if (fault.length > 0) throw new ExitError('failed', words);
     if (words !== '') process.stderr.write(`${words}\n`);
   },
 });

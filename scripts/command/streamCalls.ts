@@ -13,7 +13,7 @@ import { elementsOf, membersOf } from '../../http/streams/json.ts';
 import { offsetText } from '../../http/streams/offsets.ts';
 import { called } from './called.ts';
 import type { CommandContext } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { type NodeRequest, objectIn, requestNode } from './nodeCall.ts';
 
 export interface StreamSettings {
@@ -159,7 +159,7 @@ export const lacksStreams = (error: unknown): boolean => hasCode(error, 'NOT_FOU
 export const withUpgradeHint = <T>(work: Promise<T>): Promise<T> =>
   work.catch((error: unknown) => {
     if (!lacksStreams(error)) throw error;
-    throw new Ending(
+    throw new ExitError(
       'failed',
       `This cluster does not support named streams yet. Restart all nodes with the new release, then run: ${called} upgrade`,
     );

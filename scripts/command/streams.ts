@@ -5,7 +5,7 @@ import { LogError } from '../../client/node.ts';
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import type { Seen } from './clusterCalls.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { listGroups } from './groupCalls.ts';
 import type { NodeAnswer } from './nodes.ts';
 import { isMissing, type ListedStream, StreamCalls, withUpgradeHint } from './streamCalls.ts';
@@ -65,10 +65,10 @@ async function remove(name: string, talk: CommandContext): Promise<void> {
   try {
     await new StreamCalls(talk).delete(name);
   } catch (error) {
-    if (talk.signal.aborted) throw new Ending('interrupted', unsure);
+    if (talk.signal.aborted) throw new ExitError('interrupted', unsure);
     if (isMissing(error)) deleted = false;
     else if (error instanceof LogError && error.outcome === 'unknown')
-      throw new Ending('partly', `${error.message}\n${unsure}`);
+      throw new ExitError('partly', `${error.message}\n${unsure}`);
     else throw error;
   }
   const words = deleted ? `The stream ${name} is deleted.` : `There is no stream ${name}.`;

@@ -16,7 +16,7 @@ import { offsetText } from '../../http/streams/offsets.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { clusterSeenBy } from './clusterCalls.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { listGroups } from './groupCalls.ts';
 import { fileError } from './inputs.ts';
 import type { BackupJob } from './jobs.ts';
@@ -66,8 +66,8 @@ export async function checkStreamsFile(job: Job): Promise<void> {
   throw irreplaceable(path, header ? 'it is from another log' : 'it is not a backup of streams');
 }
 
-const irreplaceable = (path: string, why: string): Ending =>
-  new Ending('failed', `${path} cannot be replaced: ${why}. It was left unchanged; back up to a new file.`);
+const irreplaceable = (path: string, why: string): ExitError =>
+  new ExitError('failed', `${path} cannot be replaced: ${why}. It was left unchanged; back up to a new file.`);
 
 /** Returns undefined, and writes nothing, if the log has neither streams nor groups, and there is no earlier file. */
 export async function saveStreams(job: Job): Promise<(Totals & { readonly bytes: number }) | undefined> {
@@ -94,8 +94,8 @@ export async function saveStreams(job: Job): Promise<(Totals & { readonly bytes:
   }
 }
 
-const overtaken = (path: string, what: string): Ending =>
-  new Ending('failed', `${what}. ${path} was left unchanged; run backup again.`);
+const overtaken = (path: string, what: string): ExitError =>
+  new ExitError('failed', `${what}. ${path} was left unchanged; run backup again.`);
 
 /** Writes drafts until one is complete, and renames that one to `path`. */
 async function replaceFile(path: string, first: Source, job: Job): Promise<Draft> {

@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs';
 import { LogError } from '../../client/node.ts';
 import { isJson } from '../../http/streams/values.ts';
 import { resumeHint, withResumeHint, wordsOf } from './clientCommand.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { isPipe } from './inputs.ts';
 import type { RestoreJob } from './jobs.ts';
 import {
@@ -47,8 +47,8 @@ export interface StreamsPlan {
   readonly beganAt: number;
 }
 
-const notNew = (name: string): Ending =>
-  new Ending('failed', `the stream ${name} in the cluster does not come from this backup: the cluster is not new`);
+const notNew = (name: string): ExitError =>
+  new ExitError('failed', `the stream ${name} in the cluster does not come from this backup: the cluster is not new`);
 const haveSameSettings = (one: StreamSettings, other: StreamSettings): boolean =>
   jsonLine(settingsOf(one)) === jsonLine(settingsOf(other));
 const addTo = (digest: Hash, value: Buffer): Hash => digest.update(`${value.length} `).update(value);
@@ -58,7 +58,7 @@ export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefi
   const path = streamsPathOf(job.path);
   if (isPipe(job.path) || !existsSync(path)) return undefined;
   const header = await headerOf(path, job.signal);
-  if (header === undefined) throw new Ending('failed', `${path} is not a backup of streams`);
+  if (header === undefined) throw new ExitError('failed', `${path} is not a backup of streams`);
   const saved = new Map<string, Saved>();
   let [digest, count] = [createHash('sha256'), 0];
   for await (const { settings, values, isLast } of piecesIn(path, job.signal)) {
@@ -97,7 +97,7 @@ export async function restoreStreams(plan: StreamsPlan, job: RestoreJob): Promis
     return totals;
   } catch (error) {
     if (signal.aborted || !(error instanceof LogError)) throw withResumeHint(error, signal);
-    throw new Ending('partly', `${wordsOf(error)}\n${resumeHint}`);
+    throw new ExitError('partly', `${wordsOf(error)}\n${resumeHint}`);
   }
 }
 
@@ -200,8 +200,8 @@ class StreamWriter {
 /** Reads all streams back, and returns what the cluster has. */
 async function verify(plan: StreamsPlan, { progress }: RestoreJob): Promise<Totals> {
   const { calls, saved } = plan;
-  const differs = (name: string): Ending =>
-    new Ending(
+  const differs = (name: string): ExitError =>
+    new ExitError(
       'failed',
       `The restored stream ${name} differs from the backup: it was changed meanwhile. Restore into a new cluster that nothing else uses.`,
     );

@@ -11,7 +11,7 @@ import { messageOf } from '../node/messageOf.ts';
 import { textOf } from '../node/textFile.ts';
 import { called } from './called.ts';
 import type { Command } from './command.ts';
-import { exitCodes } from './ending.ts';
+import { exitCodes } from './exitError.ts';
 
 const name = `${called} token`;
 

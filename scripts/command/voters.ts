@@ -17,7 +17,7 @@ import {
   unchanged,
 } from './clusterCalls.ts';
 import { faultOfVoters, idsIn, type Plan, planOf } from './electorate.ts';
-import { Ending } from './ending.ts';
+import { ExitError } from './exitError.ts';
 import { confirm } from './question.ts';
 
 const pollMs = 500;
@@ -70,7 +70,7 @@ async function change(
   checkReleases(view, formatOfChanges);
   if (plan.kind === 'refused') {
     const doubt = `\nThis is the view of node ${seen.nodeId}, which is not the leader. If it is wrong, add the leader to --urls.`;
-    throw new Ending('failed', plan.words + (seen.isLeader ? '' : doubt));
+    throw new ExitError('failed', plan.words + (seen.isLeader ? '' : doubt));
   }
   process.stderr.write(`${plan.words}\n`);
   await confirm(isSure, talk.signal);

@@ -1,6 +1,6 @@
 /** Reads files of settings and secrets, in whichever Unicode encoding an editor saved them. */
 import { readFileSync } from 'node:fs';
-import { Refusal } from '../../http/answer/errors.ts';
+import { HttpError } from '../../http/answer/errors.ts';
 import { utf8Of } from '../../http/request/text.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 
@@ -10,7 +10,7 @@ export const textIn = (path: string): string => textOf(bytesIn(path));
 /** Throws if the bytes are not valid text. */
 export function textOf(bytes: Buffer): string {
   const text = utf8Of(bytes);
-  if (text instanceof Refusal) throw new Error(`not UTF-8: ${text.detail}`);
+  if (text instanceof HttpError) throw new Error(`not UTF-8: ${text.detail}`);
   return text.toString('utf8');
 }
 

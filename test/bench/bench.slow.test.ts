@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { BenchResult } from '../../tools/bench/result.ts';
 import { until } from '../support/realCluster.ts';
-import type { BenchResult } from './result.ts';
 
 const Bench = suite('npm run bench');
-const script = fileURLToPath(new URL('./bench.js', import.meta.url));
+const script = fileURLToPath(new URL('../../tools/bench/bench.js', import.meta.url));
 
 interface Ended {
   readonly code: number | null;

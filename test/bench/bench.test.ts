@@ -1,15 +1,15 @@
 /** Tests the pure parts of `npm run bench`: arguments, statistics, table and chart. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { median, type Row, SampleStore } from './book.ts';
-import { type Choice, parseBenchArgs, usage } from './commandLine.ts';
-import { Histogram } from './histogram.ts';
-import { keptTheLead, keyed, loads, rowsOf } from './keyed.ts';
-import { ours } from './ours.ts';
-import { pictureOf, scaleOf } from './picture.ts';
-import { comparedSystems } from './registry.ts';
-import type { BenchResult } from './result.ts';
-import { figureWords, tableOf } from './table.ts';
+import { median, type Row, SampleStore } from '../../tools/bench/book.ts';
+import { type Choice, parseBenchArgs, usage } from '../../tools/bench/commandLine.ts';
+import { Histogram } from '../../tools/bench/histogram.ts';
+import { keptTheLead, keyed, loads, rowsOf } from '../../tools/bench/keyed.ts';
+import { ours } from '../../tools/bench/ours.ts';
+import { pictureOf, scaleOf } from '../../tools/bench/picture.ts';
+import { comparedSystems } from '../../tools/bench/registry.ts';
+import type { BenchResult } from '../../tools/bench/result.ts';
+import { figureWords, tableOf } from '../../tools/bench/table.ts';
 
 const choice: Choice = {
   scenarios: [

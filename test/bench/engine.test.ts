@@ -5,12 +5,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { Engine } from '../../tools/bench/engine.ts';
+import { ours } from '../../tools/bench/ours.ts';
+import {
+  type Client,
+  type ClientCallbacks,
+  type ClientCodec,
+  numbersIn,
+  textOf,
+  type WritePath,
+} from '../../tools/bench/systems.ts';
+import { bytesIn, cpuMs, cpuMsIn, peakResidentMiB, residentMiB } from '../../tools/bench/usage.ts';
+import { httpSpeaker, socketSpeaker, textFrame } from '../../tools/bench/wires.ts';
 import { untilTrue } from '../support/waiting.ts';
-import { Engine } from './engine.ts';
-import { ours } from './ours.ts';
-import { type Client, type ClientCallbacks, type ClientCodec, numbersIn, textOf, type WritePath } from './systems.ts';
-import { bytesIn, cpuMs, cpuMsIn, peakResidentMiB, residentMiB } from './usage.ts';
-import { httpSpeaker, socketSpeaker, textFrame } from './wires.ts';
 
 const Wires = suite('bench: wires');
 

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type CpuProfile, spentOn } from './profile.ts';
+import { type CpuProfile, spentOn } from '../../tools/bench/profile.ts';
 
 const Profile = suite('bench: profile');
 

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { regions } from '../../scripts/wan/regions.ts';
-import { floorMs } from './wan.ts';
+import { floorMs } from '../../tools/bench/wan.ts';
 
 const Floor = suite('the minimum commit latency across regions');
 

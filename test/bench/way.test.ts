@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { wayOf } from './way.ts';
+import { wayOf } from '../../tools/bench/way.ts';
 
 const Way = suite('bench: message path');
 

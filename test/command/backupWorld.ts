@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { connect, LogError } from '../../client/node.ts';
 import { saveLog } from '../../scripts/command/backup.ts';
-import { Ending } from '../../scripts/command/ending.ts';
+import { ExitError } from '../../scripts/command/exitError.ts';
 import { Progress } from '../../scripts/command/progress.ts';
 import { restoreLog } from '../../scripts/command/restore.ts';
 import { aLocalNode, type LocalNode, rescueFolder } from './localNode.ts';
@@ -41,7 +41,7 @@ const failureOf = (work: Promise<unknown>): Promise<string | undefined> =>
   work.then(
     () => undefined,
     (error: unknown) => {
-      if (error instanceof Ending || error instanceof LogError) return error.message;
+      if (error instanceof ExitError || error instanceof LogError) return error.message;
       throw error;
     },
   );

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Command } from '../../scripts/command/command.ts';
-import { exitCodes } from '../../scripts/command/ending.ts';
+import { exitCodes } from '../../scripts/command/exitError.ts';
 
 const page = readFileSync(fileURLToPath(new URL('../../../docs/command.md', import.meta.url)), 'utf8');
 const firstCells = (pattern: RegExp): string[] => [...page.matchAll(pattern)].map(([, cell = '']) => cell);

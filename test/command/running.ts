@@ -2,11 +2,9 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { precompiled } from '../support/precompiled/precompiled.ts';
 import { untilTrue } from '../support/waiting.ts';
 
 const verb = fileURLToPath(new URL('./verb.js', import.meta.url));
-precompiled(verb); // The first call blocks this process, so make it before any cluster runs.
 
 export interface Ran {
   readonly code: number | null;
@@ -23,7 +21,7 @@ export class Running {
   constructor(urls: readonly string[], words: readonly string[], env: NodeJS.ProcessEnv = {}) {
     if (urls.length === 0) throw new Error('no test talks to a cluster that it did not start');
     const { API_TOKEN: _, API_TOKEN_FILE: __, NODE_EXTRA_CA_CERTS: ___, ...rest } = process.env;
-    this.child = spawn(process.execPath, [precompiled(verb), ...words], {
+    this.child = spawn(process.execPath, [verb, ...words], {
       env: { ...rest, DISTRIBUTED_LOG_URLS: urls.join(), ...env },
       stdio: 'pipe',
     });

@@ -5,10 +5,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { CloseReason, Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 import { type PeerAddress, WebSocketLinks } from '../../transport/webSocketLinks.ts';
 import { SeededRandom } from '../support/seededRandom.ts';
 import { SimulatedNetwork } from '../support/simulatedNetwork.ts';
-import { VirtualClock } from '../support/virtualClock.ts';
 
 const maxFrameBytes = 2 * 1024 * 1024;
 const handshakeTimeoutMs = 2_000;

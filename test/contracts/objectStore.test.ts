@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { suite, type Test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { folderLocation } from '../../storage/archive/location.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 import { fakeCloudStorage } from '../support/fakeCloudStorage.ts';
 import { needs } from '../support/needs.ts';
 import { type Seaweed, startSeaweed } from '../support/seaweed.ts';
@@ -22,7 +23,6 @@ import {
   promised,
   standIn,
 } from '../support/standIn.ts';
-import { VirtualClock } from '../support/virtualClock.ts';
 
 interface Subject {
   /** Opens the part of the store that has this name. */

@@ -3,7 +3,7 @@ import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Refusal } from '../../http/answer/errors.ts';
+import { HttpError } from '../../http/answer/errors.ts';
 import { receiptCallIn } from '../../http/groups/bodies.ts';
 import { parseReceipt, receiptText } from '../../http/groups/receipts.ts';
 import { offsetText, parseOffset } from '../../http/streams/offsets.ts';
@@ -78,7 +78,7 @@ Tokens('a damaged or random body is refused, or yields the receipt that JSON.par
   holds(
     fc.property(fc.oneof({ weight: 5, arbitrary: changed }, { weight: 1, arbitrary: anyBytes }), (body) => {
       const call = receiptCallIn('fail', body);
-      if (!(call instanceof Refusal)) assert.is(receiptText(call.receipt), JSON.parse(String(body)).receipt);
+      if (!(call instanceof HttpError)) assert.is(receiptText(call.receipt), JSON.parse(String(body)).receipt);
     }),
     5,
   );

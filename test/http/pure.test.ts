@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
-import { Refusal } from '../../http/answer/errors.ts';
+import { HttpError } from '../../http/answer/errors.ts';
 import { encodePieces, jsonArray } from '../../http/messages/encode.ts';
 import { jsonFaultAt } from '../../http/messages/json.ts';
 import { bodyTypeOf, checkKey, parseBatch, parseMessage } from '../../http/messages/requests.ts';
@@ -22,7 +22,7 @@ Numbers('are decimal digits and nothing else', () => {
 Numbers.run();
 
 const Queries = suite('http queries');
-const mapOf = (query: ReturnType<typeof parseQuery>): unknown => (query instanceof Refusal ? query.code : [...query]);
+const mapOf = (query: ReturnType<typeof parseQuery>): unknown => (query instanceof HttpError ? query.code : [...query]);
 
 Queries('decode plus, percent escapes, and the raw bytes that curl sends', () => {
   assert.equal(mapOf(parseQuery('/?message=a+b%20%E2%9C%93')), [['message', 'a b ✓']]);
@@ -105,11 +105,11 @@ Positions.run();
 const Bodies = suite('http message bodies');
 const oneOf = (type: Parameters<typeof parseMessage>[0], body: string | Buffer): string => {
   const content = parseMessage(type, Buffer.from(body));
-  return content instanceof Refusal ? content.code : content.toString();
+  return content instanceof HttpError ? content.code : content.toString();
 };
 const manyOf = (type: Parameters<typeof parseMessage>[0], body: string | Buffer): unknown => {
   const contents = parseBatch(type, Buffer.from(body));
-  if (!(contents instanceof Refusal)) return contents.map(String);
+  if (!(contents instanceof HttpError)) return contents.map(String);
   return { code: contents.code, ...contents.fields };
 };
 
@@ -126,10 +126,10 @@ Bodies('are parsed as JSON even if curl labels them as a form', () => {
 });
 Bodies('that are forms have one field, and the error explains how to escape an ampersand', () => {
   const refusal = parseMessage('form', Buffer.from('message=rock & roll'));
-  assert.instance(refusal, Refusal);
-  assert.equal(refusal, new Refusal('UNKNOWN_PARAMETER', (refusal as Refusal).detail));
+  assert.instance(refusal, HttpError);
+  assert.equal(refusal, new HttpError('UNKNOWN_PARAMETER', (refusal as HttpError).detail));
   assert.match(
-    (refusal as Refusal).detail ?? '',
+    (refusal as HttpError).detail ?? '',
     /^" roll" is not a valid form field; only message is accepted; .*%26/,
   );
   assert.is(oneOf('form', 'message=rock+%26+roll'), 'rock & roll');
@@ -243,13 +243,13 @@ Bodies('are distinguished by Content-Type, and must be UTF-8', () => {
   assert.is(bodyTypeOf('text/plain;charset=us-ascii'), 'text');
   for (const type of ['text/plain; charset=latin1', 'application/xml', 'multipart/form-data; boundary=x', '']) {
     const refusal = bodyTypeOf(type);
-    assert.ok(refusal instanceof Refusal && refusal.code === 'MEDIA_TYPE_UNSUPPORTED', type);
+    assert.ok(refusal instanceof HttpError && refusal.code === 'MEDIA_TYPE_UNSUPPORTED', type);
   }
 });
 Bodies('are hashed by their messages, not by their formatting', () => {
   const hash = (type: 'json' | 'ndjson', body: string): string => {
     const contents = parseBatch(type, Buffer.from(body));
-    return contents instanceof Refusal ? contents.code : bodyHashOf(contents).toString('hex');
+    return contents instanceof HttpError ? contents.code : bodyHashOf(contents).toString('hex');
   };
   assert.is(hash('json', '["ab", "c"]'), hash('ndjson', '{"message":"ab"}\n"c"'));
   assert.is.not(hash('json', '["ab","c"]'), hash('json', '["a","bc"]'));
@@ -261,7 +261,7 @@ Bodies.run();
 const Keys = suite('http idempotency keys');
 Keys('are 1 to 128 printable ASCII characters', () => {
   assert.is(checkKey('k'.repeat(128)), 'k'.repeat(128));
-  for (const key of ['', 'k'.repeat(129), 'é', 'a\tb']) assert.ok(checkKey(key) instanceof Refusal, key);
+  for (const key of ['', 'k'.repeat(129), 'é', 'a\tb']) assert.ok(checkKey(key) instanceof HttpError, key);
 });
 Keys.run();
 

@@ -1,11 +1,11 @@
 /** One disk fills up. That node refuses writes and says why, the others continue, and it recovers once there is space. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { reasonAgainstDisks, withDisks } from '../../tools/torture/root/disks.ts';
 import { filled, saysFull } from '../support/fullDisk.ts';
 import { startLoad } from '../support/loadClient.ts';
 import { allowed } from '../support/needs.ts';
 import { untilTrue } from '../support/realCluster.ts';
-import { reasonAgainstDisks, withDisks } from '../torture/root/disks.ts';
 
 const Disk = suite('a full disk');
 const Full = allowed(reasonAgainstDisks()) ? Disk : Disk.skip;

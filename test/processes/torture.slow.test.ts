@@ -1,12 +1,12 @@
 /**
- * Torture runs (see test/torture/): each unprivileged fault at least once if time allows, the faults that need root if the
+ * Torture runs (see tools/torture/): each unprivileged fault at least once if time allows, the faults that need root if the
  * machine permits them, and a five-node cluster.
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Fault } from '../torture/fault.ts';
-import { faultsWithCables, ordinaryFaults } from '../torture/faults.ts';
-import { reported } from '../torture/report.ts';
+import type { Fault } from '../../tools/torture/fault.ts';
+import { faultsWithCables, ordinaryFaults } from '../../tools/torture/faults.ts';
+import { reported } from '../../tools/torture/report.ts';
 
 const Torture = suite('torture');
 

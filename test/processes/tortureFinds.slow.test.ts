@@ -1,8 +1,8 @@
-/** A torture run detects a node that exited by itself (T3) and a fault that cannot be healed (T2). See test/torture/run.ts. */
+/** A torture run detects a node that exited by itself (T3) and a fault that cannot be healed (T2). See tools/torture/run.ts. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Fault } from '../torture/fault.ts';
-import { type Torture, torture } from '../torture/run.ts';
+import type { Fault } from '../../tools/torture/fault.ts';
+import { type Torture, torture } from '../../tools/torture/run.ts';
 
 const Finds = suite('a torture run detects');
 

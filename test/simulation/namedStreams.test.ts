@@ -8,7 +8,7 @@ import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import type { StreamTable } from '../../actors/protocol/streams/table.ts';
 import { segmentName } from '../../actors/store/segments/segmentFiles.ts';
-import { Refusal } from '../../http/answer/errors.ts';
+import { HttpError } from '../../http/answer/errors.ts';
 import { PrefixReader } from '../../http/streams/prefixReader.ts';
 import { StreamReader } from '../../http/streams/reader.ts';
 import { messagesBefore } from '../../http/streams/scrollback.ts';
@@ -67,7 +67,7 @@ class World {
     const all: [number, string][] = [];
     while (!reader.isUpToDate) {
       const next = await this.until(reader.next());
-      if (next instanceof Refusal) return next.code;
+      if (next instanceof HttpError) return next.code;
       for (const { offset, value } of next) all.push([offset, value.toString().trim()]);
     }
     return all;
@@ -83,7 +83,7 @@ class World {
       const before = all[0]?.[0] ?? Number.POSITIVE_INFINITY;
       const { streams } = this.cluster.node(at).facade;
       const page = await this.until(messagesBefore(streams, view, view.table.named(name)!, before, count));
-      if (page instanceof Refusal) throw new Error(page.code);
+      if (page instanceof HttpError) throw new Error(page.code);
       if (page.length === 0) return all;
       all.unshift(...page.map(({ offset, value }): [number, string] => [offset, value.toString().trim()]));
     }
@@ -244,7 +244,7 @@ Streams('a kept stream that is deleted and trimmed during a read is reported as 
   world.fill();
   world.trimAll(3);
   for (const read of [reader.next(), messagesBefore(streams, view, row, Number.POSITIVE_INFINITY, 10)])
-    assert.is(((await world.until(read)) as Refusal).code, 'STREAM_NOT_FOUND');
+    assert.is(((await world.until(read)) as HttpError).code, 'STREAM_NOT_FOUND');
 });
 
 Streams('a prefix read returns the same as reading each stream, from any offset', async () => {
@@ -260,7 +260,7 @@ Streams('a prefix read returns the same as reading each stream, from any offset'
     const found: number[] = [];
     while (!reader.isUpToDate) {
       const next = await world.until(reader.next());
-      if (next instanceof Refusal) throw new Error(next.code);
+      if (next instanceof HttpError) throw new Error(next.code);
       found.push(...next.map(({ offset }) => offset));
     }
     assert.equal(

@@ -13,9 +13,9 @@ import { noFailpoints, realRandom } from '../../scripts/node/realPorts.ts';
 import { explainDiskError } from '../../storage/diskErrors.ts';
 import { fileDisk, makeFolder } from '../../storage/fileDisk.ts';
 import { fileSystemOf, spaceOf } from '../../storage/fileSystem.ts';
+import { reasonAgainstTracing } from '../../tools/torture/root/tracing.ts';
 import { until } from '../support/httpWorld.ts';
 import { allowed } from '../support/needs.ts';
-import { reasonAgainstTracing } from '../torture/root/tracing.ts';
 
 const Real = suite('log in a real folder');
 const Traced = allowed(reasonAgainstTracing()) ? Real : Real.skip;

@@ -7,8 +7,8 @@ import { pathToFileURL } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { FolderLocked, lockByFile, lockBySocket } from '../../storage/folderLock.ts';
+import { reasonAgainstTracing } from '../../tools/torture/root/tracing.ts';
 import { allowed } from '../support/needs.ts';
-import { reasonAgainstTracing } from '../torture/root/tracing.ts';
 
 const lockModule = new URL('../../storage/folderLock.js', pathToFileURL(import.meta.filename)).href;
 /** A program that locks the folder, prints the result, and keeps running. */

@@ -14,7 +14,7 @@ import { defaultStream, type EncodedWrite, encodeWrite, type Write } from '../..
 import { logStart, type RecoveredLog } from '../../actors/protocol/logicalLog.ts';
 import type { Mailboxes } from '../../actors/runtime/events.ts';
 import { deliverInOrder, type Scope } from '../../actors/runtime/system.ts';
-import { VirtualClock } from './virtualClock.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 
 export interface SentEvent {
   readonly to: string;

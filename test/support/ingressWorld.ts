@@ -8,8 +8,8 @@ import { ByteReader } from '../../actors/protocol/formats/bytes.ts';
 import { readWrite } from '../../actors/protocol/formats/write.ts';
 import { newestFormat } from '../../actors/protocol/membership/configuration.ts';
 import type { IngressEvent } from '../../actors/runtime/events.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aBatch, aScope, aWrite, type Before, type EventRecorder, e, nothingBefore } from './actorWorld.ts';
-import { VirtualClock } from './virtualClock.ts';
 
 export const e1 = e(1, 3);
 export const e2 = e(2, 2);

@@ -13,9 +13,9 @@ import {
   SegmentedLog,
   type WriteOutcome,
 } from '../../actors/store/segments/segments.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 import { CrashDisk, type CrashDiskOptions } from './crashDisk.ts';
 import { SeededRandom } from './seededRandom.ts';
-import { VirtualClock } from './virtualClock.ts';
 
 export interface DiskWorld {
   readonly clock: VirtualClock;

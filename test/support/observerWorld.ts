@@ -7,8 +7,8 @@ import type { Batch } from '../../actors/protocol/formats/batch.ts';
 import type { Frame, FrameOf } from '../../actors/protocol/formats/frames.ts';
 import { LogicalLog } from '../../actors/protocol/logicalLog.ts';
 import type { ObserverEvent, SessionsEvent, Viewer } from '../../actors/runtime/events.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aBatch, aLog, aWrite, EventRecorder, e, emptyLog, nothingBefore } from './actorWorld.ts';
-import { VirtualClock } from './virtualClock.ts';
 
 export const basic: Wanted = { trace: false, actors: false, oneOf: 1 };
 export const everything: Wanted = { trace: true, actors: true, oneOf: 1 };

@@ -13,9 +13,9 @@ import { streamSizes } from '../../actors/protocol/streams/limits.ts';
 import { CommittedStreams } from '../../actors/protocol/streams/logged.ts';
 import { Pipeline } from '../../actors/replication/pipeline.ts';
 import type { PipelineEvent, WriterEvent } from '../../actors/runtime/events.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aScope, aWrite, type EventRecorder, e, noFailpoints, type WriteOptions } from './actorWorld.ts';
 import { aDisk, rosterOf } from './electorate.ts';
-import { VirtualClock } from './virtualClock.ts';
 
 export interface PipelineOptions {
   readonly self?: NodeId;

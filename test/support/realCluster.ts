@@ -29,8 +29,6 @@ export interface ClusterOptions {
   readonly cables?: boolean;
   /** The release that the nodes run at first (releases.ts). Default: the current build. */
   readonly release?: string;
-  /** Starts the nodes from the script that users run, instead of a precompiled copy. Measurements need this. */
-  readonly asShipped?: boolean;
   /** Extra environment variables for all nodes. They override the cluster's own settings. */
   readonly env?: NodeJS.ProcessEnv;
   /** Extra environment variables for one node. They override `env`. */
@@ -58,7 +56,6 @@ export class RealCluster {
     nodes = 3,
     cables = false,
     release,
-    asShipped = false,
     env = {},
     envOf = () => ({}),
     under = () => [],
@@ -111,7 +108,6 @@ export class RealCluster {
         logDir,
         env: { ...withoutOwn(process.env), ...own, ...env, ...envOf(id) },
         under: under(id, folder),
-        asShipped,
       });
     });
     for (const node of made) node.release = release;

@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { call, type HttpAnswer, type HttpCall } from './httpCall.ts';
-import { nodeScript, precompiledNodeScript } from './releases.ts';
+import { nodeScript } from './releases.ts';
 import { until } from './waiting.ts';
 
 export interface NodeEnd {
@@ -36,7 +36,7 @@ export class NodeProcess {
   stderr = '';
   running = true;
 
-  constructor(env: NodeJS.ProcessEnv, under: readonly string[] = [], script = precompiledNodeScript()) {
+  constructor(env: NodeJS.ProcessEnv, under: readonly string[] = [], script = nodeScript()) {
     const [command = '', ...args] = [...under, process.execPath, script];
     // The IPC channel makes the node exit by itself when this process dies.
     this.child = spawn(command, args, { env, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
@@ -76,7 +76,6 @@ export class RealNode {
   readonly logFile: string;
   readonly env: NodeJS.ProcessEnv;
   readonly #under: readonly string[];
-  readonly #asShipped: boolean;
   /** The release for later starts: one of the kept earlier releases, or undefined for the current build. */
   release: string | undefined;
   process: NodeProcess | undefined;
@@ -89,7 +88,6 @@ export class RealNode {
     logDir: string;
     env: NodeJS.ProcessEnv;
     under: readonly string[];
-    asShipped?: boolean;
   }) {
     this.id = given.id;
     this.port = given.port;
@@ -98,12 +96,11 @@ export class RealNode {
     this.logFile = join(given.logDir, `node_${given.id}.log`);
     this.env = given.env;
     this.#under = given.under;
-    this.#asShipped = given.asShipped ?? false;
   }
 
   /** The script for the next start. */
   get script(): string {
-    return this.#asShipped ? nodeScript(this.release) : precompiledNodeScript(this.release);
+    return nodeScript(this.release);
   }
 
   get running(): boolean {

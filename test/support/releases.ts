@@ -1,7 +1,6 @@
 /** Locates the node script of the current build, or of an earlier release that `npm run keep` saved in test/releases/. */
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { precompiled } from './precompiled/precompiled.ts';
 
 const folder = fileURLToPath(new URL('../../../test/releases/', import.meta.url));
 const built = (path: string): string => fileURLToPath(new URL(`../../scripts/${path}`, import.meta.url));
@@ -19,6 +18,3 @@ export function nodeScript(release?: string): string {
   if (release === undefined) return built('serve.js');
   return release === unbundled ? built('node/main.js') : `${folder}${release}.mjs`;
 }
-
-/** Runs the same code as `nodeScript`, but starts sooner. */
-export const precompiledNodeScript = (release?: string): string => precompiled(nodeScript(release ?? unbundled));

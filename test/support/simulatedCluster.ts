@@ -24,6 +24,7 @@ import { tell } from '../../actors/runtime/system.ts';
 import { beginRescue } from '../../actors/store/rescue.ts';
 import { recoverNode } from '../../actors/store/startup.ts';
 import { logInMemory } from '../../storage/memoryDisk.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 import type { ShownMessage } from '../history/history.ts';
 import { CrashDisk, type Tampering } from './crashDisk.ts';
 import { type BindingFrameKind, type Broken, Invariants } from './invariants.ts';
@@ -33,7 +34,6 @@ import { SimulatedBucket, smallArchiveSizes } from './simulatedBucket.ts';
 import { addressOf, peerPort, SimulatedNetwork, type WireShape } from './simulatedNetwork.ts';
 import { diskSeenBy, SimulatedProcess } from './simulatedProcess.ts';
 import { bindingFrameIn } from './speech.ts';
-import { VirtualClock } from './virtualClock.ts';
 
 export interface ClusterOptions extends WireShape {
   readonly voters?: readonly NodeId[];

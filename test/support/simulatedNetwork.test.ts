@@ -2,10 +2,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Connection, ConnectionHandlers, Links } from '../../actors/ports.ts';
 import type { NodeId } from '../../actors/protocol/epoch.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 import { SeededRandom } from './seededRandom.ts';
 import { type NetworkOptions, SimulatedNetwork } from './simulatedNetwork.ts';
 import { SimulatedProcess } from './simulatedProcess.ts';
-import { VirtualClock } from './virtualClock.ts';
 
 /** A network whose nodes log everything that happens to them, with timestamps. */
 function aNetwork(options: Partial<NetworkOptions> = {}, seed: string | number = 1) {

@@ -6,10 +6,10 @@ import { type ElectionInput, election } from '../../actors/election/election.ts'
 import { defaultTiming } from '../../actors/protocol/election/timing.ts';
 import { start } from '../../actors/protocol/epoch.ts';
 import type { Frame, FrameKind, FrameOf, Ping } from '../../actors/protocol/formats/frames.ts';
+import { VirtualClock } from '../../testing/virtualClock.ts';
 import { aLog, aMachine, type MachineWorld, noFailpoints } from './actorWorld.ts';
 import { aDisk, votersAre } from './electorate.ts';
 import { aPing } from './pipelineWorld.ts';
-import { VirtualClock } from './virtualClock.ts';
 
 export class Voter {
   readonly world: MachineWorld<typeof election>;

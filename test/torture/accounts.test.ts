@@ -1,9 +1,6 @@
 /** Each torture check (T1, T4 to T9) flags a history that violates it, and accepts one that does not. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { append, done, notDone } from '../history/example.ts';
-import type { Append, FaultWindow } from '../history/history.ts';
-import { now } from '../support/loadClient.ts';
 import {
   graceMs,
   judgeAnswers,
@@ -15,8 +12,11 @@ import {
   judgeStreamUse,
   lateMsMax,
   silentMsMax,
-} from './accounts.ts';
-import { Recorder, streamCallKinds } from './recorder.ts';
+} from '../../tools/torture/accounts.ts';
+import { Recorder, streamCallKinds } from '../../tools/torture/recorder.ts';
+import { append, done, notDone } from '../history/example.ts';
+import type { Append, FaultWindow } from '../history/history.ts';
+import { now } from '../support/loadClient.ts';
 
 const Accounts = suite('the final checks of a torture run');
 

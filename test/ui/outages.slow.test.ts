@@ -2,12 +2,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Cause, Incident, IncidentsView } from '../../http/incidents/view.ts';
+import { reasonAgainstTracing, refuseRoom, slowSyncs } from '../../tools/torture/root/tracing.ts';
 import { run } from '../command/running.ts';
 import { hasBrowser, inBrowser, visitOf } from '../support/browser.ts';
 import { builtPage } from '../support/fakeFeed.ts';
 import { allowed } from '../support/needs.ts';
 import { pause, untilTrue, withRunningCluster } from '../support/realCluster.ts';
-import { reasonAgainstTracing, refuseRoom, slowSyncs } from '../torture/root/tracing.ts';
 import { OutageRecorder, pageSays, picture } from './outageStory.ts';
 
 const Outages = suite('thirteen outages');

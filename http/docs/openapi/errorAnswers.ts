@@ -1,5 +1,5 @@
 /** Error responses, derived from the table in ../../answer/errors.ts: which operation can return which codes, by status. */
-import { type ErrorCode, errors, Refusal } from '../../answer/errors.ts';
+import { type ErrorCode, errors, HttpError } from '../../answer/errors.ts';
 import { isOpen } from '../../auth/access.ts';
 import { type Right, rights, rightsFor } from '../../auth/rights.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
@@ -95,7 +95,7 @@ export function byStatus(codes: readonly ErrorCode[]): ReadonlyMap<number, reado
 /** The body of an error response, as a node sends it. */
 export function errorValue(code: ErrorCode, detail?: string): Record<string, unknown> {
   const outcome = code === 'OUTCOME_UNKNOWN' ? ({ outcome: 'unknown' } as const) : undefined;
-  return JSON.parse(new Refusal(code, detail, undefined, outcome).toJson(true)) as Record<string, unknown>;
+  return JSON.parse(new HttpError(code, detail, undefined, outcome).toJson(true)) as Record<string, unknown>;
 }
 
 /** The headers that can accompany any of these errors. */

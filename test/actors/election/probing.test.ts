@@ -3,9 +3,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { election } from '../../../actors/election/election.ts';
 import { defaultTiming } from '../../../actors/protocol/election/timing.ts';
+import { VirtualClock } from '../../../testing/virtualClock.ts';
 import { aMachine, e } from '../../support/actorWorld.ts';
 import { aPing } from '../../support/pipelineWorld.ts';
-import { VirtualClock } from '../../support/virtualClock.ts';
 import { Voter } from '../../support/voter.ts';
 
 const { suspectMs: TS, staggerMs: D, heartbeatMs: H } = defaultTiming;

@@ -11,7 +11,7 @@ import { activeStates, actorsBelow, chartOf, chartsOf } from '../../../actors/ob
 import { link } from '../../../actors/peers/link.ts';
 import { replicator } from '../../../actors/replication/replicator.ts';
 import { store } from '../../../actors/store/store.ts';
-import { VirtualClock } from '../../support/virtualClock.ts';
+import { VirtualClock } from '../../../testing/virtualClock.ts';
 
 const machines = {
   autoVote,

@@ -5,8 +5,8 @@ import { Metrics } from '../../../actors/observer/metrics.ts';
 import type { Batch } from '../../../actors/protocol/formats/batch.ts';
 import { emptyConfiguration } from '../../../actors/protocol/membership/configuration.ts';
 import type { MetricsEvent, Violation } from '../../../actors/runtime/events.ts';
+import { VirtualClock } from '../../../testing/virtualClock.ts';
 import { aBatch, aLog, aScope, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
-import { VirtualClock } from '../../support/virtualClock.ts';
 
 const Numbers = suite('metrics');
 

@@ -7,9 +7,9 @@ import type { Connection, ConnectionHandlers } from '../../../actors/ports.ts';
 import { decodeFrame, encodeFrame } from '../../../actors/protocol/formats/frameCodec.ts';
 import type { Frame, Greeted, Hello } from '../../../actors/protocol/formats/frames.ts';
 import type { WireEvent } from '../../../actors/runtime/events.ts';
+import { VirtualClock } from '../../../testing/virtualClock.ts';
 import { aLog, aMachine, aScope, type MachineWorld } from '../../support/actorWorld.ts';
 import { aPing } from '../../support/pipelineWorld.ts';
-import { VirtualClock } from '../../support/virtualClock.ts';
 
 const handshakeTimeoutMs = 2000;
 const hello: Hello = {

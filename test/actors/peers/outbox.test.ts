@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Outbox } from '../../../actors/peers/outbox.ts';
-import { VirtualClock } from '../../support/virtualClock.ts';
+import { VirtualClock } from '../../../testing/virtualClock.ts';
 
 const Held = suite('delayed frames in the outbox');
 

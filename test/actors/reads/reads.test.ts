@@ -5,8 +5,8 @@ import type { ReadPoint, ReadRequest, RequestError } from '../../../actors/facad
 import { Sessions } from '../../../actors/reads/reads.ts';
 import type { SessionsEvent } from '../../../actors/runtime/events.ts';
 import { lamportGuard } from '../../../actors/runtime/lamportToken.ts';
+import { VirtualClock } from '../../../testing/virtualClock.ts';
 import { aBatch, aScope, aWrite, e, nothingBefore } from '../../support/actorWorld.ts';
-import { VirtualClock } from '../../support/virtualClock.ts';
 
 function aDesk({ self = 1, boot = 0 } = {}) {
   const clock = new VirtualClock(1000);

@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { SampleStore } from '../../../tools/bench/book.ts';
+import { groupScenarios } from '../../../tools/bench/groups/index.ts';
+import { ours, startOurs } from '../../../tools/bench/ours.ts';
 import { longTimeouts } from '../../support/realCluster.ts';
-import { SampleStore } from '../book.ts';
-import { ours, startOurs } from '../ours.ts';
-import { groupScenarios } from './index.ts';
 
 const Scenarios = suite('bench: group scenarios');
 

@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { Engine, type EngineJob } from '../../../tools/bench/engine.ts';
+import { peers } from '../../../tools/bench/peers/index.ts';
+import type { Running, System } from '../../../tools/bench/systems.ts';
 import { allowed } from '../../support/needs.ts';
 import { untilTrue } from '../../support/realCluster.ts';
-import { Engine, type EngineJob } from '../engine.ts';
-import type { Running, System } from '../systems.ts';
-import { peers } from './index.ts';
 
 const Peers = suite('peer systems in the benchmark');
 

@@ -2,11 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { VerdictBuilder } from '../own.ts';
-import type { BenchResult } from '../result.ts';
-import { faultsIn, pagesOf } from './pages.ts';
-import { limitSeconds, runSteps, type Step, steps } from './plan.ts';
-import { type Findings, findingsOf, isTrial, nothingFound, type Saved, savedFile } from './saved.ts';
+import { VerdictBuilder } from '../../../tools/bench/own.ts';
+import { faultsIn, pagesOf } from '../../../tools/bench/publish/pages.ts';
+import { limitSeconds, runSteps, type Step, steps } from '../../../tools/bench/publish/plan.ts';
+import {
+  type Findings,
+  findingsOf,
+  isTrial,
+  nothingFound,
+  type Saved,
+  savedFile,
+} from '../../../tools/bench/publish/saved.ts';
+import type { BenchResult } from '../../../tools/bench/result.ts';
 
 const read = (file: string): string => readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8');
 const saved = JSON.parse(read(savedFile)) as Saved;

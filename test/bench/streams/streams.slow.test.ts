@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SampleStore } from '../book.ts';
-import { oneNode } from '../ours.ts';
-import { streamScenarios } from './index.ts';
+import { SampleStore } from '../../../tools/bench/book.ts';
+import { oneNode } from '../../../tools/bench/ours.ts';
+import { streamScenarios } from '../../../tools/bench/streams/index.ts';
 
 const Scenarios = suite('bench: stream scenarios');
 

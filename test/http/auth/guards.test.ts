@@ -2,7 +2,7 @@
 import { request } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { errors, Refusal } from '../../../http/answer/errors.ts';
+import { errors, HttpError } from '../../../http/answer/errors.ts';
 import { FailureLog, maxWarningsPerSecond } from '../../../http/answer/failureLog.ts';
 import { Access } from '../../../http/auth/access.ts';
 import { createGuard } from '../../../http/auth/guards.ts';
@@ -115,8 +115,8 @@ Origins('are checked by host name only on loopback, and any name is accepted els
       {} as never,
     );
   assert.is(from('10.0.0.5'), undefined);
-  assert.ok(from('127.0.0.1') instanceof Refusal);
-  assert.ok(from('::ffff:127.0.0.1') instanceof Refusal);
+  assert.ok(from('127.0.0.1') instanceof HttpError);
+  assert.ok(from('::ffff:127.0.0.1') instanceof HttpError);
 });
 Origins.run();
 

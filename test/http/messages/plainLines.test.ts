@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Refusal } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/answer/errors.ts';
 import { parseBatch, parseMessage } from '../../../http/messages/requests.ts';
 
 const Lines = suite('fast path for unescaped messages');
 
 function read(body: string): unknown {
   const said = parseBatch('ndjson', Buffer.from(body));
-  return said instanceof Refusal ? [said.code, said.detail] : said.map(String);
+  return said instanceof HttpError ? [said.code, said.detail] : said.map(String);
 }
 /** A trailing empty line changes nothing, but it disables the fast path, so the JSON parser handles the body. */
 const assertSame = (body: string): void => assert.equal(read(body), read(`${body}\n`));
@@ -28,7 +28,7 @@ Lines('enforces the same limits', () => {
 Lines('gives the same results as the parser for a single message object', () => {
   const readOne = (type: 'json' | 'form', body: string): string => {
     const said = parseMessage(type, Buffer.from(body));
-    return said instanceof Refusal ? said.code : `"${said}`;
+    return said instanceof HttpError ? said.code : `"${said}`;
   };
   const unit = fc.constantFrom(...'an :{},é中😀\x7f\ufeff"\\\n\x1f', '","message":"', '"}');
   const texts = fc.sample(fc.string({ unit, maxLength: 4 }), { seed: 1, numRuns: 1000 });

@@ -1,14 +1,14 @@
 /** Decoding text in whatever encoding an editor, shell or spreadsheet has saved it. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Refusal } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/answer/errors.ts';
 import { utf8Of } from '../../../http/request/text.ts';
 
 const Text = suite('saved text');
 
 const read = (bytes: Buffer): string => {
   const text = utf8Of(bytes);
-  return text instanceof Refusal ? `${text.code}: ${text.detail}` : text.toString();
+  return text instanceof HttpError ? `${text.code}: ${text.detail}` : text.toString();
 };
 const bigEndian = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
 const texts = [
@@ -61,6 +61,6 @@ Text('in any other encoding is refused with the position of the error', () => {
   ] as const)
     assert.is(read(Buffer.from(bytes, 'latin1')), `NOT_UTF8: ${place} is not UTF-8`);
   const half = utf8Of(Buffer.from('\ufeffa\nb\ud800', 'utf16le'));
-  assert.equal((half as Refusal).fields, { line: 2 });
+  assert.equal((half as HttpError).fields, { line: 2 });
 });
 Text.run();

@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StreamListener, StreamsFacade, StreamsView } from '../../../actors/facade.ts';
 import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
-import { Refusal } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/answer/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { append, create, StreamWorld } from '../../support/streamWorld.ts';
 
@@ -40,7 +40,7 @@ function aReader() {
   };
   const next = async (): Promise<string> => {
     const messages = await reader.next();
-    return messages instanceof Refusal ? messages.code : messages.map(({ value }) => value).join();
+    return messages instanceof HttpError ? messages.code : messages.map(({ value }) => value).join();
   };
   return { reader, seen, commit, next };
 }

@@ -17,9 +17,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLevel } from '../../../scripts/node/config.ts';
 import { createLogger, type Logger, type LoggerOptions } from '../../../scripts/node/logger.ts';
+import { reasonAgainstTracing } from '../../../tools/torture/root/tracing.ts';
 import { allowed, needs } from '../../support/needs.ts';
 import { untilTrue } from '../../support/waiting.ts';
-import { reasonAgainstTracing } from '../../torture/root/tracing.ts';
 
 const Lines = suite('logger');
 const Rotation = suite('log rotation');

@@ -7,7 +7,7 @@ import type { Change } from '../../../actors/protocol/membership/changes.ts';
 import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
 import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
 import type { ArchiveProgress } from '../../../actors/status.ts';
-import { Refusal } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/answer/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import { CrashDisk } from '../../support/crashDisk.ts';
 import { Scenario } from '../../support/scenario.ts';
@@ -142,7 +142,7 @@ export class ArchiveStory extends Scenario {
         if ('kind' in chunks) return chunks.code;
         step = reading.next(chunks);
       }
-      if (step.value instanceof Refusal) return step.value.code;
+      if (step.value instanceof HttpError) return step.value.code;
       texts.push(...step.value.map(({ value }) => String(value)));
     }
     return texts;

@@ -9,7 +9,7 @@ import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
 import type { StreamRange } from '../../../actors/protocol/streams/reading.ts';
 import { requestCodec } from '../../../actors/protocol/streams/requests.ts';
 import type { StreamRow } from '../../../actors/protocol/streams/rows.ts';
-import { Refusal } from '../../../http/answer/errors.ts';
+import { HttpError } from '../../../http/answer/errors.ts';
 import { StreamReader } from '../../../http/streams/reader.ts';
 import type { ReadOutcome, StreamMessage, StreamStep, WriteOutcome } from '../../history/streamHistory.ts';
 import type { SimulatedCluster } from '../../support/simulatedCluster.ts';
@@ -133,9 +133,9 @@ export class StreamCalls {
     const unwatch = wish.followMs > 0 ? reader.watch(() => wake?.()) : undefined;
     const isAlive = (): boolean => this.#requests.lives(node, life) && cluster.serves(node);
 
-    const finish = (failure?: Refusal | 'lost'): void => {
+    const finish = (failure?: HttpError | 'lost'): void => {
       if (isAlive()) unwatch?.();
-      const isGone = failure instanceof Refusal && failure.code === 'OFFSET_GONE';
+      const isGone = failure instanceof HttpError && failure.code === 'OFFSET_GONE';
       if (row.settings.keep && wish.after === 0 && (isGone || !failure))
         this.ledger.checkKept(node, row.id, reader.row.tail, isGone ? 'gone' : shown);
       if (failure && shown.length === 0) return end(isGone ? { kind: 'gone' } : null);
@@ -163,7 +163,7 @@ export class StreamCalls {
         return this.fetch(node, step.value, (chunks) =>
           chunks && !('kind' in chunks) ? advance(reading, chunks) : finish('lost'),
         );
-      if (step.value instanceof Refusal) return finish(step.value);
+      if (step.value instanceof HttpError) return finish(step.value);
       shown.push(...step.value.map(({ offset, value }) => ({ offset, text: value.toString() })));
       if (wish.followMs > 0) refresh();
       else readOn();

@@ -2,8 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Envelope } from '../../../client/types.ts';
-import type { Violation } from '../../history/history.ts';
-import { judgeBank, judgeJobs, waitMsMax } from './checks.ts';
+import { judgeBank, judgeJobs, waitMsMax } from '../../../tools/torture/applications/checks.ts';
 import {
   accounts,
   type BankHistory,
@@ -14,7 +13,8 @@ import {
   opening,
   type Posting,
   type Sent,
-} from './records.ts';
+} from '../../../tools/torture/applications/records.ts';
+import type { Violation } from '../../history/history.ts';
 
 const at = <V>(time: number, stream: string, value: V): Envelope<V> => ({
   stream,
