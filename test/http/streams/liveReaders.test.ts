@@ -1,4 +1,4 @@
-/** The memory that live readers share. test/processes/liveReaders.slow.test.ts tries it with real connections. */
+/** The memory that live readers share. test/processes/liveReaders.soak.test.ts tries it with real connections. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -3,9 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeToken } from '../../http/auth/tokenFile.ts';
-import { type HttpAnswer, RealCluster, type RealNode } from '../support/realCluster.ts';
-import { SharedCluster } from '../support/sharedCluster.ts';
+import { makeToken } from '../../../http/auth/tokenFile.ts';
+import { type HttpAnswer, RealCluster, type RealNode } from '../../support/realCluster.ts';
+import { SharedCluster } from '../../support/sharedCluster.ts';
 
 const Groups = suite('consumer groups over HTTP');
 const shared = new SharedCluster(Groups, {});

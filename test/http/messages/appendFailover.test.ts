@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { logOf, numbers, same, sendSlowly } from '../support/numbered.ts';
-import { printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
-import { StreamClient } from '../support/streamClient.ts';
+import { logOf, numbers, same, sendSlowly } from '../../support/numbered.ts';
+import { printNote, untilTrue, withRunningCluster } from '../../support/realCluster.ts';
+import { StreamClient } from '../../support/streamClient.ts';
 
 const Append = suite('append streams');
 

@@ -1,14 +1,14 @@
-/** Our additions to the Durable Streams protocol, and its bounds, over HTTP. conformance.slow.test.ts covers the protocol itself. */
+/** Our additions to the Durable Streams protocol, and its bounds, over HTTP. conformance.real.test.ts covers the protocol itself. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { connect } from '../../client/node.ts';
-import { makeToken } from '../../http/auth/tokenFile.ts';
-import { RawClient, until } from '../support/httpWorld.ts';
-import { type HttpAnswer, type HttpCall, RealCluster, type RealNode } from '../support/realCluster.ts';
-import { SharedCluster } from '../support/sharedCluster.ts';
+import { connect } from '../../../client/node.ts';
+import { makeToken } from '../../../http/auth/tokenFile.ts';
+import { RawClient, until } from '../../support/httpWorld.ts';
+import { type HttpAnswer, type HttpCall, RealCluster, type RealNode } from '../../support/realCluster.ts';
+import { SharedCluster } from '../../support/sharedCluster.ts';
 
 const Streams = suite('named streams over HTTP');
 const shared = new SharedCluster(Streams, {});

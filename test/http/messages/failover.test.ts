@@ -2,9 +2,9 @@
 import { type IncomingMessage, request } from 'node:http';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Event, Outcome, ShownMessage, Tail } from '../history/history.ts';
-import { messageOf, messagesIn } from '../history/messages.ts';
-import { newClient, now, startLoad } from '../support/loadClient.ts';
+import type { Event, Outcome, ShownMessage, Tail } from '../../history/history.ts';
+import { messageOf, messagesIn } from '../../history/messages.ts';
+import { newClient, now, startLoad } from '../../support/loadClient.ts';
 import {
   type HttpAnswer,
   printNote,
@@ -12,7 +12,7 @@ import {
   type RealNode,
   until,
   withRunningCluster,
-} from '../support/realCluster.ts';
+} from '../../support/realCluster.ts';
 
 const Sessions = suite('a session across a leader change');
 const Tails = suite('a live tail across a leader change');
