@@ -13,6 +13,13 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
 const readme = textOf('README.md');
 const api = textOf('docs/api.md');
+/** The pages that state the protocol's rules. */
+const protocolPages = [
+  'docs/how-it-works.md',
+  'docs/how-streams-work.md',
+  'docs/how-groups-work.md',
+  'docs/how-the-archive-works.md',
+];
 const pages = [
   'README.md',
   'README.es.md',
@@ -33,7 +40,7 @@ const pages = [
   'docs/streams.md',
   'docs/testing.md',
   'docs/speed.md',
-  'docs/how-it-works.md',
+  ...protocolPages,
   'docs/decisions.md',
   'docs/experiments.md',
   'docs/monitoring/README.md',
@@ -171,17 +178,18 @@ function sources(folder: string): string[] {
 const code = ['actors', 'transport', 'storage', 'http', 'scripts'].flatMap(sources);
 const howItWorks = textOf('docs/how-it-works.md');
 /** A rule's row: `| R10a | what | where |`. */
-const ruleRows = [...howItWorks.matchAll(/^\| (R(?:-D)?\d+[a-z]?) \| (.*) \| (.*) \|$/gm)].map(
-  ([, rule = '', words = '', where = '']) => ({ rule, words, where }),
-);
+const ruleRows = protocolPages
+  .flatMap((page) => [...textOf(page).matchAll(/^\| (R(?:-D)?\d+[a-z]?) \| (.*) \| (.*) \|$/gm)])
+  .map(([, rule = '', words = '', where = '']) => ({ rule, words, where }));
 
 Pages('explain every rule and every section that the code cites', () => {
   const rules = new Set(ruleRows.map(({ rule }) => rule));
+  assert.is(rules.size, ruleRows.length, 'a rule is stated twice');
   const sections = new Set([...howItWorks.matchAll(/^## (\d+)\. /gm)].map(([, number]) => number));
   for (const path of code) {
     const source = textOf(path);
     for (const [rule] of source.matchAll(/\bR(?:-D)?\d+[a-z]?\b/g)) {
-      assert.ok(rules.has(rule), `${path} cites ${rule}, which docs/how-it-works.md does not explain`);
+      assert.ok(rules.has(rule), `${path} cites ${rule}, which no page of the protocol explains`);
     }
     for (const [, number] of source.matchAll(/(?:PROTOCOL |, )§(\d+)/g)) {
       assert.ok(sections.has(number), `${path} cites section ${number}, which docs/how-it-works.md does not have`);
