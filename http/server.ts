@@ -35,12 +35,12 @@ import { Feed } from './live/feed.ts';
 import { type Inspect, Inspector } from './live/inspector.ts';
 import { maxWantBytes } from './live/want.ts';
 import { LongReads } from './messages/longReads.ts';
-import { maxBatchBodyBytes } from './messages/requests.ts';
 import { TailBlocks } from './messages/tailBlocks.ts';
 import { EventLoop } from './metrics/eventLoop.ts';
 import { HttpMetrics } from './metrics/httpMetrics.ts';
 import { isEventSource } from './request/accept.ts';
 import { BodyBudget } from './request/body.ts';
+import { maxBatchBodyBytes } from './request/writes.ts';
 import { LiveReaders } from './streams/liveReaders.ts';
 import { Touches } from './streams/touches.ts';
 

@@ -5,9 +5,9 @@ import { maxTextBytes, nameError } from '../../actors/protocol/streams/limits.ts
 import type { AppendRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { HttpError } from '../answer/errors.ts';
+import { appendsOf } from '../request/appends.ts';
+import { checkedJson, elementsOf, membersOf } from '../request/json.ts';
 import { nameIn } from '../request/query.ts';
-import { checkedJson, elementsOf, membersOf } from '../streams/json.ts';
-import { appendsOf } from '../streams/transactions.ts';
 import { parseReceipt } from './receipts.ts';
 
 /** The requests that a worker can make with a receipt. */

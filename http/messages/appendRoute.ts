@@ -7,9 +7,9 @@ import { HttpError, refusalOf } from '../answer/errors.ts';
 import { watch } from '../connections/liveness.ts';
 import { acceptWebSocket, opensWrites } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { lamportTimeOf } from '../request/lamportTime.ts';
 import { integerOf, parametersOf, type Query, timeoutOf } from '../request/query.ts';
 import { AppendStream, type AppendStreamNeeds, type StreamSettings } from './appendStream.ts';
-import { lamportTimeOf } from './lamportTime.ts';
 
 type Needs = Pick<Edge, 'webSockets' | 'streams'> & AppendStreamNeeds;
 

@@ -18,8 +18,8 @@ import { type ErrorCode, HttpError, refusalOf } from '../answer/errors.ts';
 import { takePlainFrames } from '../connections/plainFrames.ts';
 import type { ServerSocket } from '../connections/upgrades.ts';
 import type { Edge } from '../edge.ts';
+import { checkForReplacedLog } from '../request/lamportTime.ts';
 import { utf8Of } from '../request/text.ts';
-import { checkForReplacedLog } from './lamportTime.ts';
 import { maxMessageBytes, parseBatch } from './requests.ts';
 
 export type AppendStreamNeeds = Pick<

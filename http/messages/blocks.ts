@@ -1,10 +1,10 @@
 /** A block is the part of the log that is read for a client at once. It is encoded piece by piece, as the client consumes it. */
 import type { NodeFacade } from '../../actors/facade.ts';
 import type { Batch } from '../../actors/protocol/formats/batch.ts';
+import { archiveRead } from '../answer/archiveWait.ts';
 import { type HttpError, refusalOf } from '../answer/errors.ts';
 import type { Turns } from '../connections/turns.ts';
 import { maxTimeoutMs } from '../request/query.ts';
-import { archiveRead } from './archiveWait.ts';
 import { encodePieces, type Form, type Piece, type Range } from './encode.ts';
 import type { LongReads } from './longReads.ts';
 

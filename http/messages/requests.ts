@@ -6,15 +6,14 @@
  * - An error names the element or line, and also the position if the JSON text is no longer than 1 MiB.
  * - No body can block the process for long: one that is cheap to send but slow to parse is refused without parsing.
  */
-import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
 import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import { type ErrorFields, HttpError } from '../answer/errors.ts';
+import { hasMorePunctuationThan, jsonFaultAt } from '../request/jsonFault.ts';
 import { ampersandAdvice, nameIn, parseForm } from '../request/query.ts';
 import { loneSurrogate, utf8Of } from '../request/text.ts';
-import { hasMorePunctuationThan, jsonFaultAt } from './json.ts';
+import { maxBatchBodyBytes } from '../request/writes.ts';
 
 export const maxMessageBytes = 1024 * 1024;
-export const maxBatchBodyBytes = 4 * 1024 * 1024;
 /** A message of 1 MiB can be larger as JSON: "é" takes two bytes, but six as "\u00e9". */
 export const maxSingleBodyBytes = 3 * maxMessageBytes + 1024;
 
@@ -196,9 +195,3 @@ const kindOf = (value: unknown): string => (value === null ? 'null' : Array.isAr
 
 const bounded = (content: Buffer): Buffer | HttpError =>
   content.length <= maxMessageBytes ? content : new HttpError('MESSAGE_TOO_LARGE', `it has ${content.length} bytes`);
-
-/** A key must be printable ASCII, so its length in characters equals its length in bytes. */
-export function checkKey(key: string | string[]): string | HttpError {
-  if (typeof key === 'string' && key.length >= 1 && key.length <= maxKeyBytes && /^[\x20-\x7e]+$/.test(key)) return key;
-  return new HttpError('HEADER_INVALID', `Idempotency-Key must be 1 to ${maxKeyBytes} printable ASCII characters`);
-}

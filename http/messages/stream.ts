@@ -12,6 +12,7 @@ import type { ReadPoint } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { begin, refuse, send } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
+import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
 import { type Block, readBlock, turnsFor } from './blocks.ts';
 import type { Form, Piece, Range } from './encode.ts';
@@ -21,74 +22,6 @@ export type ListNeeds = Pick<Edge, 'node' | 'log' | 'limits' | 'turns' | 'longTu
 
 const blockBytes = 256 * 1024;
 const nothing = Buffer.alloc(0);
-
-/** A streaming response in progress. */
-export class ResponseStream {
-  closed: boolean;
-  readonly #edge: ListNeeds;
-  readonly #ctx: Context;
-  #wake: (() => void) | undefined;
-
-  constructor(edge: ListNeeds, ctx: Context) {
-    this.#edge = edge;
-    this.#ctx = ctx;
-    const { res, req } = ctx;
-    this.closed = req.socket.destroyed; // The client may have left while the first read was waiting.
-    res.on('drain', () => this.wake());
-    res.on('close', () => {
-      this.closed = true;
-      this.wake();
-    });
-    // Node counts progress on a pending write as activity, so this fires only after `stallMs` without any progress.
-    res.on('timeout', () => {
-      if (res.writableLength > 0) res.destroy();
-    });
-    req.socket.setTimeout(edge.limits.stallMs);
-  }
-
-  wake(): void {
-    const wake = this.#wake;
-    this.#wake = undefined;
-    wake?.();
-  }
-  /** Waits for the next `wake`, which is called on drain, on close, or by the owner. */
-  sleep(): Promise<void> {
-    return this.closed ? Promise.resolve() : new Promise((resolve) => (this.#wake = resolve));
-  }
-  get full(): boolean {
-    return !this.closed && this.#ctx.res.writableNeedDrain;
-  }
-  async write(data: string | Buffer): Promise<void> {
-    if (this.closed) return;
-    this.#ctx.res.write(data);
-    while (this.full) await this.sleep();
-  }
-  /** Writes the rest of a block. Each piece is encoded and written within one turn. */
-  async writeBlock(block: Block): Promise<void> {
-    const turns = turnsFor(this.#edge, block);
-    while (block.at < block.lastId && !this.closed) {
-      await turns.run(() => {
-        const piece = this.closed ? undefined : block.next();
-        if (piece) this.#ctx.res.write(piece.bytes);
-      });
-      while (this.full) await this.sleep();
-    }
-  }
-  /** Sends a heartbeat, unless data is already waiting to be sent. */
-  beat(text: string): void {
-    if (!this.closed && !this.full) this.#ctx.res.write(text);
-  }
-  end(text: string): void {
-    if (this.closed) return;
-    this.closed = true;
-    this.#ctx.res.end(text);
-    this.wake();
-  }
-  /** Destroys the connection, so that the client does not mistake this for the end of the list. */
-  fail(): void {
-    this.#ctx.res.destroy();
-  }
-}
 
 /**
  * Answers with a list of committed messages. `tokenOf` makes the Lamport-Time header. Last-Id names the list's last message,
@@ -144,13 +77,13 @@ export async function sendList(
   const outlet = new ResponseStream(edge, ctx);
   await outlet.write(form.open);
   if (first) await outlet.write(first.bytes);
-  await outlet.writeBlock(block);
+  await outlet.writeBlock(block, turnsFor(edge, block));
   while (block.at < upToId && !outlet.closed) {
     const before = block.at;
     const next = await read(before);
     if (next instanceof HttpError || edge.node.idsAfter(before).missing === 'trimmed') return outlet.fail();
     block = next;
-    await outlet.writeBlock(block);
+    await outlet.writeBlock(block, turnsFor(edge, block));
     if (block.at === before && !outlet.closed) return reportBroken(edge, { afterId: before, upToId }, outlet);
   }
   outlet.end(form.close);

@@ -12,14 +12,16 @@ import type { NodeFacade, ReadPoint, RequestError } from '../../actors/facade.ts
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { begin, retryEventOf } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
+import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
 import { isEventSource } from '../request/accept.ts';
+import { otherLog } from '../request/lamportTime.ts';
 import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
+import { turnsFor } from './blocks.ts';
 import { eventStream } from './encode.ts';
 import { gapAfter, idAhead } from './ids.ts';
-import { otherLog } from './lamportTime.ts';
 import { positionMarkerOf, type TailPlace } from './place.ts';
-import { type ListNeeds, ResponseStream, reportBroken } from './stream.ts';
+import { type ListNeeds, reportBroken } from './stream.ts';
 
 export type TailNeeds = Pick<Edge, 'tails' | 'tailBlocks' | 'liveReaders'> & ListNeeds;
 
@@ -78,7 +80,7 @@ export async function sendTail(
       if (node.idsAfter(at).missing) break;
       if (block instanceof HttpError)
         return isEventSource(ctx.req.headers) ? outlet.end(retryEventOf(block)) : outlet.fail();
-      await outlet.writeBlock(block);
+      await outlet.writeBlock(block, turnsFor(edge, block));
       if (at === block.at && !outlet.closed) return reportBroken(edge, { afterId: at, upToId }, outlet);
       at = block.at;
     }

@@ -1,20 +1,17 @@
 /** `POST /` and `POST /messages`. Each turns a request into one write, and the write's outcome into a response. */
-import type { IncomingMessage } from 'node:http';
 import type { Appended } from '../../actors/facade.ts';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
-import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { abandon, refuse, sendMessages } from '../answer/answer.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
 import type { Edge } from '../edge.ts';
 import { type BodyBounds, hasBody, readBody } from '../request/body.ts';
-import { parametersOf, parseInteger, type Query, timeoutOf } from '../request/query.ts';
-import { checkForReplacedLog, lamportTimeOf, nextToken } from './lamportTime.ts';
+import { checkForReplacedLog, nextToken } from '../request/lamportTime.ts';
+import { type Query, timeouts } from '../request/query.ts';
+import { maxBatchBodyBytes, type WriteOptions, writeHeadOf } from '../request/writes.ts';
 import {
   type BodyType,
   bodyTypeOf,
-  checkKey,
-  maxBatchBodyBytes,
   maxMessageBytes,
   maxSingleBodyBytes,
   messageOfField,
@@ -24,53 +21,12 @@ import {
 
 type Needs = Pick<Edge, 'node' | 'limits' | 'bodyRoom' | 'turns'>;
 
-/** The query and headers of a write. Errors in them are reported before the body is read. */
-interface Head {
-  readonly query: Query;
-  readonly timeoutMs: number;
-  readonly lamportTime: Lamport | undefined;
-  readonly key: string | undefined;
-  readonly keySince: Lamport | undefined;
-}
-
-/** If the node accepts no writes at all, the request is refused before its body is read, which could be megabytes. */
-function headOf({ node }: Needs, req: IncomingMessage, parameters: readonly string[]): Head | HttpError {
-  const busy = node.writeRefusal();
-  if (busy) return refusalOf(busy);
-  const query = parametersOf(req.url ?? '', parameters);
-  if (query instanceof HttpError) return query;
-  const timeoutMs = timeoutOf(query);
-  if (timeoutMs instanceof HttpError) return timeoutMs;
-  const lamportTime = lamportTimeOf(node, req);
-  if (lamportTime instanceof HttpError) return lamportTime;
-  const key = keyOf(req);
-  if (key instanceof HttpError) return key;
-  const keySince = keySinceOf(req, key);
-  if (keySince instanceof HttpError) return keySince;
-  return { query, timeoutMs, lamportTime, key, keySince };
-}
-
-/** Node joins repeated headers with a comma. A request with two keys is refused, because neither is clearly the right one. */
-export function keyOf(req: IncomingMessage): string | undefined | HttpError {
-  const header = req.headers['idempotency-key'];
-  if (header === undefined) return undefined;
-  const isTwice = header.includes(',') && req.headersDistinct['idempotency-key']?.length !== 1;
-  return isTwice ? new HttpError('HEADER_INVALID', 'Idempotency-Key was sent twice') : checkKey(header);
-}
-
-export function keySinceOf({ headers }: IncomingMessage, key: string | undefined): Lamport | undefined | HttpError {
-  const text = headers['key-since'];
-  if (text === undefined) return undefined;
-  if (key === undefined) return new HttpError('HEADER_INVALID', 'Key-Since requires an Idempotency-Key');
-  const value = typeof text === 'string' ? parseInteger(text) : undefined;
-  return (
-    value ?? new HttpError('HEADER_INVALID', 'Key-Since must be an integer: the Lamport-Time of an earlier response')
-  );
-}
+const batchRules = { parameters: ['timeout'], timeouts, isKeyed: true };
+const singleRules = { ...batchRules, parameters: ['message', 'timeout'] };
 
 /** Accepts `{"message": "…"}`, a text body, a form, or `?message=…`. */
 export async function postMessage(edge: Needs, ctx: Exchange): Promise<void> {
-  const head = headOf(edge, ctx.req, ['message', 'timeout']);
+  const head = writeHeadOf(edge.node, ctx.req, singleRules);
   if (head instanceof HttpError) return refuse(ctx, head);
   const found = head.query.has('message') ? messageOfQuery(ctx, head.query) : messageOfBody(edge, ctx);
   const contents = found instanceof Promise ? await found : found;
@@ -81,7 +37,7 @@ export async function postMessage(edge: Needs, ctx: Exchange): Promise<void> {
 
 /** Accepts a JSON array or NDJSON, and appends it as one atomic write with consecutive ids. */
 export async function postMessages(edge: Needs, ctx: Exchange): Promise<void> {
-  const head = headOf(edge, ctx.req, ['timeout']);
+  const head = writeHeadOf(edge.node, ctx.req, batchRules);
   if (head instanceof HttpError) return refuse(ctx, head);
   const type = bodyTypeOf(ctx.req.headers['content-type']);
   if (type instanceof HttpError) return refuse(ctx, type);
@@ -127,7 +83,7 @@ const maxBytesOf = (type: BodyType): number => (type === 'text' ? maxMessageByte
 async function append(
   edge: Needs,
   ctx: Exchange,
-  { timeoutMs, lamportTime, key, keySince }: Head,
+  { timeoutMs, lamportTime, key, keySince }: WriteOptions,
   contents: readonly Buffer[],
   encode: (done: Appended) => string,
 ): Promise<void> {

@@ -95,8 +95,8 @@ export function integerOf(
 export const defaultTimeoutMs = 10_000;
 export const maxTimeoutMs = 60_000;
 
-export const timeoutOf = (query: Query): number | HttpError =>
-  integerOf(query, 'timeout', { min: 1, max: maxTimeoutMs, otherwise: defaultTimeoutMs });
+export const timeouts = { min: 1, max: maxTimeoutMs, otherwise: defaultTimeoutMs };
+export const timeoutOf = (query: Query): number | HttpError => integerOf(query, 'timeout', timeouts);
 
 /** Whether the read must be linearizable. */
 export function consistencyOf(query: Query): boolean | HttpError {

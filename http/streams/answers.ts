@@ -7,7 +7,7 @@ import type { Refusal, RefusalReason } from '../../actors/protocol/streams/opera
 import type { Producer, StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { type ErrorCode, HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
-import { offsetText } from './offsets.ts';
+import { offsetText } from '../request/offsets.ts';
 
 export type HeaderValues = Readonly<Record<string, string | number | false | null | undefined>>;
 

@@ -9,8 +9,8 @@ import {
 } from '../../actors/protocol/streams/requests.ts';
 import type { Producer } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
+import { parseOffset } from '../request/offsets.ts';
 import { parseInteger } from '../request/query.ts';
-import { parseOffset } from './offsets.ts';
 
 export const streamsPath = '/v1/stream/';
 

@@ -5,19 +5,19 @@ import { streamLimits } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { begin, refuse, send } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
+import { ResponseStream } from '../answer/responseStream.ts';
 import { requireRights } from '../auth/routeRights.ts';
 import type { Edge } from '../edge.ts';
-import { type ListNeeds, ResponseStream } from '../messages/stream.ts';
+import { offsetText } from '../request/offsets.ts';
 import { integerOf, parametersOf } from '../request/query.ts';
 import { type Folder, pageOf } from './listingPage.ts';
-import { offsetText } from './offsets.ts';
 import { viewFor } from './views.ts';
 
 /** The default size of a page. A longer one is sent in pieces of this size. */
 const pageRows = 1_000;
 const ndjson = 'application/x-ndjson';
 
-export async function listStreams(edge: ListNeeds & Pick<Edge, 'access'>, ctx: Context): Promise<void> {
+export async function listStreams(edge: Pick<Edge, 'node' | 'limits' | 'access'>, ctx: Context): Promise<void> {
   const query = parametersOf(ctx.url, ['prefix', 'delimiter', 'after', 'limit', 'consistency', 'timeout']);
   if (query instanceof HttpError) return refuse(ctx, query);
   const limit = integerOf(query, 'limit', { min: 1, max: streamLimits.streams, otherwise: pageRows });

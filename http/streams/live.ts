@@ -4,16 +4,16 @@ import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { refuse } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
+import { ResponseStream } from '../answer/responseStream.ts';
 import type { Edge } from '../edge.ts';
-import { type ListNeeds, ResponseStream } from '../messages/stream.ts';
+import { offsetText } from '../request/offsets.ts';
 import { parseInteger } from '../request/query.ts';
 import { answer, beginAnswer, pieceHeaders, streamHeaders } from './answers.ts';
-import { offsetText } from './offsets.ts';
 import type { Reader } from './reader.ts';
 import type { ReadQuery } from './readQuery.ts';
 import { bodyOf, type Form, isJson } from './values.ts';
 
-export type LiveNeeds = ListNeeds & Pick<Edge, 'tails' | 'touches' | 'liveReaders'>;
+export type LiveNeeds = Pick<Edge, 'node' | 'limits' | 'tails' | 'touches' | 'liveReaders'>;
 
 /** The protocol ends an event stream after about a minute, so that caches can join the clients that reconnect. */
 const eventsMs = 60_000;

@@ -1,8 +1,8 @@
 /** Parses the query of a stream read. The protocol says to ignore unknown parameters. Pure. */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { HttpError } from '../answer/errors.ts';
+import { parseOffset } from '../request/offsets.ts';
 import { integerOf, type Query } from '../request/query.ts';
-import { parseOffset } from './offsets.ts';
 
 export interface ReadQuery {
   readonly offset: Lamport | 'first' | 'last' | 'now';

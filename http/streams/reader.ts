@@ -13,10 +13,10 @@ import {
 } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { bytesOf } from '../../actors/protocol/streams/steps.ts';
+import { beginsInArchive } from '../answer/archiveWait.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
-import { beginsInArchive } from '../messages/archiveWait.ts';
+import { offsetText } from '../request/offsets.ts';
 import { failureOf } from './answers.ts';
-import { offsetText } from './offsets.ts';
 
 /** The size of a live answer, and of each piece of a long one. */
 export const pieceBytes = 1024 * 1024;

@@ -1,22 +1,13 @@
 /** `POST /v1/append`: appends to several streams, all or nothing. */
 import type { Lamport } from '../../actors/protocol/epoch.ts';
-import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
-import { maxStreamsInWrite, nameError } from '../../actors/protocol/streams/limits.ts';
-import { type AppendRequest, noMessage } from '../../actors/protocol/streams/requests.ts';
-import type { Step } from '../../actors/protocol/streams/steps.ts';
 import { refuse, sendJson } from '../answer/answer.ts';
 import { HttpError } from '../answer/errors.ts';
 import type { Exchange } from '../answer/exchange.ts';
+import { type Appends, appendsIn } from '../request/appends.ts';
+import { offsetText } from '../request/offsets.ts';
+import { callOf } from '../request/writes.ts';
 import { type FailureReason, failureOf } from './answers.ts';
-import { callOf, submit, type WriteNeeds } from './calls.ts';
-import { checkedJson, elementsOf, membersOf } from './json.ts';
-import { offsetText, parseOffset } from './offsets.ts';
-
-type Appends = readonly Step<AppendRequest>[];
-
-const fields = ['stream', 'values', 'base64', 'expected', 'keep'];
-const invalid = (detail: string): HttpError => new HttpError('PARAMETER_INVALID', detail);
-const parsed = (json: Buffer | undefined): unknown => json && JSON.parse(json.toString('utf8'));
+import { submit, type WriteNeeds } from './calls.ts';
 
 export async function postAppend(edge: WriteNeeds, ctx: Exchange): Promise<void> {
   const call = await callOf(edge, ctx, { isKeyed: true });
@@ -43,61 +34,4 @@ export function offsetsOf(steps: Appends, firstAt: Lamport): string[] {
     offset += 1 + messages.length;
     return offsetText(offset);
   });
-}
-
-function appendsIn(body: Buffer): Appends | HttpError {
-  const json = checkedJson(body);
-  if (json instanceof HttpError) return json;
-  const members = membersOf(json);
-  const list = members?.size === 1 ? elementsOf(members.get('appends')) : undefined;
-  return list?.length ? appendsOf(list) : invalid('the body must be {"appends":[…]}, with at least one append');
-}
-
-/** Parses the elements of an `appends` list. `otherOperations` share the write, and count towards its limit. */
-export function appendsOf(list: readonly Buffer[], { otherOperations = 0 } = {}): Appends | HttpError {
-  if (list.length > maxStreamsInWrite)
-    return new HttpError('BATCH_TOO_LARGE', `a write has at most ${maxStreamsInWrite} streams`);
-  const steps: Step<AppendRequest>[] = [];
-  for (const [i, element] of list.entries()) {
-    const step = appendIn(element);
-    if (typeof step === 'string') return invalid(`append ${i + 1}: ${step}`);
-    if (steps.some(({ head }) => head.name === step.head.name))
-      return invalid(`append ${i + 1}: its stream is named twice`);
-    steps.push(step);
-  }
-  const count = steps.reduce((sum, { messages }) => sum + 1 + messages.length, otherOperations);
-  if (count <= maxMessagesInWrite) return steps;
-  return new HttpError(
-    'BATCH_TOO_LARGE',
-    `a write has at most ${maxMessagesInWrite - otherOperations} messages and appends together`,
-  );
-}
-
-/** Returns the append, or what is wrong with it. */
-function appendIn(element: Buffer): Step<AppendRequest> | string {
-  const members = membersOf(element);
-  if (!members || [...members.keys()].some((name) => !fields.includes(name)))
-    return `it must be an object with no other fields than ${fields.join(', ')}`;
-  const [name, text, keep = false] = ['stream', 'expected', 'keep'].map((field) => parsed(members.get(field)));
-  if (typeof name !== 'string') return '"stream" must be the name of a stream';
-  const error = nameError(name);
-  if (error) return error;
-  const expected =
-    text === undefined ? null : text === '-1' ? noMessage : typeof text === 'string' ? parseOffset(text) : undefined;
-  if (expected === undefined) return '"expected" must be "-1" or an offset from an earlier response';
-  if (typeof keep !== 'boolean') return '"keep" must be true or false';
-  const isJson = members.has('values');
-  const messages = isJson ? elementsOf(members.get('values')) : decodedAll(parsed(members.get('base64')));
-  if (!messages?.length || isJson === members.has('base64'))
-    return 'it must have either "values", a list of JSON values, or "base64", a list of encoded bytes; none of them may be empty';
-  const contentType = isJson ? 'application/json' : 'application/octet-stream';
-  const plain = { close: false, producer: null, seq: null };
-  return { head: { kind: 'append', name, contentType, ifMissing: { keep }, expected, ...plain }, messages };
-}
-
-/** Node's decoder skips what it does not understand, so only text that it would write itself is accepted. */
-function decodedAll(list: unknown): Buffer[] | undefined {
-  if (!Array.isArray(list)) return undefined;
-  const all = list.map((text) => Buffer.from(typeof text === 'string' ? text : '', 'base64'));
-  return all.every((bytes, i) => bytes.length > 0 && bytes.toString('base64') === list[i]) ? all : undefined;
 }

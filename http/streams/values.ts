@@ -3,8 +3,8 @@ import { maxMessagesInWrite } from '../../actors/protocol/formats/write.ts';
 import type { StreamMessage } from '../../actors/protocol/streams/reading.ts';
 import { mediaTypeOf } from '../../actors/protocol/streams/rows.ts';
 import { HttpError } from '../answer/errors.ts';
-import { checkedJson, elementsOf } from './json.ts';
-import { offsetText } from './offsets.ts';
+import { checkedJson, elementsOf } from '../request/json.ts';
+import { offsetText } from '../request/offsets.ts';
 
 const jsonType = 'application/json';
 export const isJson = (contentType: string): boolean =>

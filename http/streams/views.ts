@@ -8,7 +8,7 @@ import { formatOfTrims } from '../../actors/protocol/membership/changes.ts';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import { HttpError, refusalOf } from '../answer/errors.ts';
-import { lamportTimeOf, nextToken } from '../messages/lamportTime.ts';
+import { lamportTimeOf, nextToken } from '../request/lamportTime.ts';
 import { consistencyOf, type Query, timeoutOf } from '../request/query.ts';
 import { failureOf, setHeaders } from './answers.ts';
 

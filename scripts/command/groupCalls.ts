@@ -1,7 +1,7 @@
 /** The calls to consumer groups. They are retried as described in streamCalls.ts, and leave the JSON of messages unparsed. */
 import type { GroupStatus, GroupSummary } from '../../client/node.ts';
 import { nameAccepted, namePattern } from '../../http/auth/tokenFile.ts';
-import { elementsOf, membersOf } from '../../http/streams/json.ts';
+import { elementsOf, membersOf } from '../../http/request/json.ts';
 import type { Arguments } from '../arguments.ts';
 import { objectIn } from './nodeCall.ts';
 import type { StoredMessage } from './storedLines.ts';

@@ -1,8 +1,8 @@
 /** `distributed-log read --stream NAME`. */
 import { nameError } from '../../actors/protocol/streams/limits.ts';
 import { connect, type Envelope, type NamedStream } from '../../client/node.ts';
-import { elementsOf, membersOf } from '../../http/streams/json.ts';
-import { parseOffset } from '../../http/streams/offsets.ts';
+import { elementsOf, membersOf } from '../../http/request/json.ts';
+import { parseOffset } from '../../http/request/offsets.ts';
 import type { Arguments } from '../arguments.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { ExitError } from './exitError.ts';

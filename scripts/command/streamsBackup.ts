@@ -12,7 +12,7 @@ import { createReadStream, existsSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
-import { offsetText } from '../../http/streams/offsets.ts';
+import { offsetText } from '../../http/request/offsets.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
 import type { CommandContext } from './clientCommand.ts';
 import { clusterSeenBy } from './clusterCalls.ts';

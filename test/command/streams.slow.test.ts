@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../http/streams/offsets.ts';
+import { offsetText } from '../../http/request/offsets.ts';
 import { pathOf } from '../../scripts/command/streamCalls.ts';
 import { longTimeouts, type RealCluster, untilTrue, withCluster, withRunningCluster } from '../support/realCluster.ts';
 import { SharedCluster } from '../support/sharedCluster.ts';

@@ -6,7 +6,7 @@ import { maxTextBytes } from '../../actors/protocol/streams/limits.ts';
 import { type Operation, operationCodec, refusalReasons } from '../../actors/protocol/streams/operations.ts';
 import { noMessage, type StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
-import { offsetText, parseOffset } from '../../http/streams/offsets.ts';
+import { offsetText, parseOffset } from '../../http/request/offsets.ts';
 import { anyBytes, record, wholeText } from './property.ts';
 
 const largest = Number.MAX_SAFE_INTEGER;

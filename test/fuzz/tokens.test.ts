@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { HttpError } from '../../http/answer/errors.ts';
 import { receiptCallIn } from '../../http/groups/bodies.ts';
 import { parseReceipt, receiptText } from '../../http/groups/receipts.ts';
-import { offsetText, parseOffset } from '../../http/streams/offsets.ts';
+import { offsetText, parseOffset } from '../../http/request/offsets.ts';
 import { anyBytes, anyText, damaged, holds, part, someDamages } from './property.ts';
 import { number, receipt } from './streamDraws.ts';
 

@@ -4,10 +4,11 @@ import * as assert from 'uvu/assert';
 import { bodyHashOf } from '../../actors/protocol/dedup/keys.ts';
 import { HttpError } from '../../http/answer/errors.ts';
 import { encodePieces, jsonArray } from '../../http/messages/encode.ts';
-import { jsonFaultAt } from '../../http/messages/json.ts';
-import { bodyTypeOf, checkKey, parseBatch, parseMessage } from '../../http/messages/requests.ts';
+import { bodyTypeOf, parseBatch, parseMessage } from '../../http/messages/requests.ts';
 import { negotiate } from '../../http/request/accept.ts';
+import { jsonFaultAt } from '../../http/request/jsonFault.ts';
 import { parseForm, parseInteger, parseQuery } from '../../http/request/query.ts';
+import { checkKey } from '../../http/request/writes.ts';
 import { MemoryFacade } from '../support/memoryFacade.ts';
 
 const Numbers = suite('http integers');

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { Core } from '../../actors/replication/core.ts';
 import { Follower } from '../../actors/replication/follower.ts';
 import { Leader } from '../../actors/replication/leader/leader.ts';
-import { ResponseStream } from '../../http/messages/stream.ts';
+import { ResponseStream } from '../../http/answer/responseStream.ts';
 import type { Mark } from './way.ts';
 
 const marks: Mark[] = [];

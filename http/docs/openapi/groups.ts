@@ -1,7 +1,7 @@
 /** The operations on consumer groups. Their examples read the two accounts that the examples in streams.ts have written. */
 import type { ErrorCode } from '../../answer/errors.ts';
 import { receiptText } from '../../groups/receipts.ts';
-import { offsetText } from '../../streams/offsets.ts';
+import { offsetText } from '../../request/offsets.ts';
 import { groupName } from './groupSchemas.ts';
 import { keyParameters, lamportTime, timeout } from './parameters.ts';
 import { type SchemaName, schema } from './schemas.ts';

@@ -1,8 +1,8 @@
 /** The operations on named streams: those of the Durable Streams protocol, and our additions. */
 import { streamLimits } from '../../../actors/protocol/streams/limits.ts';
 import type { ErrorCode } from '../../answer/errors.ts';
+import { offsetText } from '../../request/offsets.ts';
 import { maxTimeoutMs } from '../../request/query.ts';
-import { offsetText } from '../../streams/offsets.ts';
 import type { AnswerHeader } from './answerHeaders.ts';
 import { ofReads, ofWrites } from './errorAnswers.ts';
 import type { Schema } from './jsonSchema.ts';

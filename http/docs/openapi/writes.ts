@@ -1,6 +1,6 @@
 /** The operations that append to the log. */
 import { maxMessagesInWrite } from '../../../actors/protocol/formats/write.ts';
-import { maxBatchBodyBytes } from '../../messages/requests.ts';
+import { maxBatchBodyBytes } from '../../request/writes.ts';
 import { ofBodies, ofParameters, ofWrites } from './errorAnswers.ts';
 import {
   format,

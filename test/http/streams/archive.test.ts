@@ -1,7 +1,7 @@
 /** Streams and consumer groups of a real node while its archive fails or hangs (R67). */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { offsetText } from '../../../http/streams/offsets.ts';
+import { offsetText } from '../../../http/request/offsets.ts';
 import { ArchivedNode } from '../../command/archivedNode.ts';
 import { asJson } from '../../support/httpWorld.ts';
 import { until } from '../../support/waiting.ts';

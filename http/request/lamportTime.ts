@@ -12,7 +12,7 @@ import type { IncomingMessage } from 'node:http';
 import type { NodeFacade, RequestError } from '../../actors/facade.ts';
 import type { Lamport } from '../../actors/protocol/epoch.ts';
 import { HttpError } from '../answer/errors.ts';
-import { parseInteger } from '../request/query.ts';
+import { parseInteger } from './query.ts';
 
 /** Parses the request's `Lamport-Time`, after checking that its `Log-Id`, if any, names this log. */
 export function lamportTimeOf(node: NodeFacade, { headers }: IncomingMessage): Lamport | undefined | HttpError {

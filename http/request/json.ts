@@ -1,7 +1,7 @@
 /** Takes JSON apart without parsing its values, so that messages are stored as the client wrote them, large numbers included. */
 import { HttpError } from '../answer/errors.ts';
-import { hasMorePunctuationThan, jsonFaultAt } from '../messages/json.ts';
-import { utf8Of } from '../request/text.ts';
+import { hasMorePunctuationThan, jsonFaultAt } from './jsonFault.ts';
+import { utf8Of } from './text.ts';
 
 /** Validating a body with more values than this would block the process for too long. */
 const maxPunctuation = 1_000_000;

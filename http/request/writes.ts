@@ -1,0 +1,94 @@
+/** Reads what all writes have in common, whether they go to the log, to a stream or to a consumer group. */
+import type { IncomingMessage } from 'node:http';
+import type { NodeFacade } from '../../actors/facade.ts';
+import { maxKeyBytes } from '../../actors/protocol/dedup/keys.ts';
+import type { Lamport } from '../../actors/protocol/epoch.ts';
+import { abandon, refuse } from '../answer/answer.ts';
+import { HttpError, refusalOf } from '../answer/errors.ts';
+import type { Exchange } from '../answer/exchange.ts';
+import type { Edge } from '../edge.ts';
+import { readBody } from './body.ts';
+import { lamportTimeOf } from './lamportTime.ts';
+import { integerOf, maxTimeoutMs, parametersOf, parseInteger, parseQuery, type Query } from './query.ts';
+
+export const maxBatchBodyBytes = 4 * 1024 * 1024;
+
+export interface WriteOptions {
+  readonly timeoutMs: number;
+  readonly lamportTime: Lamport | undefined;
+  readonly key?: string | undefined;
+  readonly keySince?: Lamport | undefined;
+}
+export type WriteHead = WriteOptions & { readonly query: Query };
+export type Call = WriteOptions & { readonly body: Buffer };
+
+export interface WriteRules {
+  /** The accepted query parameters. Without this list, unknown ones are ignored. */
+  readonly parameters?: readonly string[];
+  readonly timeouts?: { readonly min: number; readonly max: number; readonly otherwise: number };
+  /** Whether the call accepts an idempotency key. */
+  readonly isKeyed?: boolean;
+}
+
+/** The default is long, because a single 503 ends an idempotent producer of the stream protocol. */
+const streamTimeouts = { min: 1, max: maxTimeoutMs, otherwise: maxTimeoutMs };
+
+/** Parses the query and the headers. Their errors, and a node that accepts no writes, are reported before the body is read. */
+export function writeHeadOf(
+  node: NodeFacade,
+  req: IncomingMessage,
+  { parameters, timeouts = streamTimeouts, isKeyed = false }: WriteRules,
+): WriteHead | HttpError {
+  const busy = node.writeRefusal();
+  if (busy) return refusalOf(busy);
+  const query = parameters ? parametersOf(req.url ?? '', parameters) : parseQuery(req.url ?? '');
+  if (query instanceof HttpError) return query;
+  const timeoutMs = integerOf(query, 'timeout', timeouts);
+  if (timeoutMs instanceof HttpError) return timeoutMs;
+  const lamportTime = lamportTimeOf(node, req);
+  if (lamportTime instanceof HttpError) return lamportTime;
+  const key = isKeyed ? keyOf(req) : undefined;
+  if (key instanceof HttpError) return key;
+  const keySince = isKeyed ? keySinceOf(req, key) : undefined;
+  if (keySince instanceof HttpError) return keySince;
+  return { query, timeoutMs, lamportTime, key, keySince };
+}
+
+/** Reads a whole call to a stream or a group. If that fails, it answers the client and resolves to undefined. */
+export async function callOf(
+  { node, limits, bodyRoom }: Pick<Edge, 'node' | 'limits' | 'bodyRoom'>,
+  ctx: Exchange,
+  rules: WriteRules = {},
+): Promise<Call | undefined> {
+  const head = writeHeadOf(node, ctx.req, rules);
+  if (head instanceof HttpError) return void refuse(ctx, head);
+  const { timeoutMs, lamportTime, key, keySince } = head;
+  const bounds = { maxBytes: maxBatchBodyBytes, stallMs: limits.stallMs, room: bodyRoom };
+  const body = ctx.whole ?? (await readBody(ctx.req, ctx.res, bounds));
+  if (body === undefined) return void abandon(ctx);
+  return body instanceof HttpError ? void refuse(ctx, body) : { body, timeoutMs, lamportTime, key, keySince };
+}
+
+/** Node joins repeated headers with a comma. A request with two keys is refused, because neither is clearly the right one. */
+function keyOf(req: IncomingMessage): string | undefined | HttpError {
+  const header = req.headers['idempotency-key'];
+  if (header === undefined) return undefined;
+  const isTwice = header.includes(',') && req.headersDistinct['idempotency-key']?.length !== 1;
+  return isTwice ? new HttpError('HEADER_INVALID', 'Idempotency-Key was sent twice') : checkKey(header);
+}
+
+function keySinceOf({ headers }: IncomingMessage, key: string | undefined): Lamport | undefined | HttpError {
+  const text = headers['key-since'];
+  if (text === undefined) return undefined;
+  if (key === undefined) return new HttpError('HEADER_INVALID', 'Key-Since requires an Idempotency-Key');
+  const value = typeof text === 'string' ? parseInteger(text) : undefined;
+  return (
+    value ?? new HttpError('HEADER_INVALID', 'Key-Since must be an integer: the Lamport-Time of an earlier response')
+  );
+}
+
+/** A key must be printable ASCII, so its length in characters equals its length in bytes. */
+export function checkKey(key: string | string[]): string | HttpError {
+  if (typeof key === 'string' && key.length >= 1 && key.length <= maxKeyBytes && /^[\x20-\x7e]+$/.test(key)) return key;
+  return new HttpError('HEADER_INVALID', `Idempotency-Key must be 1 to ${maxKeyBytes} printable ASCII characters`);
+}
