@@ -53,6 +53,8 @@ interface Running {
 }
 
 const diskBytes = 2 ** 40;
+/** The smallest SEGMENT_MB. The largest write must fit into one segment. */
+const segmentBytes = 16 * 1024 * 1024;
 const settleWithinMs = 60_000;
 
 export class TestNode {
@@ -97,7 +99,7 @@ export class TestNode {
     const ports = { ...fixed, disk, links, log: { write: () => {} }, ...options.ports, ...own.ports };
     const incidentHistory = new IncidentHistory({ nodeId: this.id, release, file: null });
     const node = createNode({
-      ...{ nodeId: this.id, voters, about: { release, address: '' }, segmentBytes: 1024 * 1024 },
+      ...{ nodeId: this.id, voters, about: { release, address: '' }, segmentBytes },
       ...{ past: historyResponder(incidentHistory), ...options.node, ...own.node },
       ports: { ...ports, log: incidentHistory.listening(ports.log) },
     });

@@ -2,9 +2,12 @@
 import { TestCluster, type TestClusterOptions } from '../../testing/cluster.ts';
 import { freePort } from './ports.ts';
 
+/** For a test that writes 1 MiB or more at once. The others get small segments, which take less time to allocate and copy. */
+export const largeWrites: TestClusterOptions = { node: { segmentBytes: 16 * 1024 * 1024 } };
+
 export async function aTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const httpPorts = await Promise.all(Array.from({ length: options.nodes ?? 3 }, freePort));
-  return TestCluster.start({ httpPorts, ...options });
+  return TestCluster.start({ httpPorts, ...options, node: { segmentBytes: 1024 * 1024, ...options.node } });
 }
 
 /** Runs `use` with a new cluster, and always closes it afterwards. */
