@@ -7,7 +7,6 @@ import { Agent } from 'node:http';
 import { ClosedLoop, type LoopClient } from '../../scripts/closedLoop.ts';
 import type { Append, Outcome } from '../history/history.ts';
 import { call, failureOf, type HttpAnswer, type HttpCall } from './httpCall.ts';
-import type { Rounds } from './rounds.ts';
 import { pause } from './waiting.ts';
 
 export interface Target {
@@ -25,6 +24,12 @@ export const newClient = (): number => ++clients;
 
 export const now = (): number => performance.now();
 
+<<<<<<< ours
+/** The time until the next round, if one starts every `roundMs`. */
+const untilNextRound = (roundMs: number): number => roundMs - (now() % roundMs);
+
+=======
+>>>>>>> theirs
 export function outcomeOf({ status, json }: HttpAnswer): Outcome {
   if (status === 200)
     return { kind: 'done', firstId: json.id as number, firstLamport: json.lamport_timestamp as number };
@@ -88,8 +93,6 @@ export interface LoadOptions {
    * second, so that a test that is waiting for something else leaves CPU time for other tests.
    */
   readonly thinkMs?: number;
-  /** Sets the pace instead of `thinkMs`. */
-  readonly rounds?: Rounds;
   /** Sends an Idempotency-Key, and retries with the same key until the write succeeds or the load stops. */
   readonly retryByKey?: boolean;
   /** Set to false in long runs to count operations without storing them. */
@@ -121,7 +124,7 @@ export function abandonLoads(): void {
 
 export function startLoad(options: LoadOptions): Load {
   const { targets, connections, name = 'load', bytes = 0, timeoutMs = 10_000, keep = true } = options;
-  const { thinkMs = connections * 2.5, rounds, retryByKey = false } = options;
+  const { thinkMs = connections * 2.5, retryByKey = false } = options;
   const patienceMs = options.patienceMs ?? timeoutMs + 2_000;
   const path = timeoutMs === 10_000 ? '/' : `/?timeout=${timeoutMs}`;
   const loop = new ClosedLoop<Append>();
@@ -174,37 +177,13 @@ export function startLoad(options: LoadOptions): Load {
   const writer = (number: number): LoopClient => {
     const route = new Route(targets, number % targets.length);
     const id = newClient();
-    let beganAt = 0;
     return {
-      call: (n) => {
-        beganAt = now();
-        return writeOne(id, route, `${name}-${number}-${n}`.padEnd(bytes, '.'));
-      },
-      pauseMs: () => rounds?.pauseMs(now() - beganAt) ?? thinkMs,
+      call: (n) => writeOne(id, route, `${name}-${number}-${n}`.padEnd(bytes, '.')),
+      pauseMs: () => thinkMs,
       close: () => route.agent.destroy(),
     };
   };
   running.add(loop.start(Array.from({ length: connections }, (_, number) => writer(number))));
-
-  const progress = (more: number, withinMs: number): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const goal = doneCount + more;
-      const finish = (): void => {
-        waiters.delete(look);
-        clearTimeout(timer);
-      };
-      const look = (): void => {
-        if (doneCount < goal) return;
-        finish();
-        resolve();
-      };
-      const timer = setTimeout(() => {
-        finish();
-        const found = doneCount - (goal - more);
-        reject(new Error(`${found} of ${more} writes in ${withinMs} ms; ${JSON.stringify(counts)}`));
-      }, withinMs);
-      waiters.add(look);
-    });
 
   return {
     operations: loop.records,
@@ -218,7 +197,25 @@ export function startLoad(options: LoadOptions): Load {
       return loop.isStopping;
     },
     counts,
-    progress: (more, withinMs = 60_000) => rounds?.hurry(() => progress(more, withinMs)) ?? progress(more, withinMs),
+    progress: (more, withinMs = 60_000) =>
+      new Promise((resolve, reject) => {
+        const goal = doneCount + more;
+        const finish = (): void => {
+          waiters.delete(look);
+          clearTimeout(timer);
+        };
+        const look = (): void => {
+          if (doneCount < goal) return;
+          finish();
+          resolve();
+        };
+        const timer = setTimeout(() => {
+          finish();
+          const found = doneCount - (goal - more);
+          reject(new Error(`${found} of ${more} writes in ${withinMs} ms; ${JSON.stringify(counts)}`));
+        }, withinMs);
+        waiters.add(look);
+      }),
     stop: () => {
       running.delete(loop);
       return loop.stop();

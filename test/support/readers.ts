@@ -4,9 +4,6 @@ import type { Read } from '../history/history.ts';
 import { messagesIn } from '../history/messages.ts';
 import { type Load, newClient, now } from './loadClient.ts';
 import { pause, type RealNode } from './realCluster.ts';
-import type { Rounds } from './rounds.ts';
-
-const thinkMs = 5;
 
 export interface Reading {
   /** The successful reads so far. */
@@ -17,7 +14,7 @@ export interface Reading {
 /**
  * Runs three readers per node until the load stops. They read the newest message known to exist. Failed reads are not recorded.
  */
-export function startReading(nodes: readonly RealNode[], load: Load, rounds?: Rounds): Reading {
+export function startReading(nodes: readonly RealNode[], load: Load, thinkMs = 5): Reading {
   const reads: Read[] = [];
   const reader = async (node: RealNode): Promise<void> => {
     const client = newClient();
@@ -48,7 +45,7 @@ export function startReading(nodes: readonly RealNode[], load: Load, rounds?: Ro
       } catch {
         // A failed read returned nothing, so there is nothing to check.
       }
-      await pause(rounds?.pauseMs(now() - beganAt) ?? thinkMs);
+      await pause(thinkMs);
     }
     agent.destroy();
   };

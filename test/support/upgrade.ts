@@ -10,7 +10,6 @@ import { LiveClient } from './liveClient.ts';
 import { startLoad } from './loadClient.ts';
 import { startReading } from './readers.ts';
 import { printNote, type RealCluster, type RealNode, until, untilTrue } from './realCluster.ts';
-import { Rounds } from './rounds.ts';
 import { ok } from './wholeReads.ts';
 
 export interface Clients {
@@ -19,24 +18,24 @@ export interface Clients {
   stop(): Promise<readonly Event[]>;
 }
 
+/** These tests spend most of their time starting nodes, so the clients pause to leave them CPU time. */
+const thinkMs = 50;
+
 /** Starts three kinds of client: writers that never retry, writers that retry with an idempotency key, and readers. */
 export function startClients({ targets, nodes }: RealCluster): Clients {
-  const rounds = new Rounds();
-  const once = startLoad({ targets, connections: 9, name: 'once', rounds });
-  const byKey = startLoad({ targets, connections: 9, name: 'key', retryByKey: true, rounds });
-  const reading = startReading(nodes, once, rounds);
+  const once = startLoad({ targets, connections: 9, name: 'once', thinkMs });
+  const byKey = startLoad({ targets, connections: 9, name: 'key', retryByKey: true, thinkMs });
+  const reading = startReading(nodes, once, thinkMs);
   return {
     served: async (count) => {
       const lists: readonly (readonly (Append | Read)[])[] = [once.operations, byKey.operations, reading.reads];
       const since = lists.map(({ length }) => length);
       const running = nodes.filter((node) => node.running);
-      await rounds.hurry(() =>
-        untilTrue(`${running.map(({ id }) => id).join(' and ')} to serve all clients`, () =>
-          lists.every((list, i) => {
-            const done = list.slice(since[i]).filter((each) => each.kind === 'read' || isDone(each));
-            return running.every(({ id }) => done.filter(({ node }) => node === id).length >= count);
-          }),
-        ),
+      await untilTrue(`${running.map(({ id }) => id).join(' and ')} to serve all clients`, () =>
+        lists.every((list, i) => {
+          const done = list.slice(since[i]).filter((each) => each.kind === 'read' || isDone(each));
+          return running.every(({ id }) => done.filter(({ node }) => node === id).length >= count);
+        }),
       );
     },
     stop: async () => {
