@@ -19,7 +19,6 @@ import {
   untilTrue,
   withRunningCluster,
 } from '../support/realCluster.ts';
-import { Rounds } from '../support/rounds.ts';
 
 const Planted = suite('a planted causality violation');
 const Wiped = suite('a wiped data directory');
@@ -94,7 +93,7 @@ Planted('is counted and logged while the nodes keep serving, which shows that th
 
 Wiped('makes its node report the loss and stop voting, while the other two continue', async () => {
   await withRunningCluster({}, async (cluster) => {
-    const load = startLoad({ targets: cluster.targets.slice(1), connections: 8, rounds: new Rounds() });
+    const load = startLoad({ targets: cluster.targets.slice(1), connections: 8 });
     await load.progress(200);
     await cluster.kill(1);
     rmSync(cluster.node(1).dataDir, { recursive: true });

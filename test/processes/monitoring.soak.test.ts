@@ -19,7 +19,6 @@ import {
   untilTrue,
   withRunningCluster,
 } from '../support/realCluster.ts';
-import { Rounds } from '../support/rounds.ts';
 
 type Labels = Readonly<Record<string, string>>;
 interface Series {
@@ -178,7 +177,7 @@ withPrometheus('has data for every panel, raises alerts while nodes and links ar
     const begin = Date.now() / 1000;
     const [node1, node2, node3] = cluster.nodes.map(({ port }) => `127.0.0.1:${port}`) as [string, string, string];
     const prometheus = await Prometheus.of(cluster);
-    const load = startLoad({ targets: cluster.targets, connections: 16, rounds: new Rounds() });
+    const load = startLoad({ targets: cluster.targets, connections: 4, thinkMs: 5 });
     const stopVisits = startVisits(cluster);
     /** Waits until exactly these instances of the alert exist. */
     const alerted = (name: string, wanted: readonly string[], state: string): Promise<void> =>

@@ -15,7 +15,6 @@ import {
   withCluster,
   withRunningCluster,
 } from '../support/realCluster.ts';
-import { Rounds } from '../support/rounds.ts';
 
 const Rescue = suite('a rescue');
 
@@ -32,7 +31,7 @@ const listOf = async (node: RealNode): Promise<readonly (readonly [number, strin
 Rescue('keeps every message of the surviving log, and the cluster grows again', async () => {
   await withRunningCluster({ env: longTimeouts }, async (cluster) => {
     const [first, second, third] = cluster.nodes as [RealNode, RealNode, RealNode];
-    const load = startLoad({ targets: cluster.targets, connections: 8, rounds: new Rounds() });
+    const load = startLoad({ targets: cluster.targets, connections: 8 });
     await load.progress(300);
     assert.match((await rescue(cluster, first)).err, /another process|runs|uses/i, 'its folder is locked');
     await cluster.kill(1);

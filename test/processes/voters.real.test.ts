@@ -16,7 +16,6 @@ import {
   withCluster,
 } from '../support/realCluster.ts';
 import { keptReleases } from '../support/releases.ts';
-import { Rounds } from '../support/rounds.ts';
 import { begunBy, failedStart } from '../support/upgrade.ts';
 
 const Voters = suite('membership changes');
@@ -45,7 +44,7 @@ Voters('lose and duplicate nothing, and barely delay clients', async () => {
     await begunBy(keptReleases[0] as string, cluster);
     const second = cluster.node(2);
     const fourth = await cluster.join(4, [2]);
-    const load = startLoad({ targets: cluster.targets, connections: 16, retryByKey: true, rounds: new Rounds() });
+    const load = startLoad({ targets: cluster.targets, connections: 16, retryByKey: true });
     await load.progress(500);
     const beganAt = now();
 

@@ -24,12 +24,6 @@ export const newClient = (): number => ++clients;
 
 export const now = (): number => performance.now();
 
-<<<<<<< ours
-/** The time until the next round, if one starts every `roundMs`. */
-const untilNextRound = (roundMs: number): number => roundMs - (now() % roundMs);
-
-=======
->>>>>>> theirs
 export function outcomeOf({ status, json }: HttpAnswer): Outcome {
   if (status === 200)
     return { kind: 'done', firstId: json.id as number, firstLamport: json.lamport_timestamp as number };
