@@ -6,11 +6,12 @@
  * It is plain JavaScript and uses only built-in modules, because nothing else exists yet.
  *
  * npm forwards a signal only to its shell. If node has not replaced that shell, the shell dies on SIGTERM and leaves the cluster
- * running. So package.json uses `exec node`, in a form that also works in cmd.exe on Windows:
+ * running. So package.json uses `exec node`, in a form that each of three shells reads in its own way:
  *
- *   set sh=; node() { exec node "$@"; } && node scripts/bootstrap.mjs …
+ *   prompt= ${OPTIND:+exec} env sh=\& node scripts/bootstrap.mjs …
  *
- * cmd.exe treats everything up to `&&` as the value of an unused variable. Other shells define a function and then call it.
+ * Unix shells define OPTIND, so they run `exec env … node`. Yarn's own shell has neither OPTIND nor `exec`, and runs `env … node`.
+ * For cmd.exe on Windows, everything before `&` sets a prompt that it never shows.
  *
  * - If several processes start at once, one installs and builds. The others wait for it, and then find nothing to do.
  * - A stamp file is written only after the work that it records has finished.
@@ -38,6 +39,7 @@ const scripts = {
   cluster: 'scripts/cluster/main.js',
   serve: 'scripts/serve.js',
   test: 'scripts/test/main.js',
+  soak: 'scripts/test/soak.js',
   model: 'test/model/run.js',
   'test:kubernetes': 'tools/kubernetes/main.js',
   torture: 'tools/torture/torture.js',
@@ -270,11 +272,23 @@ async function prepare() {
   });
 }
 
+/** Yarn 2 and later die of SIGTERM without passing it on, so we take their death for that signal. */
+function stopWithYarn() {
+  const yarn = process.ppid;
+  if (!/^yarn\/(?!1\.)/.test(process.env.npm_config_user_agent ?? '')) return;
+  const timer = setInterval(() => {
+    if (process.ppid === yarn) return;
+    clearInterval(timer);
+    process.kill(process.pid, 'SIGTERM');
+  }, 200).unref();
+}
+
 const [wanted, ...args] = process.argv.slice(2);
 if (wanted !== 'build' && scripts[wanted] === undefined) {
   fail(`usage: node scripts/bootstrap.mjs build|${Object.keys(scripts).join('|')} [argument …]`);
 }
 checkNode();
+stopWithYarn();
 await prepare();
 if (wanted !== 'build') {
   const script = join(root, 'dist', scripts[wanted]);

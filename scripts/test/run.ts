@@ -1,87 +1,20 @@
-/**
- * Runs one test file in its own process, and decides from its output whether it passed.
- *
- * - A file passes only if it printed uvu's summary with Total > 0, all tests passed, it exited with 0, and its source runs every
- *   suite. We check all this because uvu 0.5.6 exits with 0 when a hook throws or `.run()` is missing.
- * - No process that a test file started outlives it. A leftover process is killed, and counts as a failure.
- */
+/** Runs test files in a process of their own. No process that they start outlives it: a leftover is killed, and is a failure. */
 import { spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { lowerPriority } from './load.ts';
+import type { Ended } from './judge.ts';
 
-export interface FileOutcome {
-  readonly passed: number;
-  readonly failed: number;
-  readonly skipped: number;
-  /** Problems other than failed tests. */
-  readonly troubles: readonly string[];
-  readonly output: string;
-  readonly ms: number;
-}
-
-const outputBytesMax = 1024 * 1024;
+const worker = fileURLToPath(new URL('worker.js', import.meta.url));
+/** Simulations allocate many short-lived objects. A large young generation cuts their time in the garbage collector. */
+const engineFlags = ['--min-semi-space-size=32', '--max-semi-space-size=32'];
+const outputBytesMax = 4 * 1024 * 1024;
 /** An environment variable that every process of a test file inherits, so that we can find them in /proc. */
 const markVariable = 'DLOG_TEST_MARK';
-/** Set to 1 when a test file must run all its tests and seeds (test/support/seeds.ts). */
-export const fullVariable = 'DLOG_TEST_FULL';
-
-/** The suites that a test file creates but never runs. */
-export function suitesNotRun(source: string): readonly string[] {
-  const code = source.replace(/\/\*[\s\S]*?\*\/|(?<=^|\s)\/\/.*$/gm, '');
-  const named = [...code.matchAll(/\bconst\s+(\w+)\s*=\s*suite\b/g)].map(([, name = '']) => name);
-  // `for (const each of [A, B]) each.run()` runs every suite in the brackets.
-  const looped = [...code.matchAll(/\bof\s*\[([^\]]*)\]\s*\)\s*\{?\s*\w+\.run\(/g)].flatMap(([, list = '']) =>
-    list.split(',').map((name) => name.trim()),
-  );
-  return named.filter((name) => !looped.includes(name) && !new RegExp(`\\b${name}\\s*\\.\\s*run\\s*\\(`).test(code));
-}
-
-export interface Ended {
-  readonly output: string;
-  readonly code: number | null;
-  readonly signal: string | null;
-  readonly timedOutAfterMs: number | null;
-  readonly leftovers: number;
-  readonly source: string;
-  readonly ms: number;
-}
-
-/** Decides whether a file passed. The exit code is not enough, because uvu can exit with 0 without running the tests. */
-export function judge(ended: Ended): FileOutcome {
-  const { output, code, signal, timedOutAfterMs, leftovers, source, ms } = ended;
-  const last = (word: string): number | undefined => {
-    const found = [...output.matchAll(new RegExp(`^ {2}${word}: +(\\d+)$`, 'gm'))].at(-1)?.[1];
-    return found === undefined ? undefined : Number(found);
-  };
-  const total = last('Total');
-  const passed = last('Passed') ?? 0;
-  const troubles: string[] = [];
-  if (timedOutAfterMs !== null) troubles.push(`timed out after ${timedOutAfterMs / 1000} s without a result`);
-  else if (total === undefined) troubles.push('ended without a summary: is .run() missing, or did a hook throw?');
-  else if (total === 0 && (last('Skipped') ?? 0) === 0) troubles.push('ran no test');
-  for (const name of suitesNotRun(source)) troubles.push(`the suite ${name} is never run: ${name}.run() is missing`);
-  if (leftovers > 0) troubles.push(`left ${leftovers} process${leftovers === 1 ? '' : 'es'} behind (now killed)`);
-  const failedTests = total === undefined ? 0 : total - passed;
-  if (failedTests === 0 && troubles.length === 0 && code !== 0) {
-    troubles.push(signal === null ? `exit code ${code}` : `killed by ${signal}`);
-  }
-  if (failedTests > 0 && !output.includes(' FAIL ')) troubles.push('tests did not run: a hook threw');
-  return {
-    passed: total === undefined ? 0 : passed,
-    failed: failedTests > 0 ? failedTests : Math.min(1, troubles.length),
-    skipped: last('Skipped') ?? 0,
-    troubles,
-    output,
-    ms,
-  };
-}
-
-// -------------------------------------------------------------------------------------------------------- running
 
 /** The processes that carry the mark. Empty without /proc, where killing the process group has to be enough. */
 function marked(mark: string): number[] {
@@ -116,10 +49,15 @@ function endGroup(pid: number): void {
 }
 
 const running = new Set<() => void>();
-/** Kills all running test files. Called when the runner itself is stopped. */
-export const endAll = (): void => {
-  for (const end of running) end();
-};
+/** Makes the runner kill all test processes when it is stopped. */
+export function endAllOnSignals(): void {
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(signal, () => {
+      for (const end of running) end();
+      process.exit(signal === 'SIGINT' ? 130 : 143);
+    });
+  }
+}
 
 /**
  * Makes stack traces point to the TypeScript sources. `--enable-source-maps` would do the same, but it reads the map of every
@@ -139,75 +77,88 @@ function withSourcePositions(output: string): string {
   });
 }
 
-export interface RunOptions {
-  readonly timeoutMs: number;
-  readonly env?: NodeJS.ProcessEnv;
-  /** The executable that runs the file. The default is the runner's own. */
-  readonly node?: string;
-  /** Runs the file with the lowest priority. */
-  readonly inBackground?: boolean;
+export interface TestFile {
+  /** The source's path in the repository. */
+  readonly name: string;
+  readonly source: string;
+  /** The absolute path of the compiled file. */
+  readonly compiled: string;
 }
 
-/** `command` is node's arguments: options, then the compiled test file. `source` is the file's TypeScript source. */
-export function runFile(command: readonly string[], source: string, options: RunOptions): Promise<FileOutcome> {
-  const { timeoutMs, env = process.env, node = process.execPath, inBackground = false } = options;
-  const startedAt = performance.now();
+/** `timeoutMs` applies to each file. */
+export function runFiles(files: readonly TestFile[], timeoutMs: number, env: NodeJS.ProcessEnv): Promise<Ended> {
   const mark = randomUUID();
   const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
-  return new Promise((resolve) => {
-    let output = '';
-    let timedOut = false;
-    const child = spawn(node, command, {
+  const child = spawn(
+    process.execPath,
+    [...engineFlags, worker, ...files.flatMap(({ name, compiled }) => [name, compiled])],
+    {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...env, NO_COLOR: '1', FORCE_COLOR: '0', TMPDIR: folder, TEMP: folder, [markVariable]: mark },
-    });
-    if (inBackground && child.pid !== undefined) void lowerPriority(child.pid);
-    const end = (): number => {
-      const left = marked(mark).filter(endQuietly).length;
-      if (child.pid !== undefined) endGroup(child.pid);
-      try {
-        rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-      } catch {
-        // A process that was just killed may still be writing, and Windows cannot remove a directory with an open file. The
-        // system cleans up temporary files eventually.
-      }
-      return left;
-    };
-    running.add(end);
-    const collect = (text: string): void => {
-      output = (output + text).slice(-outputBytesMax);
-    };
-    child.stdout.setEncoding('utf8').on('data', collect);
-    child.stderr.setEncoding('utf8').on('data', collect);
-    const timer = setTimeout(() => {
-      timedOut = true;
-      end();
-    }, timeoutMs);
-    // A leftover process may keep the pipes open. So we also settle shortly after 'exit', once the last output has arrived.
-    let settled = false;
+    },
+  );
+  const end = (): number => {
+    const left = marked(mark).filter(endQuietly).length;
+    if (child.pid !== undefined) endGroup(child.pid);
+    try {
+      rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+    } catch {
+      // A process that was just killed may still be writing, and Windows cannot remove a directory with an open file. The
+      // system cleans up temporary files eventually.
+    }
+    return left;
+  };
+  running.add(end);
+  let timedOut = false;
+  const timer = setTimeout(() => {
+    timedOut = true;
+    end();
+  }, timeoutMs);
+
+  // A file's part of the output begins at the line with its name.
+  const loading = { output: '', beganAt: performance.now() };
+  const parts: (typeof loading)[] = [];
+  const collect = (text: string): void => {
+    const part = parts.at(-1) ?? loading;
+    part.output = (part.output + text).slice(-outputBytesMax);
+  };
+  createInterface(child.stdout).on('line', (line) => {
+    if (line !== files[parts.length]?.name) return collect(`${line}\n`);
+    parts.push({ output: '', beganAt: files.length === 1 ? loading.beganAt : performance.now() });
+    timer.refresh();
+  });
+  createInterface(child.stderr).on('line', (line) => collect(`${line}\n`));
+
+  return new Promise((resolve) => {
     const settle = (code: number | null, signal: string | null): void => {
-      if (settled) return;
-      settled = true;
+      if (!running.delete(end)) return;
       clearTimeout(timer);
       const leftovers = end();
-      running.delete(end);
       child.stdout.destroy();
       child.stderr.destroy();
-      resolve(
-        judge({
-          output: withSourcePositions(output),
-          code,
-          signal,
-          timedOutAfterMs: timedOut ? timeoutMs : null,
-          leftovers: timedOut ? 0 : leftovers,
+      const sections = files.map(({ name, source }, i) => {
+        const [part, endedAt] = [parts[i], parts[i + 1]?.beganAt ?? performance.now()];
+        return {
+          name,
           source,
-          ms: performance.now() - startedAt,
-        }),
-      );
+          output: part ? withSourcePositions(part.output) : null,
+          ms: endedAt - (part?.beganAt ?? endedAt),
+        };
+      });
+      const timedOutAfterMs = timedOut ? timeoutMs : null;
+      resolve({
+        sections,
+        loading: withSourcePositions(loading.output),
+        code,
+        signal,
+        timedOutAfterMs,
+        leftovers: timedOut ? 0 : leftovers,
+      });
     };
     child.on('close', settle);
-    child.on('exit', (code, signal) => setTimeout(() => settle(code, signal), 1_000));
+    // A leftover process may keep the pipes open. So we also settle shortly after 'exit', once the last output has arrived.
+    child.on('exit', (code, signal) => setTimeout(() => settle(code, signal), 1_000).unref());
     child.on('error', (error) => {
       collect(error.message);
       settle(null, null);

@@ -4,7 +4,7 @@
  *   FUZZ=100000 npm test -- fuzz                 the number of runs per property, instead of `runsByDefault`
  *   FUZZ_SEED=7 npm test -- fuzz                 different inputs
  *   FUZZ_SEED=7 FUZZ_PATH=12:0 npm test -- fuzz  only the shrunk failing input
- *   FUZZ_SECONDS=20 …                            the time limit per property, after which its remaining runs are skipped
+ *   FUZZ_SECONDS=20 …                            a time limit per property, for a search. Without it, every run is made
  *
  * run.ts repeats one file on fresh seeds.
  */
@@ -21,7 +21,7 @@ const wholeNumber = (name: string, text: string | undefined, otherwise: number):
 
 const runs = wholeNumber('FUZZ', FUZZ, runsByDefault);
 export const seed = wholeNumber('FUZZ_SEED', FUZZ_SEED, 1);
-const seconds = wholeNumber('FUZZ_SECONDS', FUZZ_SECONDS, 8);
+const seconds = wholeNumber('FUZZ_SECONDS', FUZZ_SECONDS, 0);
 
 /** What a test file did. It sends this to run.ts, if that started it. */
 export interface Effort {
@@ -43,12 +43,12 @@ export function holds<T>(property: fc.IRawProperty<T>, share = 1): Promise<void>
     seed,
     numRuns: Math.max(1, Math.ceil(runs * share)),
     includeErrorInReport: true,
-    interruptAfterTimeLimit: seconds * 1000,
+    ...(seconds > 0 && { interruptAfterTimeLimit: seconds * 1000 }),
     ...(FUZZ_PATH !== undefined && { path: FUZZ_PATH }),
   });
 }
 
-/** Requires that more than `part` of the inputs were of the interesting kind. A fraction, because slow machines run fewer. */
+/** Requires that more than `part` of the inputs were of the interesting kind. A fraction, because the number of runs varies. */
 export function oftenEnough(found: number, drawn: number, part: number): void {
   if (found <= part * drawn) throw new Error(`only ${found} of ${drawn} that were drawn are of the kind that matters`);
 }

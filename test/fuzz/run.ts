@@ -13,14 +13,16 @@ import type { Effort } from './property.ts';
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const limits = { execArgv: ['--enable-source-maps', '--max-old-space-size=512'], timeout: 15 * 60_000 };
-const names = readdirSync(new URL('.', import.meta.url)).flatMap((file) => /^(\w+)\.test\.js$/.exec(file)?.[1] ?? []);
+const names = readdirSync(new URL('.', import.meta.url)).flatMap(
+  (file) => /^(\w+)\.slow\.test\.js$/.exec(file)?.[1] ?? [],
+);
 const [name = '', minutes] = process.argv.slice(2);
 const firstSeed = Number(process.env.FUZZ_SEED ?? Date.now() % 2 ** 30);
 if (!names.includes(name) || !(Number(minutes) > 0)) {
   say(`Usage: node dist/test/fuzz/run.js FILE MINUTES\nFILE is one of ${names.join(', ')}.`);
   process.exit(2);
 }
-const file = fileURLToPath(new URL(`${name}.test.js`, import.meta.url));
+const file = fileURLToPath(new URL(`${name}.slow.test.js`, import.meta.url));
 
 async function runOnce(seed: number): Promise<Effort | null> {
   const env = { FUZZ: '20000', FUZZ_SECONDS: '20', ...process.env, FUZZ_SEED: `${seed}` };

@@ -1,4 +1,4 @@
-/** Two minutes of random simulation, with seeds that no earlier commit has tried. */
+/** A few random simulations, with seeds that no earlier commit has tried. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,8 +32,8 @@ CommitSeeds('start at the hash of the commit, and at a random seed where there i
   }
 });
 
-CommitSeeds('violate nothing in two minutes', () => {
-  const args = ['--from', String(firstSeedIn(root)), '--minutes', '2'];
+CommitSeeds('violate nothing', () => {
+  const args = ['--from', String(firstSeedIn(root)), '--seeds', '10'];
   // This line also explains a run that hangs. After a violation, the simulator prints the command for that one seed.
   process.stdout.write(`To repeat this run: npm run simulate -- ${args.join(' ')}\n`);
   const { SEED, ...env } = process.env;

@@ -3,7 +3,7 @@ import * as assert from 'uvu/assert';
 import { moments, runPowerCut } from '../support/powerCut.ts';
 import { isFull } from '../support/seeds.ts';
 
-/** powerCut.slow.test.ts runs many more seeds. To replay one, call `runPowerCut(moment, seed)`. */
+/** powerCut.soak.test.ts runs many more seeds. To replay one, call `runPowerCut(moment, seed)`. */
 const PowerCuts = suite('power cuts of all nodes');
 
 for (const moment of moments)

@@ -6,7 +6,7 @@ import { seededBugs } from './bugs/table.ts';
 
 const Bugs = suite('seeded bugs of streams and groups');
 
-for (const bug of seededBugs.filter(({ quick, streams, groups }) => !quick && (streams || groups)))
+for (const bug of seededBugs.filter(({ streams, groups }) => streams || groups))
   Bugs(`${bug.name}: the simulator finds it, and the control run passes (${bug.rule})`, async () => {
     const { seed } = await hunt(bug);
     assert.ok(seed !== null, `nothing like ${bug.shows} within ${bug.seeds} seeds`);

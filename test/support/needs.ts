@@ -5,7 +5,9 @@
  *
  * If a package is missing, the test is skipped with a notice on a developer's machine, and fails if CI is set.
  */
-import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { isCi } from '../../scripts/test/tiers.ts';
 
 /** Command -> Debian package. `.ci/run` installs these packages: it reads them from this list. */
 export const packages = {
@@ -18,8 +20,6 @@ export const packages = {
   mke2fs: 'e2fsprogs',
   perl: 'perl-base',
   ip: 'iproute2',
-  tc: 'iproute2',
-  nft: 'nftables',
   chromium: 'chromium',
   // Optional outside CI: page tests take half the CPU time with it (browser.ts).
   'chromium-headless-shell': 'chromium-headless-shell',
@@ -27,14 +27,20 @@ export const packages = {
   promtool: 'prometheus',
   shellcheck: 'shellcheck',
   script: 'bsdutils',
+  nginx: 'nginx',
+  // The module depends on syslog-ng-core, which has the command.
+  'syslog-ng': 'syslog-ng-mod-http',
+} as const;
+
+/** Only the soak needs these. `.ci/run --soak` installs them. */
+export const soakPackages = {
   podman: 'podman',
   runc: 'runc',
   'podman-compose': 'podman-compose',
   iptables: 'iptables',
   wine: 'wine',
-  nginx: 'nginx',
-  // The module depends on syslog-ng-core, which has the command.
-  'syslog-ng': 'syslog-ng-mod-http',
+  tc: 'iproute2',
+  nft: 'nftables',
 } as const;
 
 /** Command -> conda-forge package, for programs that Debian lacks. `.ci/run` reads this list too. */
@@ -43,17 +49,17 @@ export const condaPackages = {
   weed: 'seaweedfs',
 } as const;
 
-export type Needed = keyof typeof packages | keyof typeof condaPackages;
+export type Needed = keyof typeof packages | keyof typeof soakPackages | keyof typeof condaPackages;
 
 const installCommands: Readonly<Record<string, string>> = Object.fromEntries([
-  ...Object.entries(packages).map(([command, name]) => [command, `apt-get install ${name}`]),
+  ...Object.entries({ ...packages, ...soakPackages }).map(([command, name]) => [command, `apt-get install ${name}`]),
   ...Object.entries(condaPackages).map(([command, name]) => [command, `micromamba install -c conda-forge ${name}`]),
 ]);
 
 /** Returns why `command` cannot be run and how to install it, or undefined if it is available. */
 export function lacking(command: Needed, env: NodeJS.ProcessEnv = process.env): string | undefined {
   if (process.platform === 'win32') return `there is no ${command} on Windows`;
-  if (spawnSync('sh', ['-c', `command -v ${command}`], { stdio: 'ignore', env }).status === 0) return undefined;
+  if ((env.PATH ?? '').split(':').some((folder) => existsSync(join(folder, command)))) return undefined;
   return `${command} is not installed (${installCommands[command]})`;
 }
 
@@ -71,7 +77,7 @@ export function allowed(
   // Only a missing package fails CI, because it can be installed. A restriction set by the kernel or the owner cannot be fixed
   // here.
   const isMissing = /(?:apt-get|micromamba) install/.test(reason);
-  if (isMissing && env.CI !== undefined && env.CI !== '' && env.CI !== 'false') throw new Error(reason);
+  if (isMissing && isCi(env)) throw new Error(reason);
   say(`skipped: ${reason}`);
   return false;
 }

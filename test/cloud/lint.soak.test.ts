@@ -30,10 +30,10 @@ when('accepts every command that may be run', async () => {
   const all = [...planned.map(({ argv }) => argv), ...reach, ...asked];
   const once = [...new Map(all.map((argv) => [argv.join(' '), argv])).values()];
   assert.ok(once.length > 80, `${once.length}`);
-  assert.equal(await lint(once), []);
+  assert.equal(lint(once), []);
 });
-when('rejects an invalid command', async () => {
-  const [fault, ...more] = await lint([
+when('rejects an invalid command', () => {
+  const [fault, ...more] = lint([
     ['gcloud', 'compute', 'networks', 'create', 'n', '--subnet-mod=custom'],
     ['gcloud', 'version'],
   ]);

@@ -4,8 +4,10 @@ import * as assert from 'uvu/assert';
 import { writeFiles } from '../../scripts/cloud/deploy.ts';
 import { planOf } from '../../scripts/cloud/plan.ts';
 import { Runner } from '../../scripts/cloud/run.ts';
+import { realWorld } from '../../scripts/cloud/world.ts';
+import { FakeGoogle } from '../support/fakeGoogle.ts';
 import { digest, optionsOf } from './cloudWorld.ts';
-import { hasGcloud, thereAndBack, withFakeGoogle } from './realGcloud.ts';
+import { hasGcloud, thereAndBack, worldOf } from './realGcloud.ts';
 
 const Balancer = suite('load balancer by gcloud');
 
@@ -21,13 +23,15 @@ const Balancer = suite('load balancer by gcloud');
   assert.equal(left, []);
   assert.ok(google.changes.some((change) => change.endsWith('backendServices/distributed-log/setSecurityPolicy')));
 });
-(hasGcloud() ? Balancer : Balancer.skip)('allows only the addresses of the latest deploy', () =>
-  withFakeGoogle(async (world, google) => {
-    const runner = new Runner(world, () => Promise.reject(new Error('no secret is asked for')));
+(hasGcloud() ? Balancer : Balancer.skip)('allows only the addresses of the latest deploy', async () => {
+  const google = new FakeGoogle();
+  await google.start();
+  const runner = new Runner(worldOf(google), () => Promise.reject(new Error('no secret is asked for')));
+  try {
     const found: unknown[] = [];
     for (const cidrs of ['203.0.113.0/24', '198.51.100.0/24,192.0.2.7']) {
       const plan = planOf(optionsOf('deploy', '--allow-cidr', cidrs), digest);
-      writeFiles(world, plan);
+      writeFiles(realWorld, plan);
       await runner.make(plan.steps.filter(({ title }) => title.startsWith('security policy')));
       const policy = [...google.things.values()].find(({ rules }) => rules !== undefined);
       const rules = policy?.rules as { match: { config: { srcIpRanges: string[] } } }[];
@@ -37,6 +41,8 @@ const Balancer = suite('load balancer by gcloud');
       [['203.0.113.0/24'], ['*']],
       [['198.51.100.0/24', '192.0.2.7/32'], ['*']],
     ]);
-  }),
-);
+  } finally {
+    google.stop();
+  }
+});
 Balancer.run();

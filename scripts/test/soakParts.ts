@@ -1,0 +1,59 @@
+/** The parts of the soak. Each takes less than an hour on two cores, and can run by itself. Pure. */
+import { type Parsed, parse } from '../arguments.ts';
+import { tierOf } from './tiers.ts';
+
+export interface SoakPart {
+  readonly about: string;
+  /** The part runs the test files whose path matches and that no earlier part has taken, with all their seeds. */
+  readonly files?: RegExp;
+  /** The part runs this npm script. Each prints `SEED=…` when it finds a violation. */
+  readonly script?: (minutes: number, cores: number) => readonly string[];
+}
+
+export const soakParts: Readonly<Record<string, SoakPart>> = {
+  seeds: {
+    about: 'the simulator on fresh seeds',
+    script: (minutes, cores) => ['simulate', `--minutes=${minutes}`, `--jobs=${cores}`, '--json=results/campaign.json'],
+  },
+  sweeps: { about: 'every scenario with all its seeds', files: /^test\/(?:actors|protocol|simulation)\// },
+  models: { about: 'the model checker in large worlds', files: /^test\/model\// },
+  fuzz: { about: 'every parser on fresh inputs', files: /^test\/fuzz\// },
+  torture: {
+    about: 'real nodes under random faults',
+    files: /torture.*\.soak\./,
+    script: (minutes) => ['torture', `--minutes=${minutes / 2}`],
+  },
+  processes: {
+    about: 'power cuts, packet faults, floods, mixed releases and Windows',
+    files: /^test\/processes\/.*\.soak\./,
+  },
+  cloud: { about: 'the real gcloud against fake APIs, and the image', files: /^test\/(?:cloud|image)\/.*\.soak\./ },
+  kubernetes: { about: 'the Helm chart on a real Kubernetes', script: () => ['test:kubernetes'] },
+  bench: { about: 'short runs of the benchmarks', files: /^test\/bench\/.*\.soak\./ },
+  rest: { about: 'all other heavy suites, such as those of the dashboard', files: /\.soak\./ },
+};
+const names = Object.keys(soakParts);
+
+export const partOf = (path: string): string | undefined =>
+  names.find((name) => tierOf(path) !== 'real' && soakParts[name]?.files?.test(path));
+
+const defaultMinutes = 45;
+export const usage = `npm run soak -- [PART …] [--minutes M]    runs these parts, or all of them
+
+${names.map((name) => `  ${name.padEnd(12)} ${soakParts[name]?.about}`).join('\n')}
+
+  --minutes M  how long the simulator searches (default: ${defaultMinutes}); the torture takes half as long
+
+Each part's commit, counts and failing seeds are saved in results/soak.json.
+`;
+
+export const soakOf = (args: readonly string[]): Parsed<{ parts: readonly string[]; minutes: number }> =>
+  parse(args, { flags: [], values: ['minutes'], files: [0, Infinity] }, (given) => {
+    for (const name of given.files)
+      if (!names.includes(name)) given.faults.push(`there is no part ${name}; accepted: ${names.join(', ')}`);
+    const minutes = given.number('minutes', 'a number above 0, up to 10000', (n) => n > 0 && n <= 10_000);
+    return { parts: given.files.length > 0 ? given.files : names, minutes: minutes ?? defaultMinutes };
+  });
+
+/** The seeds that an output names for replay, as in `SEED=7 npm run simulate` or `FUZZ_SEED=7`. */
+export const seedsIn = (output: string): string[] => [...new Set(output.match(/\b(?:FUZZ_)?SEED=\w+/g))];

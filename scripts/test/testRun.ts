@@ -1,0 +1,117 @@
+/** Runs test files tier by tier, prints each result, and adds them up. Nothing is ever retried. */
+import { execFile, spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { type Counts, type FileOutcome, judge, recapOf } from './judge.ts';
+import { runFiles } from './run.ts';
+import { type Depth, depthVariable, environmentFor, runsOn, type Tier, tierOf, tiers } from './tiers.ts';
+
+/** The directory of package.json. This file runs from dist/scripts/test/. */
+export const root = fileURLToPath(new URL('../../../', import.meta.url));
+export const cores = availableParallelism();
+/** A file that takes longer than this must be hanging. */
+const timeoutsMs: Readonly<Record<Depth, number>> = { quick: 120_000, ci: 480_000, full: 3_000_000 };
+
+export const say = (line: string): void => void process.stdout.write(`${line}\n`);
+export const seconds = (ms: number): number => Math.round(ms / 100) / 10;
+
+export const testFiles = (): string[] =>
+  readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.test.ts'))
+    .map((path) => `test/${path.replaceAll(sep, '/')}`)
+    .sort();
+
+/** The commit under test, with `-dirty` if files have changed since. Null without git. */
+export function commit(): string | null {
+  const { status, stdout } = spawnSync('git', ['describe', '--always', '--dirty', '--exclude=*'], { cwd: root });
+  return status === 0 ? `${stdout}`.trim() : null;
+}
+
+/** Writes a JSON file into results/. */
+export function saveResult(name: string, result: unknown): void {
+  mkdirSync(join(root, 'results'), { recursive: true });
+  writeFileSync(join(root, 'results', name), `${JSON.stringify(result, null, 2)}\n`);
+}
+
+export class TestRun {
+  readonly outcomes: FileOutcome[] = [];
+  readonly tierSeconds: Partial<Record<Tier, number>> = {};
+  readonly #depth: Depth;
+  #skipped = 0;
+
+  constructor(depth: Depth) {
+    this.#depth = depth;
+  }
+
+  get counts(): Counts {
+    const total = (key: 'passed' | 'failed'): number => this.outcomes.reduce((sum, outcome) => sum + outcome[key], 0);
+    return { passed: total('passed'), failed: total('failed'), skipped: this.#skipped };
+  }
+  get failures(): string[] {
+    return this.outcomes.filter(({ failed }) => failed > 0).map(recapOf);
+  }
+
+  /** The linter counts as one test, which passes or fails by its exit code. */
+  lint(): Promise<void> {
+    const beganAt = performance.now();
+    const biome = join(root, 'node_modules', '@biomejs', 'biome', 'bin', 'biome');
+    const options = { cwd: root, timeout: timeoutsMs[this.#depth] };
+    return new Promise((resolve) =>
+      execFile(process.execPath, [biome, 'check', '--max-diagnostics=50'], options, (error, stdout, stderr) => {
+        const [name, failed, ms] = ['lint and format (biome)', error ? 1 : 0, performance.now() - beganAt];
+        resolve(this.#add({ name, passed: 1 - failed, failed, problems: [], output: stdout + stderr, ms }));
+      }),
+    );
+  }
+
+  async files(wanted: readonly string[]): Promise<void> {
+    const able = wanted.filter((name) => runsOn(process.platform, name));
+    if (able.length < wanted.length) say(`skipped: ${wanted.length - able.length} files that need a Unix system`);
+    this.#skipped += wanted.length - able.length;
+    for (const tier of tiers) {
+      const names = able.filter((name) => tierOf(name) === tier);
+      if (names.length === 0) continue;
+      const beganAt = performance.now();
+      const lanes = tier === 'quick' || tier === 'slow' ? Math.min(cores, names.length) : 1;
+      say(`${tier} tier: ${names.length} files, ${lanes} at a time …`);
+      const processes =
+        tier === 'quick'
+          ? Array.from({ length: lanes }, (_, lane) => names.filter((_, i) => i % lanes === lane))
+          : names.map((name) => [name]);
+      const lane = async (): Promise<void> => {
+        for (let next = processes.shift(); next; next = processes.shift()) await this.#process(next);
+      };
+      await Promise.all(Array.from({ length: lanes }, lane));
+      this.tierSeconds[tier] = seconds(performance.now() - beganAt);
+      say(`${tier} tier: ${this.tierSeconds[tier]} s\n`);
+    }
+  }
+
+  async #process(names: readonly string[]): Promise<void> {
+    const files = names.map((name) => ({
+      name,
+      source: readFileSync(join(root, name), 'utf8'),
+      compiled: join(root, 'dist', name.replace(/\.ts$/, '.js')),
+    }));
+    const env = { ...environmentFor(names[0] ?? '', process.env), [depthVariable]: this.#depth };
+    const ended = await runFiles(files, timeoutsMs[this.#depth], env);
+    const judged = judge(ended);
+    this.#skipped += judged.skipped;
+    for (const outcome of judged.files) this.#add(outcome);
+  }
+
+  #add(outcome: FileOutcome): void {
+    const { name, passed, failed, problems, output, ms } = outcome;
+    this.outcomes.push(outcome);
+    say(
+      `${failed ? 'FAILED' : '  ok  '}  ${name}  ${passed} passed${failed ? `, ${failed} failed` : ''}  ${seconds(ms)} s`,
+    );
+    // Tests say why they are skipped, and the seeded bugs print a note if their table is out of date.
+    for (const [line] of output.matchAll(/^skipped: .*$|note: seed .*$/gm)) say(`        ${line}`);
+    if (failed === 0) return;
+    for (const problem of problems) say(`        ${problem}`);
+    say(output.trimEnd().replace(/^/gm, '    '));
+  }
+}
