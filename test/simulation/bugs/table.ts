@@ -34,14 +34,12 @@ export interface SeededBug {
   readonly measured: number;
   /** At least one violation must match this pattern. */
   readonly shows: RegExp;
-  /** Whether the bug is part of the quick tier. */
-  readonly quick: boolean;
 }
 type Row = readonly [name: string, rule: string, replaces: string, world: World, measured: number, shows: RegExp];
 
 const bug = (
   [name, rule, replaces, world, measured, shows]: Row,
-  more: Partial<Pick<SeededBug, 'alsoReplaces' | 'file' | 'groups' | 'quick' | 'seeds' | 'streams'>> = {},
+  more: Partial<Pick<SeededBug, 'alsoReplaces' | 'file' | 'groups' | 'seeds' | 'streams'>> = {},
 ): SeededBug => ({
   name,
   file: name,
@@ -54,18 +52,15 @@ const bug = (
   streams: false,
   groups: false,
   seeds: Math.max(40, 4 * measured),
-  quick: false,
   ...more,
 });
-/** Marks the fastest bug of each kind. Only these few run in the quick tier, to keep it quick. */
-const quick = { quick: true };
 const streams = { streams: true };
 const groups = { groups: true };
 
 export const seededBugs: readonly SeededBug[] = [
   // Promises and elections
   bug(['promiseBeforeDisk', 'R1', 'store/identityFile', 'all', 1, /^I8/]),
-  bug(['promiseForgotten', 'R1, R-D1a', 'protocol/formats/identityRecord', 'all', 1, /^I8/], quick),
+  bug(['promiseForgotten', 'R1, R-D1a', 'protocol/formats/identityRecord', 'all', 1, /^I8/]),
   bug(['halfIsMajority', 'R4, R9', 'protocol/epoch', 'all', 1, /^I5/]),
   bug(['ownLogWins', 'R4, R5', 'protocol/election/ballot', 'longTail', 1, /R7/]),
   bug(['longestLogWins', 'R4', 'protocol/election/ballot', 'longTail', 1, /R7/]),
@@ -73,7 +68,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['wipedVotes', 'R31, R-D4', 'protocol/election/peerTable', ['wipe', 'power'], 2, /^I14/]),
   bug(['majorityForms', 'R25, R59', 'membership/formation', ['lost majority'], 2, /^I30: \d+ clusters were formed/]),
   // Replication
-  bug(['ackBeforeDisk', 'R8', 'replication/follower', 'all', 1, /^I6/], quick),
+  bug(['ackBeforeDisk', 'R8', 'replication/follower', 'all', 1, /^I6/]),
   bug(['leaderCountsItself', 'R9', 'replication/leader/leader', 'all', 7, /^I5/]),
   bug(['commitBeyondMatch', 'R8', 'replication/follower', 'all', 2, /^I9/]),
   bug(['toldAheadOfDisk', 'R8a', 'replication/leader/followers', 'all', 1, /^I5/]),
@@ -93,7 +88,7 @@ export const seededBugs: readonly SeededBug[] = [
   ]),
   bug(['sameEpochCut', 'R7', 'replication/follower', ['one-way cut', 'slow disk'], 10, /R7|R8/]),
   bug(['tornTailTaken', 'R-D3', 'protocol/formats/record', ['power', 'slow disk'], 15, /^I[3-9]/], { seeds: 48 }),
-  bug(['lamportForgets', 'PROTOCOL §9', 'clock', ['blackout'], 1, /^I10/], quick),
+  bug(['lamportForgets', 'PROTOCOL §9', 'clock', ['blackout'], 1, /^I10/]),
   // Membership changes
   bug(['committedVotersCount', 'R26', 'protocol/logicalLog', ['change', 'slow disk', 'clog'], 3, /^I[345]/]),
   bug(['newVotersDecide', 'R27', 'protocol/membership/configuration', ['change', 'slow disk', 'clog'], 2, /^I[345]/]),
@@ -113,7 +108,7 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['lastFileFilled', 'R38', 'protocol/election/ballot', 'fullDisks', 1, /^R38/]),
   bug(['toldKeysUnread', 'R33', 'protocol/logicalLog', 'leadsAnew', 2, /^R10a/]),
   // Reads
-  bug(['tokenIgnored', 'PROTOCOL §6, §8', 'reads/reads', 'all', 1, /^H(13|14|15|20)/], quick),
+  bug(['tokenIgnored', 'PROTOCOL §6, §8', 'reads/reads', 'all', 1, /^H(13|14|15|20)/]),
   bug(['readBeforeBarrier', 'R6, PROTOCOL §6', 'replication/leader/leader', ['power', 'kill', 'isolate'], 28, /^H12/], {
     seeds: 40,
   }),
