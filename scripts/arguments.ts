@@ -112,9 +112,13 @@ export function parse<T>(args: readonly string[], accepted: Accepted, read: (giv
 }
 
 /** Prints the errors, and returns the exit code for invalid arguments. */
-export function reportFaults(command: string, faults: readonly string[]): number {
+export function reportFaults(
+  command: string,
+  faults: readonly string[],
+  stderr: NodeJS.WritableStream = process.stderr,
+): number {
   const help = `${command}${command.startsWith('npm ') ? ' --' : ''} --help`;
-  process.stderr.write(`${command}:\n  ${faults.join('\n  ')}\nSee ${help}.\n`);
+  stderr.write(`${command}:\n  ${faults.join('\n  ')}\nSee ${help}.\n`);
   return 2;
 }
 

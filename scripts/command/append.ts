@@ -6,7 +6,7 @@ import { inSession, inWrites, type Job, toMessages, toStream } from './appending
 import { called } from './called.ts';
 import { type CommandContext, clientCommand } from './clientCommand.ts';
 import { ExitError, exitCodes } from './exitError.ts';
-import { isPipe, linesOf, nameOf } from './inputs.ts';
+import { isPipe, linesOf, nameOf, type Reading } from './inputs.ts';
 import { firstIn } from './missing.ts';
 import { withUpgradeHint } from './streamCalls.ts';
 import { jsonTexts, jsonValues, plainTexts, type TextReader } from './texts.ts';
@@ -36,7 +36,7 @@ export const append = clientCommand({
     if (fault !== null) given.faults.push(`--stream: ${fault}`);
     given.exclude('session', 'stream');
     const files = given.files.length === 0 ? ['-'] : given.files;
-    const words = ['urls', 'session', 'stream'].flatMap((name) =>
+    const kept = ['urls', 'session', 'stream'].flatMap((name) =>
       given.has(name) ? [`--${name}`, given.text(name) ?? ''] : [],
     );
     const isNdjson = given.has('ndjson');
@@ -44,24 +44,27 @@ export const append = clientCommand({
     const readerOf = isNdjson ? jsonReader : plainTexts;
     const from = given.integer('from', { min: 1, max: Number.MAX_SAFE_INTEGER }) ?? 1;
     const again = (next: number): string => {
-      const options = [...(isNdjson ? ['--ndjson'] : []), ...words, '--from', `${next}`, ...given.files];
+      const options = [...(isNdjson ? ['--ndjson'] : []), ...kept, '--from', `${next}`, ...given.files];
       const input = files.includes('-') ? ' (with the same input)' : '';
       return `${called} append ${options.map((word) => quoted(word)).join(' ')}${input}`;
     };
-    return async (talk) => {
-      if (process.stdin.isTTY && files.includes('-'))
-        process.stderr.write('Type one message per line. Press Ctrl-D to finish.\n');
-      const total = await validateInput({ files, readerOf }, talk);
-      await awaitLeader(talk);
-      const job: Job = { texts: textsOf({ files, readerOf, from }, talk.signal), from, total, again };
-      if (stream !== undefined) await withUpgradeHint(inWrites(job, toStream(talk.log, stream, isNdjson), talk));
-      else await (session === undefined ? inWrites(job, toMessages(talk.log), talk) : inSession(job, session, talk));
-      await talk.out.flush();
+    return async (context) => {
+      if (context.io.stdin.isTTY && files.includes('-'))
+        context.warn('Type one message per line. Press Ctrl-D to finish.\n');
+      const total = await validateInput({ files, readerOf }, context);
+      await awaitLeader(context);
+      const job: Job = { texts: textsOf({ files, readerOf, from }, context), from, total, again };
+      if (stream !== undefined) await withUpgradeHint(inWrites(job, toStream(context.log, stream, isNdjson), context));
+      else
+        await (session === undefined
+          ? inWrites(job, toMessages(context.log), context)
+          : inSession(job, session, context));
+      await context.out.flush();
       // After exit code 1, a script may assume that nothing was written and append the input again.
-      if (talk.signal.reason?.code === exitCodes.failed)
+      if (context.signal.reason?.code === exitCodes.failed)
         throw new ExitError(
           'partly',
-          `${talk.signal.reason.message}\nAll messages were appended; only this report failed.`,
+          `${context.signal.reason.message}\nAll messages were appended; only this report failed.`,
         );
     };
   },
@@ -87,11 +90,11 @@ interface Input {
 }
 
 /** Yields the messages as they are read, one array per chunk of input. */
-async function* textsOf({ files, readerOf, from = 1 }: Input, signal: AbortSignal): AsyncGenerator<readonly string[]> {
+async function* textsOf({ files, readerOf, from = 1 }: Input, reading: Reading): AsyncGenerator<readonly string[]> {
   let left = from - 1;
   for (const file of files) {
     const read = readerOf(nameOf(file));
-    for await (const lines of linesOf(file, signal)) {
+    for await (const lines of linesOf(file, reading)) {
       const texts = read(lines);
       yield texts.slice(left);
       left = Math.max(0, left - texts.length);
@@ -108,12 +111,12 @@ async function* textsOf({ files, readerOf, from = 1 }: Input, signal: AbortSigna
  * Validates all files before anything is written, because an append cannot be undone. Pipes are skipped, since they can be read
  * only once. Returns the number of messages, or undefined if an input was skipped.
  */
-async function validateInput(input: Input, { progress, signal }: CommandContext): Promise<number | undefined> {
+async function validateInput(input: Input, context: CommandContext): Promise<number | undefined> {
   const files = input.files.filter((file) => !isPipe(file));
   let count = 0;
-  for await (const texts of textsOf({ ...input, files }, signal)) {
+  for await (const texts of textsOf({ ...input, files }, context)) {
     count += texts.length;
-    progress.tell(() => `reading: ${count} messages`);
+    context.progress.tell(() => `reading: ${count} messages`);
   }
   return files.length === input.files.length ? count : undefined;
 }

@@ -59,18 +59,18 @@ export function toStream(log: Log<string>, name: string, areJson: boolean): Dest
 const lastAnswersMs = 5_000;
 
 /** Sends one batch at a time, which keeps the messages in order. */
-export async function inWrites(job: Job, destination: Destination, talk: CommandContext): Promise<void> {
-  const { out, progress, isJson, signal } = talk;
+export async function inWrites(job: Job, destination: Destination, context: CommandContext): Promise<void> {
+  const { out, progress, isJson, signal } = context;
   const lastAnswers = laterThan(signal, lastAnswersMs);
-  let [count, underWay] = [0, 0];
+  let [count, inFlight] = [0, 0];
   let failure: unknown;
   try {
     for await (const texts of job.texts) {
       for (const piece of piecesOf(texts)) {
         signal.throwIfAborted();
-        underWay = piece.length;
+        inFlight = piece.length;
         const position = await destination.write(piece, lastAnswers);
-        underWay = 0;
+        inFlight = 0;
         count += piece.length;
         if (isJson) await out.say(`${JSON.stringify({ count: piece.length, ...position })}\n`);
         progress.tell(() => progressText(job, count));
@@ -78,7 +78,13 @@ export async function inWrites(job: Job, destination: Destination, talk: Command
     }
     signal.throwIfAborted();
   } catch (error) {
-    failure = endingOf(error, { count, underWay, next: job.from + count, again: job.again, read: destination.read });
+    failure = withResumeCommand(error, {
+      count,
+      inFlight,
+      next: job.from + count,
+      again: job.again,
+      read: destination.read,
+    });
   }
   progress.clear();
   if (!isJson && (count > 0 || failure === undefined)) await out.say(`${destination.summary(count)}\n`);
@@ -114,7 +120,7 @@ export async function inSession(
     });
     if (end !== undefined) throw end;
   } catch (error) {
-    failure = endingOf(error, { ...tally, underWay: 0, again: job.again, read: 'read' });
+    failure = withResumeCommand(error, { ...tally, inFlight: 0, again: job.again, read: 'read' });
   }
   progress.clear();
   const { count, next } = tally;
@@ -137,32 +143,32 @@ function summaryOf(count: number, firstId: number, lastId: number): string {
 const progressText = ({ from, total }: Job, count: number): string =>
   `${from - 1 + count}${total === undefined ? '' : ` of ${total}`} messages`;
 
-interface Left extends Pick<Destination, 'read'> {
+interface ResumePoint extends Pick<Destination, 'read'> {
   readonly count: number;
   /** The first message that has not been acknowledged. */
   readonly next: number;
   /** The number of messages in the write that got no answer. */
-  readonly underWay: number;
+  readonly inFlight: number;
   again(next: number): string;
 }
 
 /** Adds instructions for resuming to an error. If nothing was written, the error is returned unchanged. */
-function endingOf(error: unknown, { count, next, underWay, again, read }: Left): unknown {
+function withResumeCommand(error: unknown, { count, next, inFlight, again, read }: ResumePoint): unknown {
   const outcome = error instanceof LogError ? error.outcome : undefined;
   if (count === 0 && (outcome === undefined || outcome === 'not_done')) return error;
   if (error instanceof ExitError && error.code === exitCodes.brokenPipe) return error;
   const isStopped = (error instanceof ExitError && error.code === exitCodes.interrupted) || isAborted(error);
   const reason = isStopped ? [] : [error instanceof LogError ? wordsOf(error) : (error as Error).message];
-  const isOpen = underWay > 0 && outcome === 'unknown';
-  const behind = next + underWay;
-  const way = isOpen
+  const isOpen = inFlight > 0 && outcome === 'unknown';
+  const afterWrite = next + inFlight;
+  const advice = isOpen
     ? [
-        `${underWay === 1 ? `Message ${next}` : `Messages ${next} to ${behind - 1}`} of the input may be in the log, or may still arrive. To check: ${called} ${read} --last ${underWay}`,
-        `If so, resume with: ${again(behind)}`,
+        `${inFlight === 1 ? `Message ${next}` : `Messages ${next} to ${afterWrite - 1}`} of the input may be in the log, or may still arrive. To check: ${called} ${read} --last ${inFlight}`,
+        `If so, resume with: ${again(afterWrite)}`,
         `If not, resume with: ${again(next)}`,
       ]
-    : [`To resume: ${again(outcome === 'done' ? behind : next)}`];
-  return new ExitError(isStopped ? 'interrupted' : 'partly', [...reason, ...way].join('\n'), { cause: error });
+    : [`To resume: ${again(outcome === 'done' ? afterWrite : next)}`];
+  return new ExitError(isStopped ? 'interrupted' : 'partly', [...reason, ...advice].join('\n'), { cause: error });
 }
 const isAborted = (error: unknown): boolean => error instanceof LogError && error.code === 'ABORTED';
 

@@ -16,9 +16,11 @@ const actions = new Map<string, Command>([
 export const archive: Command = {
   summary: 'check or restore the archive in an object store, or set what it keeps',
   help: [...actions.values()].map(({ help }) => help).join('\n\n'),
-  run: async ([word = '', ...args]) =>
-    actions.get(word)?.run(args) ??
-    reportFaults(`${called} archive`, [
-      `ACTION: ${word || '(nothing given)'}; accepted: ${[...actions.keys()].join(', ')}`,
-    ]),
+  run: async ([word = '', ...args], io) =>
+    actions.get(word)?.run(args, io) ??
+    reportFaults(
+      `${called} archive`,
+      [`ACTION: ${word || '(nothing given)'}; accepted: ${[...actions.keys()].join(', ')}`],
+      io.stderr,
+    ),
 };

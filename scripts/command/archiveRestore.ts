@@ -34,7 +34,7 @@ ${urlHelp}
 
   --before ID|TIME      stop before this id, or before a time such as 2026-03-01T15:00:00Z (default: restore everything)
   --node-id ID          the node that will run on DIR (default: NODE_ID)`,
-  run: async (args) => {
+  run: async (args, io) => {
     const given = new Arguments(args, {
       flags: [],
       values: ['before', 'node-id'],
@@ -44,15 +44,16 @@ ${urlHelp}
     if (given.files.length > 2) given.faults.push('too many arguments; accepted: URL and DIR');
     const lacksFolder = folder === '' || folder.includes('://');
     if (lacksFolder) given.faults.push('DIR: (nothing given); accepted: an empty or new folder, after the URL');
-    const location = lacksFolder ? undefined : locationOf(url, given);
+    const location = lacksFolder ? undefined : locationOf(url, given, io);
     const before = beforeOf(given);
-    const reader = new Reader(process.env, textIn);
+    const reader = new Reader(io.env, textIn);
     const nodeId = nodeIdOf(given, reader);
     const segmentBytes = reader.integer('SEGMENT_MB', 32) * 1024 * 1024;
     const marker = reader.text('DATA_MARKER');
     given.faults.push(...faultLines(reader.faults));
-    if (!location || nodeId === undefined || given.faults.length > 0) return reportFaults(name, given.faults);
-    return withArchive(location, `${folder} is not restored`, async ({ source, timeline, progress, run }) => {
+    if (!location || nodeId === undefined || given.faults.length > 0)
+      return reportFaults(name, given.faults, io.stderr);
+    return withArchive(location, `${folder} is not restored`, io, async ({ source, timeline, progress, run }) => {
       const lock = await takeFolder(folder, marker);
       const restored = await run(
         restore(source, {

@@ -30,19 +30,19 @@ for confirmation.
     const seconds = (given.integer('days', { min: 1, max: 100_000 }) ?? 0) * secondsInDay;
     given.exclude('all', 'days');
     if (!given.has('all') && !given.has('days')) given.faults.push('--days or --all: (nothing given)');
-    return async (talk) => {
-      const seen = await clusterNow(talk);
+    return async (context) => {
+      const seen = await clusterNow(context);
       const { archive } = seen.view;
       if (!archive) throw unchanged('this cluster has no archive. To create one, start all nodes with ARCHIVE_URL');
-      if (archive.seconds === seconds) await confirmState(seen, { archive: { seconds } }, talk);
+      if (archive.seconds === seconds) await confirmState(seen, { archive: { seconds } }, context);
       else {
-        process.stderr.write(`${wordsOfLimit(seconds, seen.view)}\n`);
-        if (seconds > 0) await warnOfUnkeptStreams(seen, talk);
-        await confirm(given.has('yes'), talk.signal);
-        await change(seen, { seconds }, talk);
+        context.warn(`${wordsOfLimit(seconds, seen.view)}\n`);
+        if (seconds > 0) await warnOfUnkeptStreams(seen, context);
+        await confirm(given.has('yes'), context);
+        await change(seen, { seconds }, context);
       }
       const words = `The archive's retention is set: ${ageLimit({ seconds })}.`;
-      await talk.out.say(`${talk.isJson ? JSON.stringify({ archive: { seconds } }) : words}\n`);
+      await context.out.say(`${context.isJson ? JSON.stringify({ archive: { seconds } }) : words}\n`);
     };
   },
 });
@@ -66,16 +66,16 @@ the cluster can never read it again. First restart all nodes without ARCHIVE_URL
   --json                print JSON: {"archive":"off"}`,
   flags: ['yes'],
   values: [],
-  plan: (given) => async (talk) => {
-    const seen = await clusterNow(talk);
+  plan: (given) => async (context) => {
+    const seen = await clusterNow(context);
     const { view } = seen;
     if (view.archive) {
-      await checkNoneArchives(talk);
-      process.stderr.write(`${wordsOfOff(view, view.archive).join('\n')}\n`);
-      await confirm(given.has('yes'), talk.signal);
-      await change(seen, 'off', talk);
-    } else if (view.format.agreed >= formatOfArchives) await confirmState(seen, { archive: 'off' }, talk);
-    await talk.out.say(`${talk.isJson ? JSON.stringify({ archive: 'off' }) : 'The archive is off.'}\n`);
+      await checkNoneArchives(context);
+      context.warn(`${wordsOfOff(view, view.archive).join('\n')}\n`);
+      await confirm(given.has('yes'), context);
+      await change(seen, 'off', context);
+    } else if (view.format.agreed >= formatOfArchives) await confirmState(seen, { archive: 'off' }, context);
+    await context.out.say(`${context.isJson ? JSON.stringify({ archive: 'off' }) : 'The archive is off.'}\n`);
   },
 });
 
@@ -105,17 +105,17 @@ function wordsOfOff({ first_id, keep }: ClusterView, archive: NonNullable<Cluste
 const checkAgainMs = 100;
 
 /** Makes the change, and waits until the cluster shows it. A follower's view may lag behind the leader's answer. */
-async function change({ url, view }: Seen, archive: ArchiveChange, talk: CommandContext): Promise<void> {
-  const told = await changeCluster({ url, revision: view.revision, change: { archive } }, talk);
-  if (told.kind === 'refused') throw unchanged(told.words);
+async function change({ url, view }: Seen, archive: ArchiveChange, context: CommandContext): Promise<void> {
+  const result = await changeCluster({ url, revision: view.revision, change: { archive } }, context);
+  if (result.kind === 'refused') throw unchanged(result.words);
   const wanted = archive === 'off' ? undefined : archive.seconds;
-  const giveUpAt = performance.now() + talk.target.timeoutMs;
-  while ((await clusterNow(talk)).view.archive?.seconds !== wanted) {
+  const giveUpAt = performance.now() + context.target.timeoutMs;
+  while ((await clusterNow(context)).view.archive?.seconds !== wanted) {
     if (performance.now() > giveUpAt)
       throw new ExitError(
         'partly',
         `The leader accepted the change, but the cluster does not show it. See: ${called} status`,
       );
-    await pause(checkAgainMs, undefined, { signal: talk.signal });
+    await pause(checkAgainMs, undefined, { signal: context.signal });
   }
 }

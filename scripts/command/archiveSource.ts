@@ -15,6 +15,7 @@ import {
 import type { Arguments } from '../arguments.ts';
 import { messageOf } from '../node/messageOf.ts';
 import { tableOfTimelines, wordsOfBefore } from './archiveWords.ts';
+import type { Io } from './command.ts';
 import { ExitError, exitCodes } from './exitError.ts';
 import { Progress } from './progress.ts';
 
@@ -22,8 +23,8 @@ export const urlHelp = `URL is the cluster's ARCHIVE_URL (default: that variable
 lists them and stops. The store's credentials come from the environment, as for a node.`;
 
 /** A URL that is refused is not shown, because it may contain credentials. */
-export function locationOf(text: string | undefined, given: Arguments): ArchiveLocation | undefined {
-  const url = text ?? process.env.ARCHIVE_URL?.trim();
+export function locationOf(text: string | undefined, given: Arguments, { env }: Io): ArchiveLocation | undefined {
+  const url = text ?? env.ARCHIVE_URL?.trim();
   const location = parseArchiveUrl(url ?? '');
   if (!('fault' in location)) return location;
   if (!url) given.faults.push(`URL: (nothing given, and no ARCHIVE_URL); accepted: ${archiveUrlForms}`);
@@ -87,12 +88,13 @@ function wordsOfError(error: ArchiveError): string {
 export async function withArchive(
   location: ArchiveLocation,
   failed: string,
+  io: Io,
   work: (archive: OpenArchive) => Promise<string>,
 ): Promise<number> {
-  const progress = new Progress(process.stderr);
-  const tell = (words: string): void => {
+  const progress = new Progress(io.stderr);
+  const tell = (text: string): void => {
     progress.clear();
-    process.stderr.write(`${words}\n`);
+    io.stderr.write(`${text}\n`);
   };
   const interrupt = (): void => {
     tell(`${failed}: interrupted. To start over, run the same command again.`);
@@ -104,7 +106,7 @@ export async function withArchive(
   const root = named?.parent ?? location;
   let store: ReturnType<typeof openStore>;
   try {
-    store = openStore(root, process.env);
+    store = openStore(root, io.env);
   } catch (error) {
     tell(`${failed}: ${messageOf(error)}`);
     return exitCodes.failed;
@@ -121,7 +123,7 @@ export async function withArchive(
     const timeline = await run(chooseTimeline(source, root.url, named?.name ?? null));
     const report = await work({ source, timeline, progress, run });
     progress.clear();
-    process.stdout.write(`${report}\n`);
+    io.stdout.write(`${report}\n`);
     return exitCodes.done;
   } catch (error) {
     if (!(error instanceof ArchiveError || error instanceof ExitError)) throw error;

@@ -20,12 +20,12 @@ Downloads the archive, and checks every checksum and that no object is missing b
 or names the first bad object and exits with 1. It needs no cluster, and does not disturb one that is running.
 
 ${urlHelp}`,
-  run: async (args) => {
+  run: async (args, io) => {
     const given = new Arguments(args, { flags: [], values: [], files: [0, Number.POSITIVE_INFINITY] });
     if (given.files.length > 1) given.faults.push('too many arguments; accepted: URL');
-    const location = locationOf(given.files[0], given);
-    if (!location || given.faults.length > 0) return reportFaults(name, given.faults);
-    return withArchive(location, 'The archive is not verified', async ({ source, timeline, progress, run }) => {
+    const location = locationOf(given.files[0], given, io);
+    if (!location || given.faults.length > 0) return reportFaults(name, given.faults, io.stderr);
+    return withArchive(location, 'The archive is not verified', io, async ({ source, timeline, progress, run }) => {
       const { earliest, end, chunks, bytes, earlier, foreign } = await run(
         verify(source, timeline, (done, share) => progress.tell(() => wordsOfProgress('Verifying', done, share))),
       );

@@ -31,17 +31,13 @@ every run writes anew. restore reads both files. Consumer groups are not saved.
   flags: ['stale'],
   values: [],
   files: [1, 1],
-  plan: (given) => async (talk) => {
+  plan: (given) => async (context) => {
     const [path = ''] = given.files;
     const isStale = given.has('stale');
-    const { isJson, out, progress, signal, target } = talk;
-    const log = isStale ? await connectToFullestNode(talk) : talk.log;
+    const { isJson, out, signal } = context;
+    const log = isStale ? await connectToFullestNode(context) : context.log;
     try {
-      const warn = (text: string): void => {
-        progress.clear();
-        process.stderr.write(text);
-      };
-      const job = { log, target, path, isStale, signal, progress, warn };
+      const job = { ...context, log, path, isStale };
       await checkStreamsFile(job);
       const { count, added, bytes } = await saveLog(job);
       if (!isJson) await out.say(`${count} messages, ${sizeOf(bytes)}: ${added} new\n`);
@@ -50,10 +46,10 @@ every run writes anew. restore reads both files. Consumer groups are not saved.
         await out.say(`${JSON.stringify({ count, new: added, bytes, ...(isStale && { stale: true }), streams })}\n`);
       else if (streams) await out.say(`${wordsOfTotals(streams)}, ${sizeOf(streams.bytes)}: ${streamsPathOf(path)}\n`);
     } catch (error) {
-      if (error instanceof LogError && !isStale && !signal.aborted) await suggestStale(talk);
+      if (error instanceof LogError && !isStale && !signal.aborted) await suggestStale(context);
       throw withResumeHint(fileError(path, error), signal);
     } finally {
-      if (log !== talk.log) await log.close();
+      if (log !== context.log) await log.close();
     }
   },
 });
@@ -155,11 +151,8 @@ async function connectToFullestNode({
   throw refusal ? new ExitError('failed', wordsOf(refusal)) : errors[0];
 }
 
-async function suggestStale({ target, progress }: CommandContext): Promise<void> {
+async function suggestStale({ target, warn }: CommandContext): Promise<void> {
   const nodes = await askNodes(target.urls);
   if (hasLeader(nodes) || nodes.every(({ health }) => health === undefined)) return;
-  progress.clear();
-  process.stderr.write(
-    `A backup needs a majority. To save what the remaining nodes have: ${called} backup --stale FILE\n`,
-  );
+  warn(`A backup needs a majority. To save what the remaining nodes have: ${called} backup --stale FILE\n`);
 }

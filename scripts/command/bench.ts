@@ -38,9 +38,9 @@ export const bench = clientCommand({
   plan: (given) => {
     const clients = given.integer('clients', { min: 1, max: 1_000 }) ?? 1;
     const writes = given.integer('write', { min: 1, max: 10_000_000 }) ?? 0;
-    return async (talk) => {
-      const rows = await measured(talk, clients, writes);
-      await talk.out.say(talk.isJson ? `${JSON.stringify({ rows })}\n` : tableOf(rows));
+    return async (context) => {
+      const rows = await measured(context, clients, writes);
+      await context.out.say(context.isJson ? `${JSON.stringify({ rows })}\n` : tableOf(rows));
     };
   },
 });
@@ -49,7 +49,7 @@ export const bench = clientCommand({
 type Call = (session: Session<string>) => Promise<number>;
 
 async function measured(
-  { log, target, progress, signal }: CommandContext,
+  { log, target, progress, warn, signal }: CommandContext,
   clients: number,
   writes: number,
 ): Promise<Row[]> {
@@ -85,7 +85,7 @@ async function measured(
   };
   await readLast(log); // Fail early if there is no leader.
   for (const { url, health } of await askNodes(target.urls)) {
-    if (health === undefined) process.stderr.write(`${url} does not answer\n`);
+    if (health === undefined) warn(`${url} does not answer\n`);
     else await measure(`round trip to ${health.node_id}`, () => roundTrip(url));
   }
   if (lastId > 0) {
@@ -115,7 +115,7 @@ async function measured(
   }
   await measure('read the last, linearizable', readLast);
   if (writes > 0) {
-    process.stderr.write(`writing ${writes} messages of ${content.length} bytes: they will stay in the log\n`);
+    warn(`writing ${writes} messages of ${content.length} bytes: they will stay in the log\n`);
     const write: Call = async (session) => ((await session.append(content, { signal })) ? 1 : 0);
     await measure('write', write, writes);
   }

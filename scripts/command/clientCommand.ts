@@ -8,7 +8,7 @@ import { connect, type Log, LogError } from '../../client/node.ts';
 import { type Accepted, Arguments, reportFaults } from '../arguments.ts';
 import { textIn } from '../node/textFile.ts';
 import { called } from './called.ts';
-import type { Command } from './command.ts';
+import type { Command, Io } from './command.ts';
 import { ExitError, exitCodes } from './exitError.ts';
 import { InputFault } from './lines.ts';
 import { askNodes, hasLeader, withoutLeader } from './nodes.ts';
@@ -20,10 +20,12 @@ import { type Target, targetOf, targetWords } from './target.ts';
 export interface CommandContext {
   readonly log: Log<string>;
   readonly target: Target;
-  readonly files: readonly string[];
+  readonly io: Io;
   readonly isJson: boolean;
   readonly out: Output;
   readonly progress: Progress;
+  /** Erases the progress line, and writes to standard error. */
+  warn(text: string): void;
   /** Aborted on Ctrl-C or when the output fails. Its reason is the `ExitError` that the command exits with. */
   readonly signal: AbortSignal;
 }
@@ -35,7 +37,7 @@ export interface ClientCommand extends Accepted {
   readonly usage: string;
   readonly help: string;
   /** Reads the command's own options, and returns the function that does the work. */
-  plan(given: Arguments): (talk: CommandContext) => Promise<void>;
+  plan(given: Arguments): (context: CommandContext) => Promise<void>;
 }
 
 export function clientCommand(one: ClientCommand): Command {
@@ -44,7 +46,7 @@ export function clientCommand(one: ClientCommand): Command {
   return {
     summary,
     help: `${name} ${usage}\n\n${help}\n${targetWords.help}\n\n${targetWords.environment}`,
-    run: async (args) => {
+    run: async (args, io) => {
       const accepted = {
         flags: [...flags, 'json'],
         values: [...values, ...targetWords.values],
@@ -52,46 +54,43 @@ export function clientCommand(one: ClientCommand): Command {
       };
       const given = new Arguments(args, accepted);
       const work = plan(given);
-      const target = targetOf(given, process.env, textIn);
-      if (target !== undefined) return run(work, given, target);
-      return reportFaults(name, given.faults);
+      const target = targetOf(given, io.env, textIn);
+      if (target !== undefined) return run(work, { target, io, isJson: given.has('json') });
+      return reportFaults(name, given.faults, io.stderr);
     },
   };
 }
 
-/** npm forwards the SIGINT that the terminal has already sent us. Signals this close together count as one key press. */
-const duplicateSigintMs = 500;
-
-async function run(work: (talk: CommandContext) => Promise<void>, given: Arguments, target: Target): Promise<number> {
-  const end = new AbortController();
-  let interruptedAt = Number.POSITIVE_INFINITY;
-  const interrupt = (): void => {
-    if (performance.now() - interruptedAt > duplicateSigintMs) process.exit(exitCodes.interrupted); // A second Ctrl-C.
-    interruptedAt = Math.min(interruptedAt, performance.now());
-    end.abort(new ExitError('interrupted'));
+async function run(
+  work: (context: CommandContext) => Promise<void>,
+  { target, io, isJson }: Pick<CommandContext, 'target' | 'io' | 'isJson'>,
+): Promise<number> {
+  const stop = new AbortController();
+  const { signal } = stop;
+  io.catchInterrupt().addEventListener('abort', () => stop.abort(new ExitError('interrupted')));
+  io.stderr.on('error', () => {}); // There is nowhere left to report this.
+  const out = new Output(io.stdout, (error) => stop.abort(error));
+  const progress = new Progress(io.stderr);
+  const warn = (text: string): void => {
+    progress.clear();
+    io.stderr.write(text);
   };
-  process.on('SIGINT', interrupt);
-  process.stderr.on('error', () => {}); // There is nowhere left to report this.
-  const out = new Output(process.stdout, (ending) => end.abort(ending));
-  const progress = new Progress(process.stderr);
   const { urls, timeoutMs, auth, isOwnNode } = target;
   if (isOwnNode) acceptOwnCertificate();
   const log = connect(urls, { timeoutMs, notice: (text) => progress.tell(() => text), ...(auth && { auth }) });
-  const { signal } = end;
-  let ending: ExitError | undefined;
+  let exit: ExitError | undefined;
   try {
-    await work({ log, target, files: given.files, isJson: given.has('json'), out, progress, signal });
+    await work({ log, target, io, isJson, out, progress, warn, signal });
   } catch (error) {
-    ending = await endingOf(error, end.signal, target);
+    exit = await toExitError(error, signal, target);
   } finally {
     progress.clear();
   }
   await out.flush();
   await log.close();
-  process.off('SIGINT', interrupt);
-  if (signal.aborted && ending === undefined) ending = signal.reason as ExitError;
-  if (ending !== undefined && ending.message !== '') process.stderr.write(`${ending.message}\n`);
-  return ending?.code ?? exitCodes.done;
+  if (signal.aborted) exit ??= signal.reason as ExitError;
+  if (exit?.message) warn(`${exit.message}\n`);
+  return exit?.code ?? exitCodes.done;
 }
 
 /**
@@ -105,7 +104,7 @@ function acceptOwnCertificate(): void {
 }
 
 /** Turns an expected error into an `ExitError`. Anything else is a bug, and is rethrown. */
-async function endingOf(error: unknown, signal: AbortSignal, { urls }: Target): Promise<ExitError> {
+async function toExitError(error: unknown, signal: AbortSignal, { urls }: Target): Promise<ExitError> {
   if (error instanceof ExitError) return error;
   if (signal.aborted && signal.reason instanceof ExitError) return signal.reason;
   if (error instanceof InputFault) return new ExitError('failed', error.message);

@@ -148,10 +148,10 @@ export async function confirmState({ url, isLeader, view }: Seen, change: Change
   const { revision, is_changing } = view;
   // While an old release leads, nothing can have changed.
   if ((isLeader && !is_changing) || leaderTooOld(view) !== null) return revision;
-  const told = await changeCluster({ url, revision, change }, caller);
-  if (told.kind === 'done') return told.revision;
+  const result = await changeCluster({ url, revision, change }, caller);
+  if (result.kind === 'done') return result.revision;
   throw new ExitError(
     'failed',
-    `The cluster appears to be in this state already, but the leader has not confirmed it: ${told.words}`,
+    `The cluster appears to be in this state already, but the leader has not confirmed it: ${result.words}`,
   );
 }

@@ -65,8 +65,8 @@ export function planOf(ids: readonly number[], newDisks: readonly number[], view
     return refused(`To change the voters, upgrade the log format first: ${called} upgrade\n${meaningOfUpgrade}`);
   const lines = [
     ...newcomers.map(({ id, missing }) => {
-      const how = newDisks.includes(id) ? 'will become a voter in place of its lost disk' : 'will become a voter';
-      return `${id} ${how}${missing ? ` after it has caught up (${missing} entries behind)` : ''}.`;
+      const change = newDisks.includes(id) ? 'will become a voter in place of its lost disk' : 'will become a voter';
+      return `${id} ${change}${missing ? ` after it has caught up (${missing} entries behind)` : ''}.`;
     }),
     ...leaving.map(
       ({ id, is_up }) => `${id} will no longer vote${is_up ? '; it keeps replicating until you stop it' : ''}.`,

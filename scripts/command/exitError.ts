@@ -16,9 +16,9 @@ export const exitCodes = {
 export class ExitError extends Error {
   readonly code: number;
 
-  constructor(how: keyof typeof exitCodes, words = '', options?: ErrorOptions) {
-    super(words, options);
+  constructor(kind: keyof typeof exitCodes, message = '', options?: ErrorOptions) {
+    super(message, options);
     this.name = 'ExitError';
-    this.code = exitCodes[how];
+    this.code = exitCodes[kind];
   }
 }

@@ -46,13 +46,13 @@ export const group = clientCommand({
       backoff_ms: given.integer('backoff-ms', { min: 0, max: maxWaitMs }),
       tries: given.number('tries', `0, or integer ${minTries}..${maxTries}`, isTries),
     };
-    return async (talk) => {
-      const calls = new GroupCalls(new StreamCalls(talk), name);
+    return async (context) => {
+      const calls = new GroupCalls(new StreamCalls(context), name);
       try {
-        await withUpgradeHint(given.has('delete') ? remove(calls, name, talk) : put(calls, wanted, talk));
+        await withUpgradeHint(given.has('delete') ? remove(calls, name, context) : put(calls, wanted, context));
       } catch (error) {
         const unsure = `The change may or may not have been made. To check: ${called} groups ${name}`;
-        if (talk.signal.aborted) throw new ExitError('interrupted', unsure);
+        if (context.signal.aborted) throw new ExitError('interrupted', unsure);
         if (error instanceof LogError && error.outcome === 'unknown')
           throw new ExitError('partly', `${error.message}\n${unsure}`);
         if (hasCode(error, 'GROUP_NOT_FOUND'))
@@ -68,10 +68,9 @@ interface Wanted {
   readonly from: string | undefined;
 }
 
-async function put(calls: GroupCalls, wanted: Wanted, { isJson, out }: CommandContext): Promise<void> {
+async function put(calls: GroupCalls, wanted: Wanted, { isJson, out, warn }: CommandContext): Promise<void> {
   const { settings, isNew } = await calls.put({ ...wanted, streams: wanted.streams ?? (await calls.get()).streams });
-  if (wanted.from !== undefined && !isNew)
-    process.stderr.write('The group exists already, so --from does not move it.\n');
+  if (wanted.from !== undefined && !isNew) warn('The group exists already, so --from does not move it.\n');
   const words = `The group ${settings.group} reads ${settings.streams}.\n${wordsOfSettings(settings)}`;
   await out.say(`${isJson ? JSON.stringify(settings) : words}\n`);
 }

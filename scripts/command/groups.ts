@@ -22,21 +22,21 @@ messages in dead/NAME. With NAME, it also shows that group's settings and the 20
     const [name, ...more] = given.files;
     if (name !== undefined) checkGroupName(name, 'NAME', given);
     for (const word of more) given.faults.push(`${word}: unexpected argument`);
-    return (talk) => withUpgradeHint(name === undefined ? list(talk) : show(name, talk));
+    return (context) => withUpgradeHint(name === undefined ? list(context) : show(name, context));
   },
 });
 
-async function list(talk: CommandContext): Promise<void> {
-  const rows = await talk.log.listGroups({ signal: talk.signal });
-  if (talk.isJson) for (const row of rows) await talk.out.say(`${JSON.stringify(row)}\n`);
-  else if (rows.length === 0) process.stderr.write('There are no consumer groups.\n');
-  else await talk.out.say(tableOf(rows));
+async function list(context: CommandContext): Promise<void> {
+  const rows = await context.log.listGroups({ signal: context.signal });
+  if (context.isJson) for (const row of rows) await context.out.say(`${JSON.stringify(row)}\n`);
+  else if (rows.length === 0) context.warn('There are no consumer groups.\n');
+  else await context.out.say(tableOf(rows));
 }
 
-async function show(name: string, talk: CommandContext): Promise<void> {
-  const group = await talk.log.describeGroup(name, { signal: talk.signal });
-  if (talk.isJson) return talk.out.say(`${JSON.stringify(group)}\n`);
-  await talk.out.say(`${tableOf([group])}\n${wordsOfSettings(group)}\n`);
+async function show(name: string, context: CommandContext): Promise<void> {
+  const group = await context.log.describeGroup(name, { signal: context.signal });
+  if (context.isJson) return context.out.say(`${JSON.stringify(group)}\n`);
+  await context.out.say(`${tableOf([group])}\n${wordsOfSettings(group)}\n`);
   const rows = group.behind.map(({ stream, lag, failures, worker, error = '' }) => [
     stream,
     `${lag}`,
@@ -45,7 +45,7 @@ async function show(name: string, talk: CommandContext): Promise<void> {
     visible(error),
   ]);
   if (rows.length > 0)
-    await talk.out.say(`\n${aligned([['stream', 'lag', 'failures', 'worker', 'last error'], ...rows])}`);
+    await context.out.say(`\n${aligned([['stream', 'lag', 'failures', 'worker', 'last error'], ...rows])}`);
 }
 
 const tableOf = (rows: readonly GroupSummary[]): string =>

@@ -1,16 +1,22 @@
 /** Reads a command's input files in chunks. `-` is standard input. */
 import { createReadStream, statSync } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
+import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
 import { type Line, LineSplitter } from './lines.ts';
 
 /** The chunk size for files. A pipe yields whatever it has buffered, so that those lines can be sent together. */
 const pieceBytes = 256 * 1024;
 
+export interface Reading {
+  readonly io: Io;
+  readonly signal: AbortSignal;
+}
+
 export const nameOf = (file: string): string => (file === '-' ? 'standard input' : file);
 
-export async function* linesOf(file: string, signal: AbortSignal): AsyncGenerator<readonly Line[]> {
-  const stream = file === '-' ? process.stdin : createReadStream(file, { highWaterMark: pieceBytes });
+export async function* linesOf(file: string, { io, signal }: Reading): AsyncGenerator<readonly Line[]> {
+  const stream = file === '-' ? io.stdin : createReadStream(file, { highWaterMark: pieceBytes });
   addAbortSignal(signal, stream);
   const cutter = new LineSplitter(nameOf(file));
   try {

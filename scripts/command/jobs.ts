@@ -1,13 +1,10 @@
 /** What `backup` and `restore` share with their parts for named streams. */
 import type { CommandContext } from './clientCommand.ts';
 
-export interface BackupJob extends Pick<CommandContext, 'log' | 'signal' | 'progress'> {
+export interface RestoreJob extends Omit<CommandContext, 'isJson' | 'out'> {
   readonly path: string;
-  readonly isStale: boolean;
-  warn(text: string): void;
 }
 
-export interface RestoreJob extends Pick<CommandContext, 'log' | 'target' | 'signal' | 'progress'> {
-  readonly path: string;
-  warn(text: string): void;
+export interface BackupJob extends RestoreJob {
+  readonly isStale: boolean;
 }

@@ -30,23 +30,23 @@ With an archive, it is deleted only from the disks, and stays in the bucket. Des
     if (!['all', 'days', 'gb'].some((name) => given.has(name)))
       given.faults.push('--days, --gb or --all: (nothing given)');
     const limits: Limits = { bytes: gb * bytesInGb, seconds: days * secondsInDay };
-    return async (talk) => {
-      const seen = await clusterNow(talk);
+    return async (context) => {
+      const seen = await clusterNow(context);
       const { url, view } = seen;
       const change = { keep: limits };
       if (view.keep.bytes === limits.bytes && view.keep.seconds === limits.seconds)
-        await confirmState(seen, change, talk);
+        await confirmState(seen, change, context);
       else {
         checkReleases(view, formatOfLimits);
-        process.stderr.write(`${[wordsOf(limits, view), ...endingLimits(view.keep, limits)].join('\n')}\n`);
-        const step = keepLess(view, limits, expectedBytes(view, limits, await oldestAt(seen, talk.target)));
-        if (step !== null) process.stderr.write(`${reasonFor(step)}: ${called} ${step.command}\n`);
-        if (limits.bytes + limits.seconds > 0 && !view.archive) await warnOfUnkeptStreams(seen, talk);
-        await confirm(given.has('yes'), talk.signal);
-        const told = await changeCluster({ url, revision: view.revision, change }, talk);
-        if (told.kind === 'refused') throw unchanged(told.words);
+        context.warn(`${[wordsOf(limits, view), ...removedLimits(view.keep, limits)].join('\n')}\n`);
+        const step = keepLess(view, limits, expectedBytes(view, limits, await oldestAt(seen, context.target)));
+        if (step !== null) context.warn(`${reasonFor(step)}: ${called} ${step.command}\n`);
+        if (limits.bytes + limits.seconds > 0 && !view.archive) await warnOfUnkeptStreams(seen, context);
+        await confirm(given.has('yes'), context);
+        const result = await changeCluster({ url, revision: view.revision, change }, context);
+        if (result.kind === 'refused') throw unchanged(result.words);
       }
-      const { isJson, out } = talk;
+      const { isJson, out } = context;
       await out.say(isJson ? `${JSON.stringify({ keep: limits })}\n` : `Retention is set: ${bothLimits(limits)}.\n`);
     };
   },
@@ -63,7 +63,7 @@ function expectedBytes({ nodes }: ClusterView, { seconds }: Limits, oldest: numb
 }
 
 /** Says which limit of `before` will be removed, and how to keep it. */
-function endingLimits(before: Limits, after: Limits): readonly string[] {
+function removedLimits(before: Limits, after: Limits): readonly string[] {
   const both = { bytes: after.bytes || before.bytes, seconds: after.seconds || before.seconds };
   const toKeep = after.bytes + after.seconds > 0 ? ` To keep it: ${called} ${keepCommand(both)}` : '';
   return [

@@ -1,10 +1,11 @@
 /** `distributed-log COMMAND …`: dispatches to a subcommand. Subcommands are loaded lazily to keep startup fast. */
 import { release } from '../release.ts';
 import { called } from './called.ts';
-import type { Command } from './command.ts';
+import type { Command, Io } from './command.ts';
+import { exitCodes } from './exitError.ts';
 import { stopWithParentShell } from './shellBetween.ts';
 
-export const commands: Readonly<Record<string, () => Promise<Command>>> = {
+const commands: Readonly<Record<string, () => Promise<Command>>> = {
   start: async () => (await import('./start.ts')).start,
   node: async () => (await import('./node.ts')).node,
   rescue: async () => (await import('./rescue.ts')).rescue,
@@ -61,21 +62,49 @@ async function list(): Promise<string> {
   ].join('\n');
 }
 
-/** Resolves with the exit code. */
-export async function main(given: readonly string[]): Promise<number> {
+/** Runs a command line, and resolves with the exit code. */
+export async function runCommand(given: readonly string[], io: Io): Promise<number> {
   const answer = (text: string): number => {
-    process.stdout.write(`${text}\n`);
-    return 0;
+    io.stdout.write(`${text}\n`);
+    return exitCodes.done;
   };
   const asked = askedBy(given, Object.keys(commands));
   if (asked.what === 'version') return answer(release);
   if (asked.what === 'list') return answer(await list());
   const load = asked.what === 'unknown' ? undefined : commands[asked.word];
   if (asked.what === 'unknown' || load === undefined) {
-    process.stderr.write(`${asked.word}: unknown command\n\n${await list()}\n`);
-    return 2;
+    io.stderr.write(`${asked.word}: unknown command\n\n${await list()}\n`);
+    return exitCodes.usage;
   }
-  stopWithParentShell();
   const command = await load();
-  return asked.what === 'help' ? answer(command.help) : command.run(asked.args);
+  return asked.what === 'help' ? answer(command.help) : command.run(asked.args, io);
+}
+
+/** npm forwards the SIGINT that the terminal has already sent us. Signals this close together count as one key press. */
+const duplicateSigintMs = 500;
+
+/** Runs a command line with this process's environment, standard streams and signals. */
+export function main(given: readonly string[]): Promise<number> {
+  const ctrlC = new AbortController();
+  let interruptedAt = Number.POSITIVE_INFINITY;
+  const interrupt = (): void => {
+    if (performance.now() - interruptedAt > duplicateSigintMs) process.exit(exitCodes.interrupted); // A second Ctrl-C.
+    interruptedAt = Math.min(interruptedAt, performance.now());
+    ctrlC.abort();
+  };
+  const { env, stdout, stderr } = process;
+  stopWithParentShell();
+  return runCommand(given, {
+    env,
+    stdout,
+    stderr,
+    // Node opens standard input on first use, which most commands never need.
+    get stdin() {
+      return process.stdin;
+    },
+    catchInterrupt: () => {
+      process.on('SIGINT', interrupt);
+      return ctrlC.signal;
+    },
+  }).finally(() => process.off('SIGINT', interrupt));
 }

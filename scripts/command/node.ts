@@ -10,9 +10,9 @@ export const node: Command = {
 ${variables.map(({ name, accepted, byDefault, meaning }) => `  ${name}\n      ${meaning}\n      ${accepted} (${byDefault})`).join('\n')}
 
 Each node of a cluster normally runs on its own machine. To try a whole cluster on this one: ${called} start`,
-  run: async (args) => {
+  run: async (args, io) => {
     if (args.length > 0) {
-      process.stderr.write(
+      io.stderr.write(
         `${args.join(' ')}: unexpected; a node is configured by environment variables. See ${called} node --help\n`,
       );
       return 2;

@@ -2,31 +2,34 @@
  * A command's buffered standard output.
  *
  * - A fast writer waits for the reader (backpressure), so little is buffered. Output from one event loop turn is one write.
- * - If the pipe is closed or the disk is full, `onEnd` is called with the `ExitError` that the command should exit with.
+ * - If the pipe is closed or the disk is full, `onFailure` is called with the `ExitError` that the command should exit with.
  */
 import { createWriteStream, fstatSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { neverWaitFor } from '../standardOutput.ts';
+import type { OutputStream } from './command.ts';
 import { ExitError } from './exitError.ts';
 import { fileError } from './inputs.ts';
 
 const pieceLength = 64 * 1024;
 
 export class Output {
+  readonly isTerminal: boolean;
   readonly #stream: Writable;
   readonly #fail: (error: NodeJS.ErrnoException) => void;
   #waiting = '';
   #hasFailed = false;
   #written: Promise<void> = Promise.resolve();
 
-  constructor(stream: Writable & { readonly fd?: number }, onEnd: (ending: unknown) => void) {
-    const { fd } = stream;
+  constructor(stream: OutputStream, onFailure: (error: unknown) => void) {
+    const { fd, isTTY = false } = stream;
+    this.isTerminal = isTTY;
     // When it is redirected to a file, process.stdout ignores a short write, so a disk that fills up could go unnoticed.
     this.#stream =
       fd !== undefined && fstatSync(fd).isFile() ? createWriteStream('', { fd, autoClose: false }) : stream;
     this.#fail = (error) => {
       this.#hasFailed = true;
-      onEnd(error.code === 'EPIPE' ? new ExitError('brokenPipe') : fileError('standard output', error));
+      onFailure(error.code === 'EPIPE' ? new ExitError('brokenPipe') : fileError('standard output', error));
     };
     neverWaitFor(stream);
     this.#stream.on('error', this.#fail);

@@ -1,22 +1,22 @@
 /** A progress line that is erased when the work is done. It is shown only on a terminal. */
-import type { WriteStream } from 'node:tty';
+import type { OutputStream } from './command.ts';
 
 const everyMs = 200;
 
 export class Progress {
-  readonly #stream: WriteStream;
-  #toldAt = performance.now();
+  readonly #stream: OutputStream;
+  #shownAt = performance.now();
   #isShown = false;
 
-  constructor(stream: WriteStream) {
+  constructor(stream: OutputStream) {
     this.#stream = stream;
   }
 
-  tell(words: () => string): void {
-    if (!this.#stream.isTTY || performance.now() - this.#toldAt < everyMs) return;
-    this.#toldAt = performance.now();
+  tell(text: () => string): void {
+    if (!this.#stream.isTTY || performance.now() - this.#shownAt < everyMs) return;
+    this.#shownAt = performance.now();
     this.#isShown = true;
-    this.#stream.write(`\r\x1b[K${words().slice(0, (this.#stream.columns || 80) - 1)}`);
+    this.#stream.write(`\r\x1b[K${text().slice(0, (this.#stream.columns || 80) - 1)}`);
   }
   clear(): void {
     if (this.#isShown) this.#stream.write('\r\x1b[K');

@@ -1,13 +1,14 @@
 /** Prompts for confirmation before an action that is hard to undo. */
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
+import type { Io } from './command.ts';
 import { ExitError } from './exitError.ts';
 
 /** Resolves with the line that the person types, or with '' if the input ends first (Ctrl-D). */
-export async function ask(question: string, signal?: AbortSignal): Promise<string> {
+export async function ask(question: string, io: Io, signal?: AbortSignal): Promise<string> {
   // Without terminal mode, Ctrl-C still raises SIGINT.
-  const lines = createInterface({ input: process.stdin, terminal: false });
-  process.stderr.write(question);
+  const lines = createInterface({ input: io.stdin, terminal: false });
+  io.stderr.write(question);
   try {
     const [line = ''] = await Promise.race([once(lines, 'line', { signal }), once(lines, 'close')]);
     return line;
@@ -17,10 +18,9 @@ export async function ask(question: string, signal?: AbortSignal): Promise<strin
 }
 
 /** Returns if the user agrees, and throws otherwise. Without a terminal, `--yes` is required. */
-export async function confirm(isSure: boolean, signal: AbortSignal): Promise<void> {
+export async function confirm(isSure: boolean, { io, signal }: { io: Io; signal: AbortSignal }): Promise<void> {
   if (isSure) return;
-  if (!process.stdin.isTTY)
-    throw new ExitError('usage', 'Nothing was changed. To confirm without a terminal, add --yes.');
-  if (!/^\s*y(?:es)?\s*$/i.test(await ask('Continue? (y/n) ', signal)))
+  if (!io.stdin.isTTY) throw new ExitError('usage', 'Nothing was changed. To confirm without a terminal, add --yes.');
+  if (!/^\s*y(?:es)?\s*$/i.test(await ask('Continue? (y/n) ', io, signal)))
     throw new ExitError('failed', 'Nothing was changed.');
 }

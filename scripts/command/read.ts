@@ -38,18 +38,17 @@ the rest and exits with 1.
       ...(limit !== undefined && { limit }),
       ...(given.has('linearizable') && { linearizable: true }),
     };
-    return async ({ log, isJson, out, progress, signal }) => {
-      const { isTTY } = process.stdout;
+    return async ({ log, isJson, out, progress, warn, signal }) => {
       const read = given.has('follow') ? log.follow.bind(log) : log.read.bind(log);
       let isIncomplete = false;
       const missed = async (from: number, to: number): Promise<void> => {
-        process.stderr.write(wordsOfMissing(from, to));
+        warn(wordsOfMissing(from, to));
         isIncomplete ||= await wereTrimmed(log, from, to, { signal });
       };
       for await (const message of readAcrossGaps(read, { ...place, signal }, missed)) {
         progress.clear(); // Erase any notice that no node was answering.
         const line = isJson ? lineOf(message).trimEnd() : message.text;
-        await out.say(`${isTTY ? visible(line, isJson) : line}\n`);
+        await out.say(`${out.isTerminal ? visible(line, isJson) : line}\n`);
       }
       if (isIncomplete)
         throw new ExitError('failed', 'The output is incomplete: messages were trimmed before they could be read.');

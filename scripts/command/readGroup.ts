@@ -22,12 +22,12 @@ import { counted } from './streamsFile.ts';
 
 const leaseMessages = 100;
 
-export function planGroupRead(name: string, given: Arguments): (talk: CommandContext) => Promise<void> {
+export function planGroupRead(name: string, given: Arguments): (context: CommandContext) => Promise<void> {
   checkGroupName(name, '--group', given);
   for (const option of ['stream', 'after', 'last']) given.exclude('group', option);
   const limit = given.integer('limit') ?? Number.POSITIVE_INFINITY;
-  return (talk) =>
-    withUpgradeHint(new GroupReader(name, given.has('follow'), talk).read(limit)).catch((error: unknown) => {
+  return (context) =>
+    withUpgradeHint(new GroupReader(name, given.has('follow'), context).read(limit)).catch((error: unknown) => {
       if (!hasCode(error, 'GROUP_NOT_FOUND')) throw error;
       throw new ExitError(
         'failed',
@@ -39,14 +39,14 @@ export function planGroupRead(name: string, given: Arguments): (talk: CommandCon
 class GroupReader {
   readonly #name: string;
   readonly #follows: boolean;
-  readonly #talk: CommandContext;
+  readonly #context: CommandContext;
   readonly #calls: StreamCalls;
 
-  constructor(name: string, follows: boolean, talk: CommandContext) {
+  constructor(name: string, follows: boolean, context: CommandContext) {
     this.#name = name;
     this.#follows = follows;
-    this.#talk = talk;
-    this.#calls = new StreamCalls(talk);
+    this.#context = context;
+    this.#calls = new StreamCalls(context);
   }
 
   async read(limit: number): Promise<void> {
@@ -61,14 +61,14 @@ class GroupReader {
       if (lease === null) continue;
       const printed = await this.#print(lease, before.lease_ms);
       await this.#acknowledge(lease, printed);
-      this.#talk.signal.throwIfAborted();
+      this.#context.signal.throwIfAborted();
       count += printed;
     }
   }
 
   /** Returns how many messages were written. It stops early after Ctrl-C, a failed write, or the loss of the lease. */
   async #print({ receipt, messages }: Lease, leaseMs: number): Promise<number> {
-    const { isJson, out, progress, signal } = this.#talk;
+    const { out, progress, signal } = this.#context;
     const done = new AbortController();
     let isHeld = true;
     const renewing = this.#renew(receipt, leaseMs, done.signal).finally(() => (isHeld = false));
@@ -79,7 +79,7 @@ class GroupReader {
     let printed = 0;
     for (const message of messages) {
       if (signal.aborted || !isHeld) break;
-      if (!(await Promise.race([out.sayNow(storedLine(message, isJson)), interrupted]))) break;
+      if (!(await Promise.race([out.sayNow(storedLine(message, this.#context)), interrupted]))) break;
       printed++;
     }
     done.abort();
@@ -112,13 +112,13 @@ class GroupReader {
       const isLost = error.code === 'LEASE_LOST';
       const words = `${isLost ? 'The lease has ended.' : error.message}\n${counted(printed, 'printed message')} may be delivered again.`;
       if (!isLost || !this.#follows) throw new ExitError('partly', words);
-      process.stderr.write(`${words}\n`);
+      this.#context.warn(`${words}\n`);
     }
   }
 
   /** With --follow, repeats the call for as long as the cluster is unavailable. */
   async #outlastingOutages<T>(call: () => Promise<T>): Promise<T> {
-    const { progress, signal } = this.#talk;
+    const { progress, signal } = this.#context;
     for (;;) {
       try {
         return await call();
@@ -132,11 +132,9 @@ class GroupReader {
   async #sayWhatIsLeft(deadBefore: number, group: GroupCalls): Promise<void> {
     const { leased, backing_off, dead } = await group.get();
     if (leased + backing_off > 0)
-      process.stderr.write(
-        `More messages wait for a lease or a back-off to end. See: ${called} groups ${this.#name}\n`,
-      );
+      this.#context.warn(`More messages wait for a lease or a back-off to end. See: ${called} groups ${this.#name}\n`);
     if (dead > deadBefore)
-      process.stderr.write(
+      this.#context.warn(
         `Messages that failed too often or were trimmed have been skipped. See: ${called} read --stream ${deadLettersOf(this.#name)}\n`,
       );
   }

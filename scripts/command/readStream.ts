@@ -15,7 +15,7 @@ interface Range {
   readonly follows: boolean;
 }
 
-export function planStreamRead(name: string, given: Arguments): (talk: CommandContext) => Promise<void> {
+export function planStreamRead(name: string, given: Arguments): (context: CommandContext) => Promise<void> {
   const fault = name === '*' ? null : nameError(name.replace(/\/\*$/, ''));
   if (fault !== null) given.faults.push(`--stream: ${fault}`);
   const isOffset = { test: (text: string) => parseOffset(text) !== undefined };
@@ -24,11 +24,11 @@ export function planStreamRead(name: string, given: Arguments): (talk: CommandCo
   given.exclude('after', 'last');
   if (last !== undefined && name.endsWith('*')) given.faults.push('--last: needs a single stream');
   const range = { after, last, follows: given.has('follow') };
-  return (talk) => {
-    const { urls, timeoutMs, auth } = talk.target;
-    const notice = (text: string): void => talk.progress.tell(() => text);
+  return (context) => {
+    const { urls, timeoutMs, auth } = context.target;
+    const notice = (text: string): void => context.progress.tell(() => text);
     const log = connect(urls, { timeoutMs, notice, fetch: fetchUnparsed, ...(auth && { auth }) });
-    return withUpgradeHint(print(log.stream(name), range, limit, talk)).finally(() => log.close());
+    return withUpgradeHint(print(log.stream(name), range, limit, context)).finally(() => log.close());
   };
 }
 
@@ -42,20 +42,25 @@ const fetchUnparsed: typeof fetch = async (url, init) => {
   return new Response(JSON.stringify(envelopes.map((envelope, i) => ({ ...envelope, value: values?.[i] }))), response);
 };
 
-async function print(stream: NamedStream<Stored>, wanted: Range, limit: number, talk: CommandContext): Promise<void> {
-  const { isJson, out, progress, signal } = talk;
+async function print(
+  stream: NamedStream<Stored>,
+  wanted: Range,
+  limit: number,
+  context: CommandContext,
+): Promise<void> {
+  const { out, progress, signal } = context;
   let [count, isIncomplete] = [0, false];
   for (let range = wanted; count < limit; range = { ...wanted, after: 'first', last: undefined }) {
     try {
       for await (const message of messagesIn(stream, range, signal)) {
         progress.clear();
-        await out.say(storedLine(message, isJson));
+        await out.say(storedLine(message, context));
         if (++count === limit) break;
       }
       break;
     } catch (error) {
       if (!hasCode(error, 'OFFSET_GONE')) throw error;
-      process.stderr.write('Older messages have been trimmed.\n');
+      context.warn('Older messages have been trimmed.\n');
       isIncomplete ||= count > 0 || wanted.after !== undefined;
     }
   }

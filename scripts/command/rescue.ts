@@ -14,7 +14,7 @@ import { openFolder, type StoppedNode } from '../rescue/folder.ts';
 import { judge } from '../rescue/judgement.ts';
 import { askVoter, wordsOfAnswer } from '../rescue/voters.ts';
 import { called } from './called.ts';
-import type { Command } from './command.ts';
+import type { Command, Io } from './command.ts';
 import { ExitError, exitCodes } from './exitError.ts';
 import { ask } from './question.ts';
 
@@ -30,17 +30,17 @@ CLUSTER_SECRET and PEERS as the node.
 
   --last-id ID          confirm without a prompt; ID must be the id of the last message in the log
   --next-id ID          the id of the next message, above any id that a client has seen (default: the next billion)`,
-  run: async (args) => {
+  run: async (args, io) => {
     const given = new Arguments(args, { flags: [], values: ['last-id', 'next-id'], files: [1, 1] });
     const wanted = { lastId: given.integer('last-id'), nextId: given.integer('next-id') };
-    const reader = new Reader(process.env, textIn);
-    const peers = process.env.PEERS?.trim() ? (reader.peers() ?? []) : []; // Default: the addresses in the log.
+    const reader = new Reader(io.env, textIn);
+    const peers = io.env.PEERS?.trim() ? (reader.peers() ?? []) : []; // Default: the addresses in the log.
     const secret = reader.clusterSecret() ?? loopbackSecret;
     const tls = reader.word('PEER_TLS', tlsUses, 'preferred');
     const segmentBytes = reader.integer('SEGMENT_MB', 32) * 1024 * 1024;
     for (const { variable, value, accepted } of reader.faults)
       given.faults.push(`${variable}: ${value}; accepted: ${accepted}`);
-    if (given.faults.length > 0) return reportFaults(name, given.faults);
+    if (given.faults.length > 0) return reportFaults(name, given.faults, io.stderr);
     const [folder = ''] = given.files;
     let node: StoppedNode | undefined;
     try {
@@ -54,15 +54,15 @@ CLUSTER_SECRET and PEERS as the node.
         secret,
         tls,
       });
-      await rescueWith(node, links, wanted).finally(() => links.stop());
-      process.stdout.write(
+      await rescueWith(node, links, wanted, io).finally(() => links.stop());
+      io.stdout.write(
         `Done. Start node ${nodeId}, which is now the only voter. Then stop the others and start them with empty folders, even those that you emptied before the rescue. Finally, set the full list of voters:\n` +
           `${called} voters LIST\n`,
       );
       return exitCodes.done;
     } catch (error) {
-      if (!(error instanceof ExitError)) process.stderr.write(`Nothing was changed. ${folder}: ${messageOf(error)}\n`);
-      else process.stderr.write(`${error.message}\n`);
+      if (!(error instanceof ExitError)) io.stderr.write(`Nothing was changed. ${folder}: ${messageOf(error)}\n`);
+      else io.stderr.write(`${error.message}\n`);
       return error instanceof ExitError ? error.code : exitCodes.failed;
     } finally {
       node?.close();
@@ -75,7 +75,7 @@ interface Wanted {
   readonly nextId: number | undefined;
 }
 
-async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Wanted): Promise<void> {
+async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Wanted, io: Io): Promise<void> {
   const { identity, log, lastId, sureId } = node;
   const { newest: configuration } = log.configurations;
   const others = configuration.voters.filter(({ disk }) => disk !== identity.incarnation);
@@ -83,7 +83,7 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
     others.map(async (voter) => [voter, await askVoter(links, voter, identity)] as const),
   );
   for (const [voter, answer] of asked)
-    process.stderr.write(`${wordsOfAnswer(voter.id, links.addressOf(voter.id, voter.address), answer)}\n`);
+    io.stderr.write(`${wordsOfAnswer(voter.id, links.addressOf(voter.id, voter.address), answer)}\n`);
   const answers = new Map(asked.map(([{ disk }, answer]) => [disk, answer]));
   const nextId = wanted.nextId ?? node.nextId;
   const { mayRescue, words } = judge({ identity, configuration, position: log.last, lastId, sureId, nextId }, answers);
@@ -91,17 +91,17 @@ async function rescueWith(node: StoppedNode, links: WebSocketLinks, wanted: Want
   const least = log.nextId + minIdGap;
   if (nextId < least)
     throw new ExitError('usage', `Nothing was changed. --next-id: ${nextId}; accepted: integer ${least} or greater`);
-  process.stderr.write(`${words}\n`);
-  const said = wanted.lastId ?? (await typed(lastId));
+  io.stderr.write(`${words}\n`);
+  const said = wanted.lastId ?? (await typed(lastId, io));
   if (said !== lastId)
     throw new ExitError('failed', `Nothing was changed: the last message is ${lastId}, not ${said}.`);
   await node.rescue(nextId);
 }
 
-async function typed(lastId: number): Promise<number> {
-  if (!process.stdin.isTTY)
+async function typed(lastId: number, io: Io): Promise<number> {
+  if (!io.stdin.isTTY)
     throw new ExitError('usage', `Nothing was changed. To confirm without a terminal, add --last-id ${lastId}`);
-  const answer = await ask(`To confirm, type the id of the last message, ${lastId}: `);
+  const answer = await ask(`To confirm, type the id of the last message, ${lastId}: `, io);
   if (!/^\s*\d{1,16}\s*$/.test(answer)) throw new ExitError('failed', 'Nothing was changed.');
   return Number(answer);
 }

@@ -38,13 +38,9 @@ Consumer groups are not restored.
   files: [1, 1],
   plan:
     ({ files: [path = '-'] }) =>
-    async (talk) => {
-      const { isJson, out, progress } = talk;
-      const warn = (text: string): void => {
-        progress.clear();
-        process.stderr.write(text);
-      };
-      const job = { ...talk, path, warn };
+    async (context) => {
+      const { isJson, out, warn } = context;
+      const job = { ...context, path };
       const plan = await planStreams(job);
       const count = await restoreLog(job);
       const streams = plan && (await restoreStreams(plan, job));
@@ -113,10 +109,10 @@ interface Piece {
   readonly texts: readonly string[];
 }
 
-async function* piecesIn(parser: BackupParser, { path, signal }: RestoreJob): AsyncGenerator<Piece> {
+async function* piecesIn(parser: BackupParser, job: RestoreJob): AsyncGenerator<Piece> {
   const pieces = new Pieces();
   let nextId = 1;
-  for await (const lines of linesOf(path, signal)) {
+  for await (const lines of linesOf(job.path, job)) {
     for (const line of lines) {
       const message = parser.parse(line);
       if (message === undefined) continue;
@@ -154,9 +150,9 @@ async function checkNothingElse(existing: Messages, lastId: number): Promise<voi
 }
 
 /** Makes the cluster skip ids, so that its next message gets `nextId` (R42). */
-async function skipTo(nextId: number, talk: Pick<CommandContext, 'target' | 'signal'>): Promise<void> {
+async function skipTo(nextId: number, context: Pick<CommandContext, 'target' | 'signal'>): Promise<void> {
   for (;;) {
-    const { url, view } = await clusterNow(talk);
+    const { url, view } = await clusterNow(context);
     const { format, revision } = view;
     if (format.known < formatOfGaps)
       throw new ExitError(
@@ -165,8 +161,8 @@ async function skipTo(nextId: number, talk: Pick<CommandContext, 'target' | 'sig
       );
     const isUpgraded = format.agreed >= formatOfGaps;
     const change: Change = isUpgraded ? { next_id: nextId } : { format: format.known };
-    const told = await changeCluster({ url, revision, change }, talk);
-    if (told.kind === 'refused') throw new ExitError('failed', told.words);
+    const result = await changeCluster({ url, revision, change }, context);
+    if (result.kind === 'refused') throw new ExitError('failed', result.words);
     if (isUpgraded) return;
   }
 }

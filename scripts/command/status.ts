@@ -21,8 +21,8 @@ for example without the right token.
   --json                print JSON with the responses of /health, /cluster and /cluster/archive`,
   flags: [],
   values: [],
-  plan: () => async (talk) => {
-    const { target, isJson, out } = talk;
+  plan: () => async (context) => {
+    const { target, isJson, out } = context;
     const nodes = await askNodes(target.urls);
     const mixed = mixedLogs(nodes);
     const found = mixed === undefined ? await clusterSeenBy(nodes, target) : { isTooOld: false, words: mixed };
@@ -31,7 +31,7 @@ for example without the right token.
     const fault = unseen && !unseen.isTooOld ? [unseen.words] : [];
     // Before a cluster is formed, a node knows only itself.
     const formed = cluster?.nodes.some(({ role }) => role !== 'copies') ? seen : undefined;
-    const advice = [...adviceFor(nodes, formed?.view), ...(await nameBlockingStream(nodes, talk)), ...fault];
+    const advice = [...adviceFor(nodes, formed?.view), ...(await nameBlockingStream(nodes, context)), ...fault];
     const leader = nodes.find(({ health }) => health?.is_leader)?.health ?? nodes.find(knowsLeader)?.health;
     const archive = formed?.view.archive && (await archiveProgress(formed, target));
     const members = formed ? `\n${membersOf(formed, archive)}` : '';
@@ -44,7 +44,7 @@ for example without the right token.
     const words = (isJson ? fault : advice).join('\n');
     if (!hasLeader(nodes)) throw new ExitError('noLeader', words);
     if (fault.length > 0) throw new ExitError('failed', words);
-    if (words !== '') process.stderr.write(`${words}\n`);
+    if (words !== '') context.warn(`${words}\n`);
   },
 });
 

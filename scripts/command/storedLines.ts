@@ -1,14 +1,15 @@
 /** Formats the messages of named streams for `read`. Values are printed as they were stored, so large numbers stay exact. */
 import type { Envelope } from '../../client/node.ts';
+import type { CommandContext } from './clientCommand.ts';
 import { visible } from './visible.ts';
 
 /** The JSON text of a value, or the bytes of a message in any other stream. */
 export type Stored = string | Uint8Array;
 export type StoredMessage = Envelope<Stored>;
 
-export function storedLine(message: StoredMessage, isJson: boolean): string {
+export function storedLine(message: StoredMessage, { isJson, out }: CommandContext): string {
   const line = isJson ? jsonOf(message) : textOf(message.value);
-  return `${process.stdout.isTTY ? visible(line, isJson) : line}\n`;
+  return `${out.isTerminal ? visible(line, isJson) : line}\n`;
 }
 
 /** JSON has line breaks only between its tokens, so removing them changes no value. */

@@ -30,22 +30,24 @@ not those that a fork inherits.
     if (fault !== null) given.faults.push(`--delete: ${fault}`);
     for (const word of name === undefined ? more : given.files) given.faults.push(`${word}: unexpected argument`);
     // No name contains a star, so `chat/*` can only mean what it means to `read`.
-    return (talk) => withUpgradeHint(name === undefined ? list(prefix.replace(/\*$/, ''), talk) : remove(name, talk));
+    return (context) =>
+      withUpgradeHint(name === undefined ? list(prefix.replace(/\*$/, ''), context) : remove(name, context));
   },
 });
 
-async function list(prefix: string, talk: CommandContext): Promise<void> {
+async function list(prefix: string, context: CommandContext): Promise<void> {
   let rows: ListedStream[] = [];
   // The first page has all streams. The next one shows that no proxy cut it off.
   for (let count = -1; rows.length > count; ) {
     count = rows.length;
     const after = rows.at(-1)?.stream ?? '';
-    rows = rows.concat(await talk.log.listStreams({ prefix, after, limit: streamLimits.streams, signal: talk.signal }));
+    rows = rows.concat(
+      await context.log.listStreams({ prefix, after, limit: streamLimits.streams, signal: context.signal }),
+    );
   }
-  if (talk.isJson) for (const row of rows) await talk.out.say(`${JSON.stringify(row)}\n`);
-  else if (rows.length === 0)
-    process.stderr.write(prefix ? `No stream begins with ${prefix}\n` : 'There are no streams.\n');
-  else await talk.out.say(aligned([['stream', 'messages', 'bytes', 'type', 'notes'], ...rows.map(cellsOf)]));
+  if (context.isJson) for (const row of rows) await context.out.say(`${JSON.stringify(row)}\n`);
+  else if (rows.length === 0) context.warn(prefix ? `No stream begins with ${prefix}\n` : 'There are no streams.\n');
+  else await context.out.say(aligned([['stream', 'messages', 'bytes', 'type', 'notes'], ...rows.map(cellsOf)]));
 }
 
 function cellsOf(row: ListedStream): readonly string[] {
@@ -59,24 +61,27 @@ function cellsOf(row: ListedStream): readonly string[] {
   return [row.stream, `${row.messages}`, `${row.bytes}`, row.content_type, notes.filter(Boolean).join(', ')];
 }
 
-async function remove(name: string, talk: CommandContext): Promise<void> {
+async function remove(name: string, context: CommandContext): Promise<void> {
   const unsure = `The stream may or may not be deleted. To check: ${called} streams`;
   let deleted = true;
   try {
-    await new StreamCalls(talk).delete(name);
+    await new StreamCalls(context).delete(name);
   } catch (error) {
-    if (talk.signal.aborted) throw new ExitError('interrupted', unsure);
+    if (context.signal.aborted) throw new ExitError('interrupted', unsure);
     if (isMissing(error)) deleted = false;
     else if (error instanceof LogError && error.outcome === 'unknown')
       throw new ExitError('partly', `${error.message}\n${unsure}`);
     else throw error;
   }
   const words = deleted ? `The stream ${name} is deleted.` : `There is no stream ${name}.`;
-  await talk.out.say(`${talk.isJson ? JSON.stringify({ stream: name, deleted }) : words}\n`);
+  await context.out.say(`${context.isJson ? JSON.stringify({ stream: name, deleted }) : words}\n`);
 }
 
 /** Tells the user of `keep` or `trim` what happens to streams and groups. It needs no quorum and never stops them: they free a full disk. */
-export async function warnOfUnkeptStreams({ url, view }: Seen, { target, signal }: CommandContext): Promise<void> {
+export async function warnOfUnkeptStreams(
+  { url, view }: Seen,
+  { target, warn, signal }: CommandContext,
+): Promise<void> {
   if (view.format.agreed < formatOfStreams) return;
   try {
     const calls = new StreamCalls({ target: { ...target, urls: [url] }, signal }, { isStale: true });
@@ -84,16 +89,13 @@ export async function warnOfUnkeptStreams({ url, view }: Seen, { target, signal 
     const unkept = rows.filter(({ keep }) => !keep);
     const count = unkept.length;
     const fate = count === 1 ? 'is not kept, and loses its' : 'are not kept, and lose their';
-    if (count > 0) process.stderr.write(`${count} of ${rows.length} named streams ${fate} old messages too.\n`);
+    if (count > 0) warn(`${count} of ${rows.length} named streams ${fate} old messages too.\n`);
     const readers = groups.filter(({ streams }) => unkept.some(({ stream }) => covers(streams, stream)));
     const names = readers.map(({ group, lag }) => `${group} (lag ${lag})`).join(', ');
-    if (names !== '')
-      process.stderr.write(`Messages are deleted even if these consumer groups have not handled them: ${names}\n`);
+    if (names !== '') warn(`Messages are deleted even if these consumer groups have not handled them: ${names}\n`);
   } catch (error) {
     if (!(error instanceof LogError)) throw error;
-    process.stderr.write(
-      `Named streams that are not kept lose their old messages too. They could not be counted: ${error.message}\n`,
-    );
+    warn(`Named streams that are not kept lose their old messages too. They could not be counted: ${error.message}\n`);
   }
 }
 

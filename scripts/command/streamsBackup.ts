@@ -14,7 +14,6 @@ import { dirname } from 'node:path';
 import { formatOfStreams } from '../../actors/protocol/streams/limits.ts';
 import { offsetText } from '../../http/request/offsets.ts';
 import { syncNames } from '../../storage/fileSystem.ts';
-import type { CommandContext } from './clientCommand.ts';
 import { clusterSeenBy } from './clusterCalls.ts';
 import { ExitError } from './exitError.ts';
 import { listGroups } from './groupCalls.ts';
@@ -44,7 +43,6 @@ import {
   wordsOfUnsavedGroups,
 } from './streamsFile.ts';
 
-type Job = BackupJob & Pick<CommandContext, 'target'>;
 interface Source extends Listing {
   readonly calls: StreamCalls;
   readonly rescue: Header['rescue'];
@@ -53,14 +51,14 @@ interface Source extends Listing {
 
 const maxDrafts = 10;
 
-const logIdOf = ({ log }: Job): string | null => /^(.+)@/.exec(log.bookmark)?.[1] ?? null;
+const logIdOf = ({ log }: BackupJob): string | null => /^(.+)@/.exec(log.bookmark)?.[1] ?? null;
 
 /** Refuses to replace the streams of another log, as a scheduled backup would after a cluster has lost all its data. */
-export async function checkStreamsFile(job: Job): Promise<void> {
+export async function checkStreamsFile(job: BackupJob): Promise<void> {
   const { log, isStale, signal } = job;
   const path = streamsPathOf(job.path);
   if (!existsSync(path)) return;
-  const header = await headerOf(path, signal);
+  const header = await headerOf(path, job);
   await firstIn(log, { linearizable: !isStale, signal }); // The answer names the log.
   if (header?.log_id === logIdOf(job)) return;
   throw irreplaceable(path, header ? 'it is from another log' : 'it is not a backup of streams');
@@ -70,10 +68,10 @@ const irreplaceable = (path: string, why: string): ExitError =>
   new ExitError('failed', `${path} cannot be replaced: ${why}. It was left unchanged; back up to a new file.`);
 
 /** Returns undefined, and writes nothing, if the log has neither streams nor groups, and there is no earlier file. */
-export async function saveStreams(job: Job): Promise<(Totals & { readonly bytes: number }) | undefined> {
+export async function saveStreams(job: BackupJob): Promise<(Totals & { readonly bytes: number }) | undefined> {
   const path = streamsPathOf(job.path);
   const source = await findStreams(job);
-  const previous = existsSync(path) ? await headerOf(path, job.signal) : undefined;
+  const previous = existsSync(path) ? await headerOf(path, job) : undefined;
   if (previous && (source === undefined || source.offset < previous.up_to))
     throw irreplaceable(path, 'it is newer than what these nodes have');
   if (previous && previous.rescue !== source?.rescue)
@@ -98,7 +96,7 @@ const overtaken = (path: string, what: string): ExitError =>
   new ExitError('failed', `${what}. ${path} was left unchanged; run backup again.`);
 
 /** Writes drafts until one is complete, and renames that one to `path`. */
-async function replaceFile(path: string, first: Source, job: Job): Promise<Draft> {
+async function replaceFile(path: string, first: Source, job: BackupJob): Promise<Draft> {
   let [source, earlier]: [Source, Draft?] = [first];
   let draft: Draft | undefined;
   const remove = (one: Draft | undefined) => one && rm(one.path, { force: true });
@@ -120,7 +118,7 @@ async function replaceFile(path: string, first: Source, job: Job): Promise<Draft
 }
 
 /** Lists the streams. Returns undefined if the cluster is too old to have any. */
-async function findStreams(job: Job): Promise<Source | undefined> {
+async function findStreams(job: BackupJob): Promise<Source | undefined> {
   const { target, signal, isStale } = job;
   const nodes = await askNodes(target.urls);
   // Below this format a listing waits for the leader, or for an empty log to be upgraded.
@@ -162,7 +160,7 @@ interface Saved {
 }
 
 /** Returns false if a stream was deleted before it could be read. The draft then has all the others, but no trailer. */
-async function writeDraft(draft: Draft, source: Source, earlier: Draft | undefined, job: Job): Promise<boolean> {
+async function writeDraft(draft: Draft, source: Source, earlier: Draft | undefined, job: BackupJob): Promise<boolean> {
   const { calls, offset, rescue, groups } = source;
   const rows = source.rows.filter(({ id }) => offsetText(id) <= offset);
   const file = await open(draft.path, 'ax', statSync(job.path).mode);

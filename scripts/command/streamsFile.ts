@@ -10,7 +10,7 @@
  */
 import { nameError } from '../../actors/protocol/streams/limits.ts';
 import { isJson } from '../../http/streams/values.ts';
-import { linesOf } from './inputs.ts';
+import { linesOf, type Reading } from './inputs.ts';
 import { InputFault, type Line } from './lines.ts';
 import { objectIn } from './nodeCall.ts';
 import { messageIn, type RawMessage, type StreamSettings } from './streamCalls.ts';
@@ -64,8 +64,8 @@ export function messageLines({ content_type }: StreamSettings, messages: readonl
 }
 
 /** Returns undefined if the file does not begin like a backup of streams. */
-export async function headerOf(path: string, signal: AbortSignal): Promise<Header | undefined> {
-  for await (const [line] of linesOf(path, signal)) {
+export async function headerOf(path: string, reading: Reading): Promise<Header | undefined> {
+  for await (const [line] of linesOf(path, reading)) {
     if (line === undefined) continue;
     const header: Partial<Header> = objectIn(line.text) ?? {};
     return typeof header.up_to === 'string' ? (header as Header) : undefined;
@@ -85,7 +85,7 @@ const pieceMessages = 5_000;
 const pieceBytes = 512 * 1024;
 
 /** Reads and checks the file. Throws an `InputFault` if it is damaged, which may only show at its end. */
-export async function* piecesIn(path: string, signal: AbortSignal): AsyncGenerator<StreamPiece> {
+export async function* piecesIn(path: string, reading: Reading): AsyncGenerator<StreamPiece> {
   const parser = new StreamsParser(path);
   let settings: StreamSettings | undefined;
   let values: Buffer[] = [];
@@ -94,7 +94,7 @@ export async function* piecesIn(path: string, signal: AbortSignal): AsyncGenerat
     if (settings) yield { settings, values, isLast };
     [values, bytes] = [[], 0];
   }
-  for await (const lines of linesOf(path, signal)) {
+  for await (const lines of linesOf(path, reading)) {
     for (const entry of lines.flatMap((line) => parser.parse(line) ?? [])) {
       if ('stream' in entry) {
         yield* endPiece(true);

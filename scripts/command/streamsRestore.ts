@@ -57,11 +57,11 @@ const addTo = (digest: Hash, value: Buffer): Hash => digest.update(`${value.leng
 export async function planStreams(job: RestoreJob): Promise<StreamsPlan | undefined> {
   const path = streamsPathOf(job.path);
   if (isPipe(job.path) || !existsSync(path)) return undefined;
-  const header = await headerOf(path, job.signal);
+  const header = await headerOf(path, job);
   if (header === undefined) throw new ExitError('failed', `${path} is not a backup of streams`);
   const saved = new Map<string, Saved>();
   let [digest, count] = [createHash('sha256'), 0];
-  for await (const { settings, values, isLast } of piecesIn(path, job.signal)) {
+  for await (const { settings, values, isLast } of piecesIn(path, job)) {
     for (const value of values) addTo(digest, value);
     count += values.length;
     if (!isLast) continue;
@@ -106,7 +106,7 @@ const mayHaveExpired = ({ expires_at, ttl_seconds }: StreamSettings, { beganAt }
   Date.now() >= (expires_at ? Date.parse(expires_at) : beganAt + (ttl_seconds ?? Number.POSITIVE_INFINITY) * 1000);
 
 /** Writes several streams at once, and the pieces of each in order. */
-async function writeStreams(plan: StreamsPlan, { path, signal, progress }: RestoreJob): Promise<void> {
+async function writeStreams(plan: StreamsPlan, job: RestoreJob): Promise<void> {
   let group: (() => Promise<void>)[] = [];
   const writeGroup = async (): Promise<void> => {
     await Promise.all(group.map((write) => write()));
@@ -114,13 +114,13 @@ async function writeStreams(plan: StreamsPlan, { path, signal, progress }: Resto
   };
   let writer: StreamWriter | undefined;
   let count = 0;
-  for await (const piece of piecesIn(streamsPathOf(path), signal)) {
+  for await (const piece of piecesIn(streamsPathOf(job.path), job)) {
     const current = writer ?? new StreamWriter(piece.settings, plan);
     writer = piece.isLast ? undefined : current;
     group.push(() => current.write(piece));
     if (!piece.isLast || group.length === parallelStreams) await writeGroup();
     if (piece.isLast) count++;
-    progress.tell(() => `${count} of ${plan.saved.size} streams`);
+    job.progress.tell(() => `${count} of ${plan.saved.size} streams`);
   }
   await writeGroup();
 }

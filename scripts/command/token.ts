@@ -10,7 +10,7 @@ import { Arguments, reportFaults } from '../arguments.ts';
 import { messageOf } from '../node/messageOf.ts';
 import { textOf } from '../node/textFile.ts';
 import { called } from './called.ts';
-import type { Command } from './command.ts';
+import type { Command, Io } from './command.ts';
 import { exitCodes } from './exitError.ts';
 
 const name = `${called} token`;
@@ -25,7 +25,7 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
                         open only the streams whose names begin with PREFIX
   --file FILE           append the line to this file instead of printing it
   --json                print JSON: {"name":"anna","may":["read"],"token":"…","line":"…"}`,
-  run: async (args) => {
+  run: async (args, io) => {
     const given = new Arguments(args, {
       flags: ['json'],
       values: ['may', 'file'],
@@ -39,7 +39,7 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
       given.faults.push(
         `--may: ${given.text('may') ?? '(nothing given)'}; accepted: one or more of ${rights.join(', ')}`,
       );
-    if (given.faults.length > 0 || may === undefined) return reportFaults(name, given.faults);
+    if (given.faults.length > 0 || may === undefined) return reportFaults(name, given.faults, io.stderr);
     const { token, line } = makeToken(who, may);
     const file = given.text('file');
     let where = `On each node, add this line to the file named by TOKENS_FILE:\n${line}`;
@@ -47,23 +47,23 @@ Prints a new token, which is shown only once. For nodes to accept it, add its li
       try {
         where = `Its line was added to ${file}, which each node needs as TOKENS_FILE.${add(line, who, file)}`;
       } catch (error) {
-        process.stderr.write(`No token was created. ${file}: ${messageOf(error)}\n`);
+        io.stderr.write(`No token was created. ${file}: ${messageOf(error)}\n`);
         return exitCodes.failed;
       }
     }
-    const error = await print(given.has('json') ? JSON.stringify({ name: who, may, token, line }) : token);
+    const error = await print(io, given.has('json') ? JSON.stringify({ name: who, may, token, line }) : token);
     if (error) {
       const toDo = file === undefined ? '' : ` Remove the last line of ${file}, and run the command again.`;
-      process.stderr.write(`The token could not be shown, and is lost: ${messageOf(error)}.${toDo}\n`);
+      io.stderr.write(`The token could not be shown, and is lost: ${messageOf(error)}.${toDo}\n`);
       return exitCodes.failed;
     }
-    process.stderr.write(`This token will not be shown again. ${where}\n`);
+    io.stderr.write(`This token will not be shown again. ${where}\n`);
     return exitCodes.done;
   },
 };
 
-const print = (line: string): Promise<Error | null | undefined> =>
-  new Promise((resolve) => process.stdout.once('error', resolve).write(`${line}\n`, resolve));
+const print = ({ stdout }: Io, line: string): Promise<Error | null | undefined> =>
+  new Promise((resolve) => stdout.once('error', resolve).write(`${line}\n`, resolve));
 
 /** Appends the line, after checking that the file is valid. Returns a note if the name already has a token. */
 function add(line: string, who: string, file: string): string {

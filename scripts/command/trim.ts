@@ -24,8 +24,8 @@ With an archive, the messages stay in the bucket and can still be read. The comm
     const id = /^\d{1,15}$/.test(text) ? Number(text) : 0;
     if (id < 1 || more.length > 0)
       given.faults.push(`ID: ${text || '(nothing given)'}; accepted: the id of one message`);
-    return async (talk) => {
-      const seen = await clusterNow(talk);
+    return async (context) => {
+      const seen = await clusterNow(context);
       const { view } = seen;
       const { first_id: first, archive } = view;
       // The first id only grows, so a stale view cannot show a trim that has not happened.
@@ -35,15 +35,15 @@ With an archive, the messages stay in the bucket and can still be read. The comm
         const fate = archive
           ? `removed from the disks of all nodes. ${stayInArchive(archive)}`
           : 'permanently deleted from all nodes.';
-        process.stderr.write(`${which} will be ${fate}\n`);
-        if (!archive) await warnOfUnkeptStreams(seen, talk);
-        await confirm(given.has('yes'), talk.signal);
-        await trimTo(id, archive !== undefined, talk);
+        context.warn(`${which} will be ${fate}\n`);
+        if (!archive) await warnOfUnkeptStreams(seen, context);
+        await confirm(given.has('yes'), context);
+        await trimTo(id, archive !== undefined, context);
       }
       // A rescue leaves a gap in the ids. A log that is trimmed into the gap begins after it.
       const { first_id: gapStart = 0, next_id: gapEnd = 0 } = view.rescue ?? {};
       const begins = Math.max(first, id, id >= gapStart ? gapEnd : 0);
-      const { isJson, out } = talk;
+      const { isJson, out } = context;
       const words = archive
         ? `The disks hold the log from message ${begins}, and the archive from message ${archive.first_id}.`
         : `The log begins with message ${begins}.`;
@@ -56,22 +56,22 @@ With an archive, the messages stay in the bucket and can still be read. The comm
 const lostAnswersMax = 3;
 
 /** The cluster first reads the messages to be trimmed, which can outlast a node's request timeout. In that case we retry. */
-async function trimTo(id: number, isArchived: boolean, talk: CommandContext): Promise<void> {
+async function trimTo(id: number, isArchived: boolean, context: CommandContext): Promise<void> {
   let unknown: OutcomeUnknown | undefined;
   for (let lostAnswers = 0; ; ) {
     try {
-      const { url, view } = await clusterNow(talk);
+      const { url, view } = await clusterNow(context);
       if (view.first_id >= id) return;
       if (isArchived && !view.archive) throw unchanged('the archive was turned off, so the messages would be lost');
-      const told = await changeCluster({ url, revision: view.revision, change: { first_id: id } }, talk);
-      if (told.kind === 'done') return;
-      throw unchanged(told.words);
+      const result = await changeCluster({ url, revision: view.revision, change: { first_id: id } }, context);
+      if (result.kind === 'done') return;
+      throw unchanged(result.words);
     } catch (error) {
       // Once an attempt has had an unknown outcome, we can no longer claim that nothing was changed.
-      if (!(error instanceof OutcomeUnknown)) throw unknown && !talk.signal.aborted ? unknown : error;
+      if (!(error instanceof OutcomeUnknown)) throw unknown && !context.signal.aborted ? unknown : error;
       if (!error.isUnderWay && ++lostAnswers > lostAnswersMax) throw error;
       unknown = error;
-      talk.progress.tell(() => 'saving the idempotency keys of the messages to be deleted');
+      context.progress.tell(() => 'saving the idempotency keys of the messages to be deleted');
     }
   }
 }

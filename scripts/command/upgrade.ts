@@ -15,21 +15,21 @@ export const upgrade = clientCommand({
   --json                print JSON: {"format":2}`,
   flags: ['yes'],
   values: [],
-  plan: (given) => async (talk) => {
-    const { url, view } = await clusterNow(talk);
+  plan: (given) => async (context) => {
+    const { url, view } = await clusterNow(context);
     const { agreed } = view.format;
     // The node that answered may run an older release than the others. Then the upgrade is blocked, rather than already done.
     const known = Math.max(view.format.known, ...view.nodes.map(({ is_up, format }) => (is_up && format) || 0));
     const tell = (words: string): Promise<void> =>
-      talk.out.say(talk.isJson ? `${JSON.stringify({ format: Math.max(agreed, known) })}\n` : `${words}\n`);
+      context.out.say(context.isJson ? `${JSON.stringify({ format: Math.max(agreed, known) })}\n` : `${words}\n`);
     if (agreed >= known) return tell(`The log already has format ${agreed}, the newest that these nodes support.`);
     checkReleases(view, known);
     const down = view.nodes.filter(({ role, is_up }) => role === 'votes' && !is_up).map(({ id }) => id);
     const warning = down.length > 0 ? `\n${listed(down)} must come back with this release, or be replaced.` : '';
-    process.stderr.write(`The log will be upgraded to format ${known}. ${meaningOfUpgrade}${warning}\n`);
-    await confirm(given.has('yes'), talk.signal);
-    const told = await changeCluster({ url, revision: view.revision, change: { format: known } }, talk);
-    if (told.kind === 'refused') throw unchanged(told.words);
+    context.warn(`The log will be upgraded to format ${known}. ${meaningOfUpgrade}${warning}\n`);
+    await confirm(given.has('yes'), context);
+    const result = await changeCluster({ url, revision: view.revision, change: { format: known } }, context);
+    if (result.kind === 'refused') throw unchanged(result.words);
     await tell(`The log has format ${known} now.`);
   },
 });

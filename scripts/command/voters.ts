@@ -44,10 +44,10 @@ Describes the change, asks for confirmation, and waits for the new nodes to catc
     const newDisks = idsIn([given.text('new-disk') ?? ''], '--new-disk');
     const fault = typeof ids === 'string' ? ids : faultOfVoters(ids);
     for (const one of [fault, newDisks]) if (typeof one === 'string') given.faults.push(one);
-    return async (talk) => {
+    return async (context) => {
       if (typeof ids === 'string' || typeof newDisks === 'string') return; // Already reported above.
-      const revision = await change(ids, newDisks, given.has('yes'), talk);
-      const { isJson, out } = talk;
+      const revision = await change(ids, newDisks, given.has('yes'), context);
+      const { isJson, out } = context;
       await out.say(isJson ? `${JSON.stringify({ revision, voters: ids })}\n` : `The voters are now ${listed(ids)}.\n`);
     };
   },
@@ -57,14 +57,14 @@ async function change(
   ids: readonly number[],
   newDisks: readonly number[],
   isSure: boolean,
-  talk: CommandContext,
+  context: CommandContext,
 ): Promise<number> {
-  const seen = await clusterNow(talk);
+  const seen = await clusterNow(context);
   const { view } = seen;
   const plan = planOf(ids, newDisks, view);
   if (plan.kind === 'done') {
-    const revision = await confirmState(seen, { voters: plan.voters }, talk);
-    process.stderr.write(`${plan.words}\n`);
+    const revision = await confirmState(seen, { voters: plan.voters }, context);
+    context.warn(`${plan.words}\n`);
     return revision;
   }
   checkReleases(view, formatOfChanges);
@@ -72,29 +72,32 @@ async function change(
     const doubt = `\nThis is the view of node ${seen.nodeId}, which is not the leader. If it is wrong, add the leader to --urls.`;
     throw new ExitError('failed', plan.words + (seen.isLeader ? '' : doubt));
   }
-  process.stderr.write(`${plan.words}\n`);
-  await confirm(isSure, talk.signal);
+  context.warn(`${plan.words}\n`);
+  await confirm(isSure, context);
   for (let tries = 1; ; tries++) {
-    const url = await waitForCatchUp(plan, talk);
-    const told: ChangeResult = await changeCluster(
+    const url = await waitForCatchUp(plan, context);
+    const result: ChangeResult = await changeCluster(
       { url, revision: view.revision, change: { voters: plan.voters } },
-      talk,
+      context,
     );
-    if (told.kind === 'done') return told.revision;
-    const mayPass = told.code === 'CLUSTER_REFUSED' && plan.newcomers.length > 0 && tries < triesMax;
-    if (!mayPass) throw unchanged(told.words);
-    talk.progress.tell(() => told.words);
-    await pause(pollMs, undefined, { signal: talk.signal });
+    if (result.kind === 'done') return result.revision;
+    const mayPass = result.code === 'CLUSTER_REFUSED' && plan.newcomers.length > 0 && tries < triesMax;
+    if (!mayPass) throw unchanged(result.words);
+    context.progress.tell(() => result.words);
+    await pause(pollMs, undefined, { signal: context.signal });
   }
 }
 
 /** Waits until the new voters have nearly caught up. Resolves with the address of the node that reported this. */
-async function waitForCatchUp({ newcomers }: Extract<Plan, { kind: 'change' }>, talk: CommandContext): Promise<string> {
-  const { progress, signal } = talk;
+async function waitForCatchUp(
+  { newcomers }: Extract<Plan, { kind: 'change' }>,
+  context: CommandContext,
+): Promise<string> {
+  const { progress, signal } = context;
   const beganAt = performance.now();
   let first: number | undefined;
   for (;;) {
-    const { url, view } = await clusterNow(talk);
+    const { url, view } = await clusterNow(context);
     const missing = Math.max(0, ...newcomers.map(({ id, disk }) => missingAt(view, id, disk)));
     if (missing <= maxEntriesBehind) return url;
     first ??= missing;

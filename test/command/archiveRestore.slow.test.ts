@@ -10,7 +10,7 @@ import { withRetries } from '../../scripts/command/archiveSource.ts';
 import { lockFolder } from '../../storage/folderLock.ts';
 import { anArchive, type Objects } from '../actors/restore/world.ts';
 import { untilTrue } from '../support/waiting.ts';
-import { aLocalNode } from './localNode.ts';
+import { filesIn, withLocalNode } from './localNode.ts';
 import { type Ran, run } from './running.ts';
 
 const { site } = anArchive();
@@ -44,19 +44,17 @@ Command('restore a folder from which a node starts, and say what is in it', asyn
   const folder = join(root, 'data');
   mkdirSync(join(folder, 'lost+found'), { recursive: true });
   writeFileSync(join(folder, 'mounted'), '');
-  const env = { ARCHIVE_URL: url, NODE_ID: '8001', DATA_MARKER: 'mounted' };
+  const env = { ARCHIVE_URL: url, NODE_ID: '1', DATA_MARKER: 'mounted' };
   const restored = await archive(['restore', folder, '--before', '305'], env);
-  assertEnds(restored, 0, 'the last id is 300,', 'The ids from 301 on are left out too', 'Start node 8001');
+  assertEnds(restored, 0, 'the last id is 300,', 'The ids from 301 on are left out too', 'Start node 1');
   assertEnds(await archive(['restore', folder], env), 1, 'not empty');
   const { blocks, size } = statSync(join(folder, 'segment-0000000001'));
   assert.ok(512 * blocks >= size, 'the segment that the node writes to is allocated');
-  const node = await aLocalNode(folder);
-  try {
+  await withLocalNode(async (node) => {
+    await node.restart(filesIn(folder));
     assert.is((await node.messages()).length, 300);
     assert.is(await node.append(['new']), 1_000_000_000);
-  } finally {
-    await node.stop();
-  }
+  });
 });
 
 Command('name a bad object, and a --before that works', async () => {

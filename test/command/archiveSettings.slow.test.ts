@@ -69,8 +69,8 @@ Commands('while the bucket is down, read and backup fail without skipping, and s
 });
 
 Commands('archive off needs nodes without ARCHIVE_URL, and says which messages can no longer be read', async () => {
-  await says('archive off --yes', 1, /ARCHIVE_URL is still set on node 8001/);
-  await world.restartWithoutArchive();
+  await says('archive off --yes', 1, /ARCHIVE_URL is still set on node 1/);
+  await world.node.restart();
   await says('status', 0, /ARCHIVE_URL_MISSING[\s\S]*lag unknown/);
   await says('archive off', 2, /Messages 1 to 6 are only there[\s\S]*add --yes/);
   assert.ok((await world.cluster()).archive);

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { ObjectStore, StoreCallback } from '../../actors/ports.ts';
+import { archiveSizes } from '../../actors/protocol/archive/sizes.ts';
 import { openStore, parseArchiveUrl } from '../../storage/archive/open.ts';
-import { untilTrue } from '../support/waiting.ts';
-import { aLocalNode, type LocalNode } from './localNode.ts';
+import { advanceUntil, LocalNode } from './localNode.ts';
 
 export class ArchivedNode {
   readonly folder = mkdtempSync(join(tmpdir(), 'dlog-archived-'));
@@ -20,8 +20,11 @@ export class ArchivedNode {
     mkdirSync(bucket);
     const location = parseArchiveUrl(pathToFileURL(bucket).href);
     if ('fault' in location) throw new Error(location.fault);
-    world.node = await aLocalNode(join(world.folder, 'data'), world.#breakable(openStore(location, {})));
-    await untilTrue('the archive to open', async () => 'archive' in (await world.cluster()));
+    world.node = await LocalNode.start();
+    // The node caches nothing from the archive, so every read reaches the store.
+    const node = { archiveSizes: { ...archiveSizes, cacheBytes: 0 } };
+    await world.node.restart(new Map(), { node, ports: { archive: world.#breakable(openStore(location, {})) } });
+    await advanceUntil(world.node.cluster, 'the archive to open', async () => 'archive' in (await world.cluster()));
     return world;
   }
 
@@ -36,10 +39,6 @@ export class ArchivedNode {
   setBucket(state: 'up' | 'down' | 'hanging'): void {
     this.#state = state;
     for (const resume of this.#hanging.splice(0)) resume();
-  }
-  async restartWithoutArchive(): Promise<void> {
-    await this.node.stop();
-    this.node = await aLocalNode(join(this.folder, 'data'));
   }
   async stop(): Promise<void> {
     this.setBucket('up');

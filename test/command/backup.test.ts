@@ -3,6 +3,7 @@ import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { inBackupWorld } from './backupWorld.ts';
+import { withLocalNode } from './localNode.ts';
 import { run } from './running.ts';
 
 const Backup = suite('backup');
@@ -98,7 +99,7 @@ Restore(
   inBackupWorld(async (world) => {
     await world.append(3);
     await world.backup();
-    await world.withNewNode(async (node) => {
+    await withLocalNode(async (node) => {
       const beforeRequest = async (): Promise<unknown> =>
         (await node.messages()).length === 3 && node.append(['other']);
       assert.match(`${await world.restoreInto(node, { beforeRequest })}`, 'The restored log differs from the backup');

@@ -1,17 +1,18 @@
 /** A log, its backup file, and the real code of `backup` and `restore`, all in this process. */
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import * as assert from 'uvu/assert';
 import { connect, LogError } from '../../client/node.ts';
 import { saveLog } from '../../scripts/command/backup.ts';
 import { ExitError } from '../../scripts/command/exitError.ts';
+import type { RestoreJob } from '../../scripts/command/jobs.ts';
 import { Progress } from '../../scripts/command/progress.ts';
 import { restoreLog } from '../../scripts/command/restore.ts';
-import { aLocalNode, type LocalNode, rescueFolder } from './localNode.ts';
+import { LocalNode, rescued, withLocalNode } from './localNode.ts';
 
 const timeoutMs = 30_000;
-const progress = new Progress({ isTTY: false } as typeof process.stderr);
 
 export interface Interference {
   /** Runs before each request. */
@@ -49,7 +50,6 @@ const failureOf = (work: Promise<unknown>): Promise<string | undefined> =>
 export class BackupWorld {
   readonly #root = mkdtempSync(join(tmpdir(), 'dlog-backup-'));
   #names = 0;
-  #folder = this.newPath();
   node!: LocalNode;
   path = this.newPath();
   /** Every id that the log has given, in order, with its message. That includes messages that were trimmed or lost. */
@@ -61,7 +61,7 @@ export class BackupWorld {
   }
 
   async start(): Promise<void> {
-    this.node = await aLocalNode(this.#folder);
+    this.node = await LocalNode.start();
   }
   async end(): Promise<void> {
     await this.node.stop();
@@ -74,55 +74,42 @@ export class BackupWorld {
     for (const [i, text] of texts.entries()) this.given.set(firstId + i, text);
   }
 
-  /** Rescues a copy of the node's folder that lacks whatever `lost` appends. */
+  /** Rescues a copy of the node's disk that lacks whatever `lost` appends. */
   async rescue(lost: () => Promise<unknown>): Promise<void> {
-    const copy = this.newPath();
-    await this.node.stop();
-    cpSync(this.#folder, copy, { recursive: true, filter: (path) => !path.includes('.lock') });
-    await this.start();
+    const copy = this.node.files();
     await lost();
-    await this.node.stop();
-    this.#folder = copy;
-    await rescueFolder(copy);
-    await this.start();
+    await this.node.restart(await rescued(copy, this.newPath()));
   }
 
   /** Starts another, empty log. */
   async replace(): Promise<void> {
-    await this.node.stop();
-    this.#folder = this.newPath();
     this.given.clear();
-    await this.start();
+    await this.node.restart(new Map());
   }
 
-  async backup({
-    isStale = false,
-    ...interference
-  }: Interference & { isStale?: boolean } = {}): Promise<string | undefined> {
+  backup({ isStale = false, ...interference }: Interference & { isStale?: boolean } = {}): Promise<string | undefined> {
+    return this.#run(this.node, interference, (job) => saveLog({ ...job, isStale }));
+  }
+  restoreInto(node: LocalNode, interference: Interference = {}): Promise<string | undefined> {
+    return this.#run(node, interference, (job) => restoreLog({ ...job, warn: () => {} }));
+  }
+
+  #run({ url }: LocalNode, interference: Interference, work: (job: RestoreJob) => Promise<unknown>) {
     const ctrlC = new AbortController();
-    const log = connect([this.node.url], { timeoutMs, fetch: fetchWith(interference, () => ctrlC.abort()) });
+    const { signal } = ctrlC;
+    const log = connect([url], { timeoutMs, fetch: fetchWith(interference, () => ctrlC.abort()) });
+    const unused = new PassThrough();
+    const io = { env: {}, stdin: unused, stdout: unused, stderr: unused, catchInterrupt: () => signal };
     const warn = (text: string): void => {
       this.warnings += text;
     };
-    const job = { log, path: this.path, isStale, signal: ctrlC.signal, progress, warn };
-    return failureOf(saveLog(job)).finally(() => log.close());
-  }
-
-  async restoreInto({ url }: LocalNode, interference: Interference = {}): Promise<string | undefined> {
-    const log = connect([url], { timeoutMs, fetch: fetchWith(interference, () => {}) });
-    const { signal } = new AbortController();
-    const job = { log, target: { urls: [url], timeoutMs }, path: this.path, signal, progress, warn: () => {} };
-    return failureOf(restoreLog(job)).finally(() => log.close());
-  }
-
-  async withNewNode<T>(use: (node: LocalNode) => Promise<T>): Promise<T> {
-    const node = await aLocalNode();
-    return use(node).finally(() => node.stop());
+    const job = { log, target: { urls: [url], timeoutMs }, io, signal, progress: new Progress(unused), warn };
+    return failureOf(work({ ...job, path: this.path })).finally(() => log.close());
   }
 
   /** Restores the file into a new cluster. Returns that cluster's messages, and the id that it gives next. */
   restored(): Promise<{ readonly messages: [number, string][]; readonly nextId: number }> {
-    return this.withNewNode(async (node) => {
+    return withLocalNode(async (node) => {
       assert.is(await this.restoreInto(node), undefined);
       return { messages: await node.messages(), nextId: await node.append(['next']) };
     });

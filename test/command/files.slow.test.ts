@@ -9,7 +9,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeToken, tokensIn } from '../../http/auth/tokenFile.ts';
 import { anHttpWorld, type HttpWorld, inWorld } from '../support/httpWorld.ts';
-import { run } from './running.ts';
+import { installedCommand, run } from './running.ts';
 
 const docs = fileURLToPath(new URL('../../../docs/', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'dlog-files-')); // The runner removes what a test leaves here.
@@ -195,8 +195,7 @@ const FullDisk = suite('on a full disk');
 
 /** Runs a shell command in which `"$@"` is our command and files cannot grow beyond 2 KiB. Returns its exit code. */
 async function withLittleRoom({ url }: HttpWorld, script: string): Promise<number> {
-  const verb = fileURLToPath(new URL('./verb.js', import.meta.url));
-  const words = ['-c', `ulimit -f 2; ${script} --urls ${url}`, 'bash', process.execPath, verb];
+  const words = ['-c', `ulimit -f 2; ${script} --urls ${url}`, 'bash', process.execPath, installedCommand()];
   return (await once(spawn('bash', words, { cwd: folder, stdio: 'ignore' }), 'close'))[0];
 }
 

@@ -1,115 +1,118 @@
-/** A real one-node cluster in this process, with HTTP on loopback and a clock that a test can advance. */
-import { randomUUID } from 'node:crypto';
-import { mkdirSync } from 'node:fs';
+/** A cluster of one node in this process, with shortcuts for what tests of commands write and check. */
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { createNode } from '../../actors/node.ts';
-import type { ObjectStore } from '../../actors/ports.ts';
-import { archiveSizes } from '../../actors/protocol/archive/sizes.ts';
 import type { Change } from '../../actors/protocol/membership/changes.ts';
-import { createHttpServer } from '../../http/server.ts';
-import { readConfig } from '../../scripts/node/config.ts';
-import { noFailpoints, realClock, realRandom, realWallClock } from '../../scripts/node/realPorts.ts';
 import { openFolder } from '../../scripts/rescue/folder.ts';
-import { fileDisk } from '../../storage/fileDisk.ts';
-import { memoryDisk } from '../../storage/memoryDisk.ts';
-import { WebSocketLinks } from '../../transport/webSocketLinks.ts';
-import { asJson } from '../support/httpWorld.ts';
-import { until, untilTrue } from '../support/waiting.ts';
+import { TestCluster, type TestNode, type TestNodeOptions } from '../../testing/cluster.ts';
 
-export interface LocalNode {
-  readonly url: string;
-  /** Returns the id of the first message. */
-  append(texts: readonly string[]): Promise<number>;
-  /** The ids and texts of all messages. */
-  messages(): Promise<[number, string][]>;
-  firstId(): number;
-  change(change: Change): Promise<void>;
-  /** Advances the node's clock, unless it is in the middle of a write. */
-  skip(ms: number): void;
-  /** Lets time pass until retention has removed every message. */
-  expireAll(): Promise<void>;
-  stop(): Promise<void>;
-}
-
+/** Small segments are quick to copy, and a trim soon deletes one. */
 const segmentBytes = 1024 * 1024;
-const log = { write: (): void => {} };
 
-/** Without a folder, the node's disk is in memory. The node caches nothing from an archive, so every read reaches the store. */
-export async function aLocalNode(folder?: string, archive?: ObjectStore): Promise<LocalNode> {
-  const env = { NODE_ID: '8001', PEERS: '8001@127.0.0.1:9001', HEARTBEAT_MS: '10', SUSPECT_MS: '100' };
-  const read = readConfig(env, () => '');
-  if ('faults' in read) throw new Error(JSON.stringify(read));
-  const { nodeId, voters, priority, timing } = read.ok;
-  if (folder !== undefined) mkdirSync(folder, { recursive: true });
-  let skippedMs = 0;
-  const node = createNode({
-    ...{ nodeId, voters, priority, timing, segmentBytes, memory: false },
-    archiveSizes: { ...archiveSizes, cacheBytes: 0 },
-    about: { release: 'test', address: '' },
-    failed: (reason) => assert.unreachable(reason),
-    ports: {
-      clock: { ...realClock, now: () => realClock.now() + skippedMs },
-      wallClock: realWallClock,
-      random: realRandom,
-      failpoints: noFailpoints,
-      disk: folder === undefined ? memoryDisk() : fileDisk(folder),
-      // The node has no peers, so the links never listen or dial.
-      links: new WebSocketLinks({ self: nodeId, peers: new Map(), host: '127.0.0.1', port: 0, secret: 'unused' }),
-      log,
-      ...(archive && { archive }),
-    },
-  });
-  const { facade } = node;
-  const http = createHttpServer({ node: facade, log, port: 0 });
-  const url = `http://127.0.0.1:${(await http.listen()).port}`;
-  node.start();
-  await untilTrue('the node to lead', () => facade.status().leaderId === nodeId);
+export type Files = TestNode['files'];
 
-  /** Retries after 503, because on a busy machine the node may step down for a moment. */
-  const call = <T>(path: string, init?: RequestInit): Promise<T> =>
-    until(path, async () => {
-      const answer = await fetch(url + path, init);
-      const text = await answer.text();
-      assert.ok(answer.ok || answer.status === 503, text);
-      return answer.ok ? (JSON.parse(text) as T) : undefined;
+export class LocalNode {
+  readonly cluster: TestCluster;
+
+  private constructor(cluster: TestCluster) {
+    this.cluster = cluster;
+  }
+  static async start(options: TestNodeOptions = {}): Promise<LocalNode> {
+    return new LocalNode(await TestCluster.start({ node: { segmentBytes }, ...options, nodes: 1 }));
+  }
+
+  get url(): string {
+    return this.cluster.node(1).url;
+  }
+
+  /** Makes a call that must succeed, and returns the response's body. An object or array is sent as JSON. */
+  async call(method: string, path: string, content?: unknown, headers = {}): Promise<Buffer> {
+    const body = typeof content === 'string' || content instanceof Buffer ? content : JSON.stringify(content);
+    const answer = await fetch(this.url + path, {
+      method,
+      ...(content === undefined ? { headers } : { body, headers: { 'Content-Type': 'application/json', ...headers } }),
     });
-  const messages: LocalNode['messages'] = async () => {
-    const list = await call<{ id: number; content: string }[]>('/messages?consistency=linearizable');
+    const bytes = Buffer.from(await answer.arrayBuffer());
+    assert.ok(answer.ok, `${method} ${path}: ${bytes.subarray(0, 300)}`);
+    return bytes;
+  }
+  async json<T>(...call: Parameters<LocalNode['call']>): Promise<T> {
+    return JSON.parse(`${await this.call(...call)}`);
+  }
+
+  /** Returns the id of the first message. */
+  async append(texts: readonly string[]): Promise<number> {
+    return (await this.json<{ first_id: number }>('POST', '/messages', texts)).first_id;
+  }
+  /** The ids and texts of all messages. */
+  async messages(): Promise<[number, string][]> {
+    const list = await this.json<{ id: number; content: string }[]>('GET', '/messages');
     return list.map(({ id, content }) => [id, content]);
-  };
-  const change: LocalNode['change'] = (wanted) => call('/cluster', { ...asJson(wanted), method: 'PATCH' });
-  const firstId = (): number => facade.idsAfter(0).first;
-  const skip = (ms: number): void => {
-    // A jump in the middle of a write would look like a stuck disk.
-    const { commitIndex, lastIndex } = facade.status();
-    if (commitIndex === lastIndex) skippedMs += ms;
-  };
-  let stopped: Promise<void> | undefined;
-  await call('/messages?consistency=linearizable&limit=0');
-  return {
-    url,
-    messages,
-    change,
-    firstId,
-    skip,
-    append: async (texts) =>
-      (await call<{ first_id: number }>('/messages', asJson(texts, { 'Idempotency-Key': randomUUID() }))).first_id,
-    expireAll: async () => {
-      const [lastId = 0] = (await messages()).at(-1) ?? [];
-      await change({ keep: { bytes: 0, seconds: 10 } });
-      const isExpired = (): boolean => {
-        skip(10_000);
-        return firstId() > lastId;
-      };
-      await untilTrue('retention to remove all messages', isExpired);
-      await change({ keep: { bytes: 0, seconds: 0 } });
-    },
-    stop: () => (stopped ??= http.stop().then(() => node.stop())),
-  };
+  }
+  async texts(): Promise<string[]> {
+    return (await this.messages()).map(([, text]) => text);
+  }
+  /** All messages, as the node lists them in NDJSON. */
+  list(query = ''): Promise<Buffer> {
+    return this.call('GET', `/messages${query}`, undefined, { Accept: 'application/x-ndjson' });
+  }
+  firstId(): number {
+    return this.cluster.node(1).parts.facade.idsAfter(0).first;
+  }
+  async change(change: Change): Promise<void> {
+    await this.call('PATCH', '/cluster', change);
+  }
+
+  /** Lets time pass until retention has removed every message. */
+  async expireAll(): Promise<void> {
+    const [lastId = 0] = (await this.messages()).at(-1) ?? [];
+    await this.change({ keep: { bytes: 0, seconds: 10 } });
+    await advanceUntil(this.cluster, 'retention to remove all messages', () => this.firstId() > lastId);
+    await this.change({ keep: { bytes: 0, seconds: 0 } });
+  }
+
+  /** A copy of the node's disk. */
+  files(): Files {
+    return new Map([...this.cluster.node(1).files].map(([name, content]) => [name, Buffer.from(content)]));
+  }
+  /** Kills the node, and starts it on another port, with these files on its disk. */
+  async restart(files = this.files(), options: TestNodeOptions = {}): Promise<void> {
+    const node = this.cluster.node(1);
+    await node.kill();
+    await Object.assign(node, { files, port: 0 }).start(options);
+    await this.cluster.settle();
+  }
+  stop(): Promise<void> {
+    return this.cluster.close();
+  }
 }
 
-/** Does to the folder of a stopped node what `distributed-log rescue` does. */
-export async function rescueFolder(folder: string): Promise<void> {
+export async function withLocalNode<T>(use: (node: LocalNode) => Promise<T>, options?: TestNodeOptions): Promise<T> {
+  const node = await LocalNode.start(options);
+  return use(node).finally(() => node.stop());
+}
+
+export async function advanceUntil(
+  cluster: TestCluster,
+  what: string,
+  isDone: () => boolean | Promise<boolean>,
+): Promise<void> {
+  for (let seconds = 0; !(await isDone()); seconds++) {
+    assert.ok(seconds < 600, `ten minutes have passed without this: ${what}`);
+    await cluster.advance(1_000);
+  }
+}
+
+export function filesIn(folder: string): Files {
+  const names = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());
+  return new Map(names.map(({ name }) => [name, readFileSync(join(folder, name))]));
+}
+
+/** Does to these files what `distributed-log rescue` does, in a new folder. */
+export async function rescued(files: Files, folder: string): Promise<Files> {
+  mkdirSync(folder);
+  for (const [name, content] of files) writeFileSync(join(folder, name), content);
   const stopped = await openFolder(folder, segmentBytes);
   await stopped.rescue(stopped.nextId).finally(() => stopped.close());
+  return filesIn(folder);
 }

@@ -1,48 +1,112 @@
-/** Runs commands as child processes. They can reach only the cluster that the test gives them. */
+/** Runs commands, as functions or as processes. They can reach only the cluster that the test gives them. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { PassThrough, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { untilTrue } from '../support/waiting.ts';
-
-const verb = fileURLToPath(new URL('./verb.js', import.meta.url));
+import { runCommand } from '../../scripts/command/main.ts';
+import { until } from '../support/waiting.ts';
 
 export interface Ran {
   readonly code: number | null;
   readonly out: string;
   readonly err: string;
 }
+interface Options {
+  readonly input?: string | Buffer;
+  readonly env?: NodeJS.ProcessEnv;
+  /** Standard input is a terminal. */
+  readonly isTTY?: boolean;
+}
 
-export class Running {
-  readonly child: ChildProcessWithoutNullStreams;
+function envFor(urls: readonly string[], env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  if (urls.length === 0) throw new Error('no test talks to a cluster that it did not start');
+  return { DISTRIBUTED_LOG_URLS: urls.join(), ...env };
+}
+
+class Printing {
   out = '';
   err = '';
+
+  async says(pattern: RegExp): Promise<void> {
+    await until(`${pattern}`, () => pattern.test(this.out + this.err) || undefined, undefined, 2);
+  }
+}
+
+/** A command that runs in this process. */
+export class Call extends Printing {
+  readonly stdin = new PassThrough();
+  readonly ctrlC = new AbortController();
+  readonly ended: Promise<Ran>;
+  /** Standard output has taken a write when this resolves, and has failed if it rejects. */
+  takeOutput: (text: string) => Promise<unknown> | undefined = () => undefined;
+
+  constructor(urls: readonly string[], words: readonly string[], { env = {}, isTTY = false }: Options = {}) {
+    super();
+    const stdout = new Writable({
+      write: (chunk, _, done) => {
+        this.out += chunk;
+        const taken = this.takeOutput(`${chunk}`);
+        if (taken) taken.then(() => done(), done);
+        else done();
+      },
+    });
+    const stderr = new Writable({
+      write: (chunk, _, done) => {
+        this.err += chunk;
+        done();
+      },
+    });
+    const stdin = Object.assign(this.stdin, { isTTY });
+    const io = { env: envFor(urls, env), stdin, stdout, stderr, catchInterrupt: () => this.ctrlC.signal };
+    this.ended = runCommand(words, io).then((code) => ({ code, out: this.out, err: this.err }));
+  }
+}
+
+/** Runs a command in this process to completion, with `input` as its standard input. */
+export function run(urls: readonly string[], words: readonly string[], options: Options = {}): Promise<Ran> {
+  const call = new Call(urls, words, options);
+  call.stdin.end(options.input ?? '');
+  return call.ended;
+}
+
+let installed: string | undefined;
+
+/** The path of scripts/command.mjs in a folder like an installed package. In the checkout, it could start a build mid-test. */
+export function installedCommand(): string {
+  if (installed === undefined) {
+    const root = fileURLToPath(new URL('../../../', import.meta.url));
+    const folder = mkdtempSync(join(tmpdir(), 'dlog-command-'));
+    process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+    for (const name of ['package.json', 'scripts/command.mjs', 'scripts/nodeVersion.mjs'])
+      cpSync(join(root, name), join(folder, name));
+    symlinkSync(join(root, 'dist'), join(folder, 'dist'), 'junction');
+    installed = join(folder, 'scripts/command.mjs');
+  }
+  return installed;
+}
+
+/** A command that runs as a process, for tests of signals, pipes and Node's own variables, such as NODE_EXTRA_CA_CERTS. */
+export class Running extends Printing {
+  readonly child: ChildProcessWithoutNullStreams;
   readonly ended: Promise<Ran>;
 
   constructor(urls: readonly string[], words: readonly string[], env: NodeJS.ProcessEnv = {}) {
-    if (urls.length === 0) throw new Error('no test talks to a cluster that it did not start');
+    super();
     const { API_TOKEN: _, API_TOKEN_FILE: __, NODE_EXTRA_CA_CERTS: ___, ...rest } = process.env;
-    this.child = spawn(process.execPath, [verb, ...words], {
-      env: { ...rest, DISTRIBUTED_LOG_URLS: urls.join(), ...env },
-      stdio: 'pipe',
-    });
+    this.child = spawn(process.execPath, [installedCommand(), ...words], { env: { ...rest, ...envFor(urls, env) } });
     this.child.stdin.on('error', () => {}); // It may exit before it has read all its input.
     this.child.stdout.setEncoding('utf8').on('data', (text: string) => (this.out += text));
     this.child.stderr.setEncoding('utf8').on('data', (text: string) => (this.err += text));
     this.ended = once(this.child, 'close').then(([code]) => ({ code, out: this.out, err: this.err }));
   }
-
-  says(pattern: RegExp): Promise<void> {
-    return untilTrue(`${pattern}`, () => pattern.test(this.out + this.err));
-  }
 }
 
-/** Runs a command to completion, with `input` as its standard input. */
-export function run(
-  urls: readonly string[],
-  words: readonly string[],
-  { input = '', env = {} }: { readonly input?: string | Buffer; readonly env?: NodeJS.ProcessEnv } = {},
-): Promise<Ran> {
-  const running = new Running(urls, words, env);
-  running.child.stdin.end(input);
+/** Like `run`, as a process. */
+export function runProcess(urls: readonly string[], words: readonly string[], options: Options = {}): Promise<Ran> {
+  const running = new Running(urls, words, options.env);
+  running.child.stdin.end(options.input ?? '');
   return running.ended;
 }

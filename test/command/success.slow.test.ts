@@ -150,10 +150,9 @@ Success(
 Success(
   'Ctrl-D at the prompt means no',
   inWorld(async ({ url, node }) => {
-    const env = { NODE_OPTIONS: '--import=data:text/javascript,process.stdin.isTTY=true' };
-    assertEnds(await run([url], ['trim', '9'], { env }), 1, 'Continue? (y/n) Nothing was changed.');
+    assertEnds(await run([url], ['trim', '9'], { isTTY: true }), 1, 'Continue? (y/n) Nothing was changed.');
     assert.equal(node.orders, []);
-    assertEnds(await run([url], ['trim', '9'], { env, input: 'y\n' }), 0, 'begins with message 9');
+    assertEnds(await run([url], ['trim', '9'], { isTTY: true, input: 'y\n' }), 0, 'begins with message 9');
   }),
 );
 

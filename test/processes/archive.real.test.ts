@@ -9,7 +9,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterView } from '../../http/cluster/clusterView.ts';
 import { Cable } from '../../scripts/wan/cable.ts';
-import { type Ran, run } from '../command/running.ts';
+import { type Ran, runProcess as run } from '../command/running.ts';
 import { BucketView } from '../support/bucketView.ts';
 import { needs } from '../support/needs.ts';
 import { succeeds, urlsOf } from '../support/operator.ts';

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeToken } from '../../http/auth/tokenFile.ts';
-import { type Ran, Running, run } from '../command/running.ts';
+import { type Ran, Running, runProcess as run } from '../command/running.ts';
 import { aCertificate } from '../support/certificate.ts';
 import { call, NodeProcess, RealCluster, type RealNode, until, withCluster } from '../support/realCluster.ts';
 

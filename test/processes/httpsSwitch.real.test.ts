@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Running, run } from '../command/running.ts';
+import { Running, runProcess as run } from '../command/running.ts';
 import { aCertificate } from '../support/certificate.ts';
 import { call } from '../support/httpCall.ts';
 import { longTimeouts, until, withRunningCluster } from '../support/realCluster.ts';

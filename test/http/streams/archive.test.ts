@@ -3,6 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { offsetText } from '../../../http/request/offsets.ts';
 import { ArchivedNode } from '../../command/archivedNode.ts';
+import { advanceUntil } from '../../command/localNode.ts';
 import { asJson } from '../../support/httpWorld.ts';
 import { until } from '../../support/waiting.ts';
 
@@ -42,6 +43,11 @@ Outage.before(async () => {
   // These make the trim delete the segment that holds the streams.
   for (let i = 0; i < 6; i++) await world.node.append(['x'.repeat(500_000)]);
   await world.node.change({ first_id: await world.node.append(['first on disk']) });
+  await advanceUntil(
+    world.node.cluster,
+    'the segment to be deleted',
+    () => !world.node.files().has('segment-0000000001'),
+  );
   firstLocal = await append('old/mixed', 'e');
   await append('old/mixed', 'f');
   await append('fork', 'g');
@@ -120,7 +126,7 @@ Outage("a claim serves the group's other streams, counts no failure, and deliver
   // These are more rounds than the group has tries.
   for (let round = 0; round < 3; round++) {
     await until('the streams to be ready again', async () => {
-      world.node.skip(2000);
+      await world.node.cluster.advance(2000);
       return (await call('groups/all')).json.backing_off === 0 || undefined;
     });
     assert.is((await claim('all')).json?.code, 'ARCHIVE_UNAVAILABLE');
@@ -130,7 +136,7 @@ Outage("a claim serves the group's other streams, counts no failure, and deliver
   const delivered: unknown[] = [];
   await until('all messages', async () => {
     const { status, json } = await claim('all');
-    if (status === 503) world.node.skip(2000);
+    if (status === 503) await world.node.cluster.advance(2000);
     if (status !== 200) return status === 204 || undefined;
     assert.is(json.failures, 0);
     delivered.push(...valuesOf(json.messages));

@@ -6,7 +6,7 @@
 import { closeSync, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { AwsV4Signer } from 'aws4fetch';
-import { run } from '../../../test/command/running.ts';
+import { runProcess as run } from '../../../test/command/running.ts';
 import { urlsOf } from '../../../test/support/operator.ts';
 import { median } from '../book.ts';
 import type { VerdictBuilder } from '../own.ts';
