@@ -35,7 +35,7 @@ interface Scenario {
   readonly isTrial: boolean;
   readonly versions: Readonly<Record<string, string>>;
   readonly figures: Readonly<Record<string, Readonly<Record<string, readonly number[]>>>>;
-  readonly aims: Readonly<Record<string, { readonly value: number }>>;
+  readonly values: Readonly<Record<string, number>>;
 }
 
 function speedFactsIn(json: string): Readonly<Record<string, number | string>> {
@@ -48,9 +48,9 @@ function speedFactsIn(json: string): Readonly<Record<string, number | string>> {
     throw new DataFault(`${speedFile} lacks a figure of ${name}: run npm run bench -- --publish --only ${name}`);
   };
   const gap = (system: string) => from('failover', ({ figures }) => figures.failover?.[system]?.[0]);
-  const rate = (system: string) => from('versus-single', ({ figures }) => figures['versus-single 64']?.[system]?.[0]);
+  const rate = (system: string) => from('versus-single', ({ figures }) => figures['single 64']?.[system]?.[0]);
   const version = (system: string) => from('failover', ({ versions }) => versions[system]?.match(/^\d+\.\d+/)?.[0]);
-  if (!isTrial && from('overload', ({ aims }) => aims.elections?.value) !== 0)
+  if (!isTrial && from('overload', ({ values }) => values.elections) !== 0)
     throw new DataFault(`the report says that overload causes no election, but ${speedFile} counts some`);
   return {
     gapOurs: gap('ours'),
@@ -59,7 +59,7 @@ function speedFactsIn(json: string): Readonly<Record<string, number | string>> {
     clients64Ours: rate('ours'),
     clients64OursHttp: rate('ours-http'),
     clients64Etcd: rate('etcd'),
-    overloadPercent: from('overload', ({ aims }) => aims.percent?.value),
+    overloadPercent: from('overload', ({ values }) => values.percent),
     etcdVersion: version('etcd'),
     natsVersion: version('nats'),
   };

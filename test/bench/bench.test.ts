@@ -1,15 +1,13 @@
-/** Tests the pure parts of `npm run bench`: arguments, statistics, table and chart. */
+/** Tests the pure parts of `npm run bench`: arguments, statistics and table. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { median, type Row, SampleStore } from '../../tools/bench/book.ts';
+import { median, SampleStore } from '../../tools/bench/book.ts';
 import { type Choice, parseBenchArgs, usage } from '../../tools/bench/commandLine.ts';
 import { Histogram } from '../../tools/bench/histogram.ts';
 import { keptTheLead, keyed, loads, rowsOf } from '../../tools/bench/keyed.ts';
 import { ours } from '../../tools/bench/ours.ts';
-import { pictureOf, scaleOf } from '../../tools/bench/picture.ts';
-import { comparedSystems } from '../../tools/bench/registry.ts';
-import type { BenchResult } from '../../tools/bench/result.ts';
 import { figureWords, tableOf } from '../../tools/bench/table.ts';
+import { result, row } from './aResult.ts';
 
 const choice: Choice = {
   scenarios: [
@@ -105,14 +103,6 @@ Arguments('that are unknown are rejected, and --help and --list are recognized',
 
 const Figures = suite('bench: results');
 
-const row = (id: string, unit = 'messages/s', best: Row['best'] = 'high'): Row => ({
-  id,
-  scenario: 'single',
-  words: `row <${id}>`,
-  unit,
-  best,
-});
-
 Figures('the median is the middle sample, or the mean of the middle two', () => {
   assert.is(median([5, 1, 100]), 5);
   assert.is(median([4, 1, 100, 2]), 3);
@@ -157,35 +147,6 @@ Figures('numbers are formatted with only their meaningful digits', () => {
   assert.is(figureWords(1.5, ''), '1.5');
 });
 
-const book = new SampleStore();
-for (const [system, sample] of [
-  ['ours', 20_000],
-  ['etcd', 7_000],
-  ['koa', 40_000],
-] as const)
-  for (const part of [0.9, 1, 1.1]) book.add(row('sixty-four'), system, sample * part);
-book.add(row('gap', 'ms', 'low'), 'ours', 130);
-book.add(row('gap', 'ms', 'low'), 'etcd', 6_100);
-const result: BenchResult = {
-  began: '2026-01-02T03:04:05.000Z',
-  seconds: 60,
-  wanted: wantedOf(),
-  machine: {
-    cpu: 'A & B',
-    cores: 2,
-    memoryGiB: 4,
-    kernel: 'Linux 6',
-    node: 'v20.15.0',
-    fileSystem: 'ext4',
-    disk: 'sda',
-    loadAverage: 0,
-  },
-  systems: [],
-  limits: ['koa'],
-  missing: { redis: 'not installed' },
-  ...book.measured(),
-};
-
 Figures('the table shows the systems side by side', () => {
   assert.equal(tableOf(result).split('\n'), [
     '                  unit          ours   etcd     koa',
@@ -211,10 +172,7 @@ Keyed('have a separate row for each load and metric', () => {
   assert.is(new Set(rows.map(({ words }) => words)).size, rows.length);
 });
 Keyed('are measured only for this log', () => {
-  assert.equal(
-    comparedSystems.filter((system) => keyed.unfit(system) === null),
-    [ours],
-  );
+  assert.equal(keyed.systems, [ours]);
 });
 Keyed('report a leader change in one of several runs, even though the median hides it', () => {
   const found = new SampleStore();
@@ -231,53 +189,6 @@ Keyed('report a leader change in one of several runs, even though the median hid
   ]);
 });
 
-const Picture = suite('bench: chart');
-
-Picture('the scale is linear, or logarithmic if the values differ widely', () => {
-  assert.equal(scaleOf([10, 40]), { type: 'value', min: 0, max: 40, interval: 10 });
-  assert.equal(scaleOf([20, 2_000, 20_000]), { type: 'log', min: 10, max: 100_000 });
-  assert.ok(scaleOf([10, 5_000]).min < 10, 'the smallest has a bar too');
-  assert.ok(scaleOf([0]).max > 0);
-});
-
-/** The bars of the medians. The lines that show the ranges are only a pixel high. */
-const barsIn = (svg: string): { width: number; fill: string }[] =>
-  [...svg.matchAll(/<path d="M[\d.]+ [\d.]+l([\d.]+) 0l0 12\.3[^>]* fill="#(\w+)"/g)].map(([, width, fill = '']) => ({
-    width: Number(width),
-    fill,
-  }));
-
-Picture('has a proportional bar for each result, and renders all labels as text', () => {
-  const svg = pictureOf(result);
-  const bars = barsIn(svg);
-  const fills = bars.map(({ fill }) => fill);
-  assert.equal(
-    fills.map((fill) => fills.indexOf(fill)),
-    [0, 1, 2, 0, 1],
-  );
-  const [ours, etcd, koa] = bars.map(({ width }) => width);
-  assert.ok(Math.abs(koa! / ours! - 2) < 0.01);
-  assert.ok(Math.abs(ours! / etcd! - 20 / 7) < 0.01);
-  for (const words of [
-    'row &lt;sixty-four&gt;',
-    '20,000 (18,000–22,000)',
-    '6,100',
-    'A &amp; B',
-    'ms, logarithmic; shorter is better',
-  ])
-    assert.match(svg, words);
-  assert.match(svg, 'prefers-color-scheme:dark');
-  assert.not.match(svg, 'NaN');
-});
-Picture('machine limits are grey and systems are coloured', () => {
-  const isGrey = barsIn(pictureOf(result)).map(({ fill }) => {
-    const values = [...Buffer.from(fill, 'hex')];
-    return Math.max(...values) - Math.min(...values) < 32;
-  });
-  assert.equal(isGrey, [false, false, true, false, false]);
-});
-
 Arguments.run();
 Figures.run();
 Keyed.run();
-Picture.run();

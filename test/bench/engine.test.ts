@@ -324,12 +324,12 @@ Usage('file sizes exclude preallocated zeros', async () => {
 });
 Usage('reads the resident memory of a running process', () => {
   const mib = residentMiB(process.pid);
-  assert.ok(mib > 10 && mib < 2_000, `${mib} MiB`);
+  assert.ok(Math.abs(mib / (process.memoryUsage.rss() / 2 ** 20) - 1) < 0.5, `${mib} MiB`);
 });
 Usage('peak memory is at least the current memory', () => {
   const mib = residentMiB(process.pid);
   const peak = peakResidentMiB(process.pid);
-  assert.ok(peak >= mib && peak < 2_000, `${peak} MiB after ${mib}`);
+  assert.ok(peak >= mib && peak < (1.5 * process.resourceUsage().maxRSS) / 1024, `${peak} MiB after ${mib}`);
 });
 Usage('CPU time is user plus system time, whatever the program is named', () => {
   const stat = '4321 (a) b (c) R 1 4321 4321 0 -1 4194560 9000 0 0 0 123 45 6 7 20 0 11 0 5000 1 2 3';

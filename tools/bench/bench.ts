@@ -9,92 +9,29 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { optionsOrExit } from '../../scripts/arguments.ts';
-import { aims } from './aims.ts';
-import { archive } from './archive/index.ts';
 import { SampleStore } from './book.ts';
-import { catchUp } from './catchUp.ts';
-import { changeover } from './changeover.ts';
-import { client } from './client.ts';
 import { type BenchOptions, type Choice, parseBenchArgs, usage } from './commandLine.ts';
-import { follower } from './follower.ts';
-import { groupScenarios } from './groups/index.ts';
-import { keep } from './keep.ts';
-import { keyed } from './keyed.ts';
-import { learner } from './learner.ts';
-import { longScenarios } from './longScenarios.ts';
+import { compare } from './comparison/compare.ts';
+import { limitNames } from './limits.ts';
 import { machineOf } from './machine.ts';
-import { firstViews, page } from './page.ts';
 import { pictureOf } from './picture.ts';
-import { profile } from './profile.ts';
-import { steps } from './publish/plan.ts';
+import { allSteps } from './publish/plan.ts';
 import { publish, writePages } from './publish/publish.ts';
-import { readers } from './readers.ts';
-import { inRegions } from './regions.ts';
 import { comparedSystems, systemOf } from './registry.ts';
 import type { BenchResult } from './result.ts';
-import { limits, shortScenarios } from './scenarios.ts';
-import { type Run, type Scenario, settleDisk } from './stage.ts';
-import { strangers } from './strangers.ts';
-import { streamScenarios } from './streams/index.ts';
+import { scenarios } from './scenarios.ts';
+import { type Bench, type Run, settleDisk } from './stage.ts';
 import type { System } from './systems.ts';
 import { tableOf } from './table.ts';
-import { tls } from './tls.ts';
-import { versusScenarios } from './versus.ts';
-import { viewers } from './viewers.ts';
-import { voters } from './voters.ts';
-import { wan } from './wan.ts';
-import { way } from './way.ts';
-
-/** Scenarios that choose their own systems. */
-const ownScenarios = [
-  ...versusScenarios,
-  aims,
-  wan,
-  inRegions,
-  profile,
-  way,
-  viewers,
-  page,
-  firstViews,
-  follower,
-  readers,
-  tls,
-  strangers,
-  changeover,
-  ...streamScenarios,
-  ...groupScenarios,
-  archive,
-];
 
 const say = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
-const scenarios: readonly Scenario[] = [
-  ...shortScenarios,
-  ...longScenarios,
-  keyed,
-  client,
-  learner,
-  voters,
-  keep,
-  catchUp,
-];
 const choice: Choice = {
-  scenarios: [
-    ...shortScenarios,
-    limits,
-    ...longScenarios,
-    keyed,
-    client,
-    learner,
-    voters,
-    keep,
-    catchUp,
-    ...ownScenarios,
-  ],
+  scenarios,
   systems: comparedSystems.map(({ name }) => name),
-  published: steps.map(({ scenario }) => scenario),
+  published: allSteps.map(({ scenario }) => scenario),
 };
 
 /** Runs `use` in a temporary folder that is always removed, even if the process exits. */
@@ -110,55 +47,38 @@ async function inFolder<T>(parent: string, use: (folder: string) => Promise<T>):
   }
 }
 
-interface Bench {
-  readonly wanted: BenchOptions;
-  readonly book: SampleStore;
-  readonly records: Map<string, BenchResult['systems'][number]>;
-}
-
 /** Starts a system, runs one scenario on it, and always stops it afterwards. */
-async function staged({ wanted, book, records }: Bench, system: System, scenario: string, run: Run) {
-  say(`${scenario}: ${system.name}`);
-  settleDisk();
+async function staged(bench: Bench, system: System, run: Run): Promise<void> {
+  const running = await system.start(bench.folder);
   try {
-    await inFolder(wanted.dir, async (folder) => {
-      const running = await system.start(folder);
-      try {
-        const { version, settings } = running;
-        const ways = system.ways.map(({ name, words }) => ({ name, words }));
-        records.set(system.name, { name: system.name, version, settings, ackMeans: system.ackMeans, ways });
-        await run({ system, running, wanted, book, folder, say });
-      } finally {
-        await running.stop();
-      }
-    });
-  } catch (error) {
-    const words = (error as Error).message;
-    book.failures.push({ scenario, system: system.name, words });
-    say(`    failed: ${words}`);
+    bench.book.describe(system.name, system, running);
+    await run({ ...bench, system, running });
+  } finally {
+    await running.stop();
   }
 }
 
-async function runAll(bench: Bench, missing: ReadonlyMap<string, string>): Promise<void> {
-  const { wanted, book } = bench;
+async function runAll(wanted: BenchOptions, book: SampleStore): Promise<void> {
+  const attempt = async (scenario: string, system: string, run: (bench: Bench) => Promise<void>): Promise<void> => {
+    say(`${scenario}: ${system}`);
+    settleDisk();
+    await inFolder(wanted.dir, (folder) => run({ scenario, wanted, book, folder, say })).catch(({ message }: Error) => {
+      book.failures.push({ scenario, system, words: message });
+      say(`    failed: ${message}`);
+    });
+  };
   for (const scenario of scenarios.filter(({ name }) => wanted.scenarios.includes(name))) {
-    for (const system of wanted.systems.map(systemOf)) {
-      if (missing.has(system.name)) continue;
-      const unfit = scenario.unfit(system);
-      if (unfit !== null) {
-        say(`${scenario.name}: ${system.name} ${unfit}`);
-        continue;
-      }
-      const runs = 'run' in scenario ? [scenario.run] : scenario.runsOf(wanted);
-      for (const run of runs) await staged(bench, system, scenario.name, run);
+    if (scenario.notice) say(`${scenario.name}: ${scenario.notice}`);
+    if ('sides' in scenario) {
+      const sides = scenario.sides(wanted);
+      const names = sides.map(({ name }) => name).join(', ');
+      await attempt(scenario.name, names, (bench) => compare(bench, sides, scenario.contests(wanted)));
+      continue;
     }
+    for (const system of scenario.systems ?? wanted.systems.map(systemOf).filter((each) => each.missing() === null))
+      for (const run of 'run' in scenario ? [scenario.run] : scenario.runsOf(wanted))
+        await attempt(scenario.name, system.name, (bench) => staged(bench, system, run));
   }
-  for (const { name, systems, run } of ownScenarios.filter((each) => wanted.scenarios.includes(each.name)))
-    for (const system of systems) await staged(bench, system, name, run);
-  if (!wanted.scenarios.includes(limits.name)) return;
-  for (const system of limits.systems) await staged(bench, system, limits.name, limits.runServer);
-  say('limits: disk');
-  await inFolder(wanted.dir, (folder) => limits.runDisk({ book, wanted, folder, say }));
 }
 
 async function measure(wanted: BenchOptions): Promise<number> {
@@ -180,15 +100,14 @@ async function measure(wanted: BenchOptions): Promise<number> {
     say(`${name} is skipped: ${why}`);
   }
   const book = new SampleStore();
-  const records: Bench['records'] = new Map();
-  await runAll({ wanted, book, records }, missing);
+  await runAll(wanted, book);
   const result: BenchResult = {
     began: began.toISOString(),
     seconds: Math.round((Date.now() - began.getTime()) / 1000),
     wanted: { ...wanted, dir: '', out: '' },
     machine,
-    systems: [...records.values()],
-    limits: limits.names,
+    systems: [...book.systems.values()],
+    limits: limitNames,
     missing: Object.fromEntries(missing),
     ...book.measured(),
   };

@@ -1,8 +1,9 @@
 /** The benchmark results: the rows, and the samples for each row and system. They are written to the JSON file as they are. */
+import type { Running, System } from './systems.ts';
 
 export interface Row {
   readonly id: string;
-  /** The scenario's name, as used in --only. */
+  /** The name of the scenario that it belongs to, which is also its panel in the chart. */
   readonly scenario: string;
   readonly words: string;
   readonly unit: string;
@@ -18,7 +19,7 @@ export interface Measurement {
   /** The load that produced this result, if several were tried. */
   readonly note?: string;
 }
-/** A check that compares one value with a limit, in a form that the published tables can show. */
+/** A check that compares one value with a limit. The published tables show only the value. */
 export interface Aim {
   readonly id: string;
   readonly value: number;
@@ -37,6 +38,13 @@ export interface Verdict {
   readonly aims?: readonly Aim[];
   readonly series?: Readonly<Record<string, readonly number[]>>;
 }
+export interface SystemRecord {
+  readonly name: string;
+  readonly version: string;
+  readonly settings: Readonly<Record<string, string>>;
+  readonly ackMeans: string;
+  readonly ways: readonly { readonly name: string; readonly words: string }[];
+}
 export interface Measured {
   readonly rows: readonly Row[];
   readonly figures: readonly Measurement[];
@@ -52,13 +60,23 @@ export function median(samples: readonly number[]): number {
   return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
 }
 
-export const isThroughput = ({ best }: Row): boolean => best === 'high';
-
 export class SampleStore {
   readonly #rows = new Map<string, Row>();
   readonly #samples = new Map<string, { row: Row; system: string; samples: number[]; note?: string }>();
   readonly verdicts: Verdict[] = [];
   readonly failures: { scenario: string; system: string; words: string }[] = [];
+  readonly systems = new Map<string, SystemRecord>();
+
+  /** Notes the version and the settings behind a column. */
+  describe(name: string, { ackMeans, ways }: System, { version, settings }: Running): void {
+    this.systems.set(name, {
+      name,
+      version,
+      settings,
+      ackMeans,
+      ways: ways.map(({ name, words }) => ({ name, words })),
+    });
+  }
 
   add(row: Row, system: string, sample: number, note?: string): void {
     if (!Number.isFinite(sample))

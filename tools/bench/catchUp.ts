@@ -11,7 +11,8 @@ import { segmentName, segmentsAmong } from '../../actors/store/segments/segmentF
 import { until } from '../../test/support/realCluster.ts';
 import type { Row } from './book.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, onlyOurs } from './own.ts';
+import { ours } from './ours.ts';
+import { clusterOf } from './own.ts';
 import { pause, type Scenario, type Stage, textBytes, words } from './stage.ts';
 import type { Load } from './systems.ts';
 import { bytesIn, residentMiB } from './usage.ts';
@@ -100,6 +101,6 @@ export const catchUp: Scenario = {
   name: 'catch-up',
   words: 'memory use with a large log, and how fast a new node catches up compared with a plain copy',
   isLong: true,
-  unfit: onlyOurs,
+  systems: [ours],
   run: measure,
 };

@@ -10,7 +10,7 @@
  */
 import { connect } from '../../client/node.ts';
 import type { Row } from './book.ts';
-import { onlyOurs } from './own.ts';
+import { ours } from './ours.ts';
 import { pause, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 
 const callers = [1, 16, 256] as const;
@@ -128,6 +128,6 @@ export const client: Scenario = {
   name: 'client',
   words: 'the client library compared with bare fetch: appends by 1, 16 and 256 callers, and reading the whole log',
   isLong: true,
-  unfit: onlyOurs,
+  systems: [ours],
   runsOf: ({ runs }) => times(runs).map(() => measure),
 };

@@ -10,7 +10,7 @@ export interface BenchOptions {
   readonly runs: number;
   /** The duration of each measurement. */
   readonly seconds: number;
-  /** How long each candidate load is tried when searching for the peak. */
+  /** The longest time for which each candidate load is tried when searching for the peak. */
   readonly tryMs: number;
   readonly warmMs: number;
   /** The minimum number of times to kill the leader. */
@@ -51,12 +51,12 @@ export const usage = ({ systems }: Choice): string =>
 npm run bench -- --list      lists the scenarios
 npm run bench -- --publish   measures all published figures in at most 35 minutes, saves them in docs/speed.json, and rewrites
                              the tables of docs/speed.md and the READMEs. With --only it replaces just those scenarios, and with
-                             --quick it makes a trial run. A missed aim is published, and does not change the exit code.
+                             --quick it makes a trial run. A check that does not hold does not change its exit code.
 npm run bench -- --pages     rewrites those tables from docs/speed.json, without measuring
 
   --only a,b      scenarios to run (default: all except the long ones)
   --systems a,b   systems to measure: ${systems.join(', ')} (default: all)
-  --runs N        how often to repeat each measurement; the median is reported (default: 3)
+  --runs N        how often to repeat each measurement; systems take turns, and the median is reported (default: 3)
   --seconds S     duration of each measurement (default: 3)
   --warm S        the basic warm-up time; some scenarios use a multiple of it (default: 3)
   --quick         one short run of each scenario, and only of this log unless --systems is given

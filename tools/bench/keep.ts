@@ -11,7 +11,8 @@ import { join } from 'node:path';
 import type { RealCluster, RealNode } from '../../test/support/realCluster.ts';
 import { median, type Row } from './book.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, onlyOurs, untilAcknowledged, VerdictBuilder } from './own.ts';
+import { ours } from './ours.ts';
+import { clusterOf, untilAcknowledged, VerdictBuilder } from './own.ts';
 import { pause, perSecond, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 import type { Load } from './systems.ts';
 import { residentMiB } from './usage.ts';
@@ -166,6 +167,6 @@ export const keep: Scenario = {
   name: 'keep',
   words: 'writes fifty times the retention limit: disk use, memory, throughput, and gaps while segments are deleted',
   isLong: true,
-  unfit: onlyOurs,
+  systems: [ours],
   run: measure,
 };

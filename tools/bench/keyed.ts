@@ -11,7 +11,8 @@ import type { RealCluster, RealNode } from '../../test/support/realCluster.ts';
 import type { Measured, Row, Verdict } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, onlyOurs, untilAcknowledged, VerdictBuilder, wayCalled } from './own.ts';
+import { ours } from './ours.ts';
+import { clusterOf, untilAcknowledged, VerdictBuilder, wayCalled } from './own.ts';
 import { pause, perSecond, type Run, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 import { cpuMs, peakResidentMiB } from './usage.ts';
 
@@ -119,7 +120,7 @@ export const keyed: Scenario = {
   name: 'keyed',
   words: `${streams} streams with and without an Idempotency-Key per message: throughput, CPU, memory, elections`,
   isLong: true,
-  unfit: onlyOurs,
+  systems: [ours],
   runsOf: ({ runs }) => {
     const turns = times(runs).flatMap(() => loads);
     return turns.map(

@@ -10,7 +10,8 @@ import { rmSync } from 'node:fs';
 import { type RealNode, until } from '../../test/support/realCluster.ts';
 import { median, type Row } from './book.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, onlyOurs, VerdictBuilder } from './own.ts';
+import { ours } from './ours.ts';
+import { clusterOf, VerdictBuilder } from './own.ts';
 import { pause, perSecond, type Scenario, type Stage, textBytes, words } from './stage.ts';
 import type { Load } from './systems.ts';
 
@@ -140,6 +141,6 @@ export const learner: Scenario = {
   name: 'learner',
   words: 'a learner copies a large log while clients write: how fast it copies, and how much throughput they lose',
   isLong: true,
-  unfit: onlyOurs,
+  systems: [ours],
   run: measure,
 };

@@ -1,18 +1,18 @@
 /**
  * The upper limits of this machine: bare servers that only reply, and a file that is only written and synced.
+ *
+ * These limits leave out replication, which costs most. With one client, release 0.7.1 reached 0.63 of the rate of three bare
+ * processes that only synced each message and replied. So even a log without any overhead of its own would not be twice as fast.
  */
 import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { open, unlink } from 'node:fs/promises';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ours } from './ours.ts';
-import { wayCalled } from './own.ts';
+import { type Contest, record } from './comparison/compare.ts';
+import { textBytes, times } from './stage.ts';
 import {
   type ClientCodec,
   type CodecResult,
-  numbersIn,
   type Running,
   type Shape,
   type System,
@@ -21,25 +21,24 @@ import {
 } from './systems.ts';
 import { httpSpeaker, post, tcpClient } from './wires.ts';
 
-const scriptOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const script = fileURLToPath(new URL('./bareServer.js', import.meta.url));
 const all = new Set<ChildProcess>();
 process.on('exit', () => {
   for (const child of all) child.kill('SIGKILL');
 });
 
-async function start(name: string, script: string, args: readonly string[]): Promise<Running> {
-  const child = fork(scriptOf(script), args, { execArgv: [] });
+async function start(name: string): Promise<Running> {
+  const child = fork(script, [name], { execArgv: [] });
   all.add(child);
-  const ports = await new Promise<number[]>((resolve, reject) => {
-    child.once('message', (told) => resolve([told].flat() as number[]));
+  const port = await new Promise<number>((resolve, reject) => {
+    child.once('message', (told) => resolve(told as number));
     child.once('exit', (code, signal) => reject(new Error(`the bare server exited: ${signal ?? code}`)));
   });
-  const [leader, ...others] = ports.map((port) => ({ host: '127.0.0.1', port }));
   return {
     version: process.version,
     settings: {},
     folders: [],
-    endpoints: async () => ({ leader: leader!, others }),
+    endpoints: async () => ({ leader: { host: '127.0.0.1', port }, others: [] }),
     processes: () => [{ name, pid: child.pid ?? 0 }],
     stop: async () => {
       const ended = new Promise((resolve) => child.once('exit', resolve));
@@ -89,31 +88,14 @@ const bare = (name: string, way: WritePath): System => ({
   ackMeans: 'received, but not stored',
   ways: [way],
   missing: () => null,
-  start: () => start(name, './bareServer.js', [name]),
+  start: () => start(name),
 });
-/** A bare quorum acknowledges by the same rule as this log but does nothing else, so the difference is the log's own overhead. */
-const quorum = (name: string, way: WritePath, speaks: 'tcp' | 'webSockets'): System => ({
-  ...bare(name, way),
-  ackMeans: 'synced to disk by a majority, but not readable',
-  start: (folder) => start(name, './bareQuorum.js', [speaks, folder]),
-  tail: async ({ host, port }, got) => {
-    const reader = connect({ host, port }).on('data', numbersIn(got));
-    await once(reader, 'data');
-    return { close: () => reader.destroy() };
-  },
-});
-export const bareServers: readonly System[] = [
-  bare('node:http', http),
-  bare('koa', http),
-  bare('tcp', echo),
-  quorum('quorum', echo, 'tcp'),
-  quorum('quorum-ws', wayCalled(ours, 'socket'), 'webSockets'),
-];
+export const bareServers: readonly System[] = [bare('node:http', http), bare('koa', http), bare('tcp', echo)];
 
 const fileBytes = 64 * 1024 * 1024;
 
 /** Entries per second for one pre-zeroed file, with one pwrite and fdatasync for every `batch` entries (group commit). */
-export async function groupCommits(folder: string, batch: number, bytes: number, ms: number): Promise<number> {
+async function groupCommits(folder: string, batch: number, bytes: number, ms: number): Promise<number> {
   const path = join(folder, `group-commit-${batch}`);
   const file = await open(path, 'w+');
   try {
@@ -137,3 +119,25 @@ export async function groupCommits(folder: string, batch: number, bytes: number,
     await unlink(path);
   }
 }
+
+/** Adds a column for the disk, and needs no cluster. */
+export const diskAlone: Contest = {
+  words: 'the disk alone',
+  run: async (bench) => {
+    const { folder, wanted } = bench;
+    for (const batch of [1, 16, 64, 256]) {
+      const words = `one file, an fdatasync after ${batch === 1 ? 'every entry' : `every ${batch} entries`} of 100 B`;
+      const rates = [];
+      for (const _ of times(wanted.runs)) rates.push(await groupCommits(folder, batch, textBytes, wanted.tryMs));
+      record(
+        bench,
+        { id: `disk-${batch}`, scenario: 'limits', words, unit: 'entries/s', best: 'high' },
+        [{ name: 'disk' }],
+        [rates],
+      );
+    }
+  },
+};
+
+/** The columns that stand for the machine's limits rather than for real logs. */
+export const limitNames = [...bareServers.map(({ name }) => name), 'disk'];

@@ -9,7 +9,8 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { EngineJob, LoadStats } from './engine.ts';
-import type { Delivered, DeliveryJob, LoadCommand, LoadReply } from './loadProcess.ts';
+import type { Percentiles } from './histogram.ts';
+import type { DeliveryJob, LoadCommand, LoadReply } from './loadProcess.ts';
 import type { Endpoint } from './systems.ts';
 
 const script = fileURLToPath(new URL('./loadProcess.js', import.meta.url));
@@ -86,10 +87,10 @@ export class LoadProcess {
     await ended;
   }
 
-  async deliver(system: string, way: string, job: DeliveryJob): Promise<Delivered> {
+  async deliver(system: string, way: string, job: DeliveryJob): Promise<Percentiles> {
     const told = await this.#ask({ type: 'deliver', system, way, job });
     if (told.type !== 'delivered') throw new Error(`unexpected reply from the load generator: ${told.type}`);
-    return told;
+    return told.latencyMs;
   }
   async read(system: string, at: Endpoint): Promise<{ readonly messages: number; readonly ms: number }> {
     const told = await this.#ask({ type: 'read', system, at });

@@ -18,19 +18,9 @@ export type LoadCommand =
 export type LoadReply =
   | { readonly type: 'ok' }
   | { readonly type: 'seen'; readonly seen: LoadStats }
-  | ({ readonly type: 'delivered' } & Delivered)
+  | { readonly type: 'delivered'; readonly latencyMs: Percentiles }
   | { readonly type: 'read'; readonly messages: number; readonly ms: number }
   | { readonly type: 'failed'; readonly words: string };
-
-/** A message's send and arrival times, in fractional milliseconds since 1970, which all processes on a machine agree on. */
-export interface Passage {
-  readonly sentAt: number;
-  readonly arrivedAt: number;
-}
-export interface Delivered {
-  readonly latencyMs: Percentiles;
-  readonly messages: readonly Passage[];
-}
 
 export interface DeliveryJob {
   readonly writeAt: Endpoint;
@@ -41,12 +31,12 @@ export interface DeliveryJob {
   readonly pauseMs: number;
   /** If set, messages are sent at this rate per second, without waiting for their arrival. */
   readonly rate?: number;
-  /** How many messages at the start are not counted. Default: 200, which is enough for a generator that has just started. */
-  readonly skipped?: number;
 }
 
 /** A meaningful result needs this many messages. */
 const least = 100;
+/** The first messages on a new connection are not counted. */
+const skipped = 10;
 
 let engine: Engine | undefined;
 
@@ -58,18 +48,15 @@ const wayOf = (system: string, name: string) => {
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Measures the time from sending each message at one node to its arrival at a reader on another. */
-async function deliver(system: string, way: string, job: DeliveryJob): Promise<Delivered> {
+async function deliver(system: string, way: string, job: DeliveryJob): Promise<Percentiles> {
   const latency = new Histogram();
-  let messages: Passage[] = [];
   const sentAt = new Map<number, number>();
   let arrived: () => void = () => undefined;
   const tail = await systemOf(system).tail?.(job.readAt, (n) => {
     const at = sentAt.get(n);
     if (at === undefined) return;
     sentAt.delete(n);
-    const now = performance.now();
-    latency.add(now - at);
-    messages.push({ sentAt: performance.timeOrigin + at, arrivedAt: performance.timeOrigin + now });
+    latency.add(performance.now() - at);
     arrived();
   });
   if (!tail) throw new Error(`${system} does not support live reads`);
@@ -89,13 +76,9 @@ async function deliver(system: string, way: string, job: DeliveryJob): Promise<D
   });
   const beganAt = performance.now();
   const until = beganAt + job.ms;
-  const warm = job.skipped ?? 200;
-  const isLast = (n: number): boolean => performance.now() >= until && n >= warm + least;
+  const isLast = (n: number): boolean => performance.now() >= until && n >= skipped + least;
   for (let n = 0; !isLast(n); n++) {
-    if (n === warm) {
-      latency.clear();
-      messages = [];
-    }
+    if (n === skipped) latency.clear();
     const here = new Promise<void>((resolve) => {
       arrived = resolve;
     });
@@ -113,7 +96,7 @@ async function deliver(system: string, way: string, job: DeliveryJob): Promise<D
   if (sentAt.size > 0) throw new Error(`${sentAt.size} messages did not arrive within 5 s`);
   client.close();
   tail.close();
-  return { latencyMs: latency.percentiles(), messages };
+  return latency.percentiles();
 }
 
 async function obey(order: LoadCommand): Promise<LoadReply> {
@@ -134,7 +117,7 @@ async function obey(order: LoadCommand): Promise<LoadReply> {
       await engine?.finished;
       return { type: 'seen', seen: seen() };
     case 'deliver':
-      return { type: 'delivered', ...(await deliver(order.system, order.way, order.job)) };
+      return { type: 'delivered', latencyMs: await deliver(order.system, order.way, order.job) };
     case 'read': {
       const beganAt = performance.now();
       const messages = (await systemOf(order.system).readAll?.(order.at)) ?? 0;

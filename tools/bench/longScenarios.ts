@@ -8,7 +8,8 @@ import type { RealCluster, RealNode } from '../../test/support/realCluster.ts';
 import type { Row } from './book.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, onlyOurs, untilAcknowledged, VerdictBuilder, wayCalled } from './own.ts';
+import { ours } from './ours.ts';
+import { clusterOf, untilAcknowledged, VerdictBuilder, wayCalled } from './own.ts';
 import { measured, pause, perSecond, type Scenario, type Stage, textBytes, words } from './stage.ts';
 import type { Load } from './systems.ts';
 import { residentMiB } from './usage.ts';
@@ -75,7 +76,7 @@ const soak: Scenario = {
   name: 'soak',
   words: 'ten million messages at a steady rate while a follower is down; it then catches up under load',
   isLong: true,
-  unfit: onlyOurs,
+  systems: [ours],
   run: async (stage) => {
     const { system, running, wanted, book, say } = stage;
     const cluster = clusterOf(stage);
@@ -165,7 +166,7 @@ const overload: Scenario = {
   name: 'overload',
   words: 'load at twice the capacity: throughput, refusals, memory, elections, and how soon latency recovers',
   isLong: true,
-  unfit: onlyOurs,
+  systems: [ours],
   run: async (stage) => {
     const { system, running, wanted, book, say } = stage;
     const cluster = clusterOf(stage);

@@ -7,7 +7,6 @@ import type { OwnRunning } from './ours.ts';
 import { pause, type Stage } from './stage.ts';
 import type { System, WritePath } from './systems.ts';
 
-export const onlyOurs = ({ name }: System): string | null => (name === 'ours' ? null : 'is not part of this scenario');
 export const clusterOf = ({ running }: Stage): RealCluster => (running as OwnRunning).cluster;
 export const wayCalled = ({ ways }: System, name: string): WritePath => {
   const found = ways.find((way) => way.name === name);

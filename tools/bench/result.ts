@@ -1,5 +1,5 @@
 /** The JSON file that a benchmark run writes. */
-import type { Measured } from './book.ts';
+import type { Measured, SystemRecord } from './book.ts';
 import type { BenchOptions } from './commandLine.ts';
 import type { Machine } from './machine.ts';
 
@@ -8,13 +8,7 @@ export interface BenchResult extends Measured {
   readonly seconds: number;
   readonly wanted: BenchOptions;
   readonly machine: Machine;
-  readonly systems: readonly {
-    readonly name: string;
-    readonly version: string;
-    readonly settings: Readonly<Record<string, string>>;
-    readonly ackMeans: string;
-    readonly ways: readonly { readonly name: string; readonly words: string }[];
-  }[];
+  readonly systems: readonly SystemRecord[];
   /** The names in `figures` that stand for the machine's limits rather than for real logs. */
   readonly limits: readonly string[];
   /** Why systems were left out. */

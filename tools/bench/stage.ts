@@ -2,20 +2,25 @@
 import { spawnSync } from 'node:child_process';
 import type { SampleStore } from './book.ts';
 import type { BenchOptions } from './commandLine.ts';
+import type { Contest, Side } from './comparison/compare.ts';
 import type { EngineJob, LoadStats } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import type { Delivered } from './loadProcess.ts';
 import type { Load, Running, System, WritePath } from './systems.ts';
 
-/** One scenario's view of one system. */
-export interface Stage {
-  readonly system: System;
-  readonly running: Running;
+/** What a scenario is given. */
+export interface Bench {
+  /** The scenario's name. */
+  readonly scenario: string;
   readonly wanted: BenchOptions;
   readonly book: SampleStore;
-  /** An empty folder for anything that is measured alongside the system. */
+  /** A temporary folder on the disk that is measured. */
   readonly folder: string;
   say(line: string): void;
+}
+/** One scenario's view of one system. */
+export interface Stage extends Bench {
+  readonly system: System;
+  readonly running: Running;
 }
 export type Run = (stage: Stage) => Promise<void>;
 interface Described {
@@ -23,12 +28,19 @@ interface Described {
   readonly words: string;
   /** A long scenario runs only if it is selected by name. */
   readonly isLong?: boolean;
-  /** Why the scenario cannot run on this system, or null if it can. */
-  unfit(system: System): string | null;
+  /** Printed before the scenario runs, if its name used to mean another measurement. */
+  readonly notice?: string;
 }
-/** A scenario has one run or several. Each run gets a freshly started system in an empty folder. */
-export type Scenario = Described &
-  ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
+/** Measures one system after another, in one run or several. Each run gets a freshly started system in an empty folder. */
+export type Scenario = Described & {
+  /** Default: those of `--systems`. */
+  readonly systems?: readonly System[];
+} & ({ readonly run: Run } | { readonly runsOf: (wanted: BenchOptions) => readonly Run[] });
+/** Measures several systems side by side. */
+export interface Comparison extends Described {
+  sides(wanted: BenchOptions): readonly Side[];
+  contests(wanted: BenchOptions): readonly Contest[];
+}
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -37,7 +49,8 @@ export const textBytes = 100;
 /** Flushes the page cache, so that writeback of one system's data does not slow down the next system. */
 export const settleDisk = (): void => void spawnSync('sync');
 
-const settleMs = 300;
+/** How long a system gets to finish the requests in flight, which would slow down the next measurement. */
+export const settleMs = 300;
 /** The pause between one message's arrival and sending the next, so that each message finds the system idle. */
 export const restMs = 2;
 
@@ -62,39 +75,23 @@ export async function measured(
     return seen;
   } finally {
     await load.end();
-    // The system is still working on requests that were in flight, which would slow down the next measurement.
     await pause(settleMs);
   }
-}
-
-/** Measures the delivery of one message at a time, from a client at the leader to a reader waiting at another node. */
-export async function delivered(
-  { system, running }: Stage,
-  way: WritePath,
-  { ms, pauseMs }: { readonly ms: number; readonly pauseMs: number },
-): Promise<Delivered> {
-  const { leader, others } = await running.endpoints();
-  const load = new LoadProcess();
-  const job = { writeAt: leader, readAt: others[0] ?? leader, bytes: textBytes, ms, pauseMs };
-  return await load.deliver(system.name, way.name, job).finally(() => load.end());
 }
 
 /** Every compared system is warmed up with this load. A few clients make the most commits, which gets that code optimized soonest. */
 export const warmUpLoad: Load = { clients: 9, window: 1, batch: 1 };
 
-export async function warmUp(stage: Stage, way: WritePath): Promise<void> {
-  const { leader } = await stage.running.endpoints();
-  const job = { ...warmUpLoad, at: [leader], bytes: textBytes };
-  await measured(stage, way, job, 2 * stage.wanted.warmMs);
-}
-
-/**
- * Warms the nodes up, as if they had been running for a while. A freshly started node that idles between messages takes a third
- * longer for each one, because V8 only optimizes code that runs often.
- */
-export async function warmed(stage: Stage, way: WritePath): Promise<void> {
-  await warmUp(stage, way);
-  await delivered(stage, way, { ms: 2 * stage.wanted.warmMs, pauseMs: 0 });
+/** Runs the sides in alternating order (A B, B A, …), and returns each side's result in each round. */
+export async function inTurns<One, Result>(
+  all: readonly One[],
+  rounds: number,
+  turn: (one: One) => Promise<Result>,
+): Promise<Result[][]> {
+  const sides = all.map((one) => ({ one, found: [] as Result[] }));
+  for (const round of times(rounds))
+    for (const { one, found } of round % 2 === 0 ? sides : sides.toReversed()) found.push(await turn(one));
+  return sides.map(({ found }) => found);
 }
 
 export const perSecond = ({ acknowledged, ms }: LoadStats): number => (acknowledged * 1000) / ms;

@@ -80,9 +80,7 @@ export interface Load {
 
 /** One way to write to a system. */
 export interface WritePath {
-  /**
-   * A short name, unique within its system. 'http' is compared with bare HTTP servers, and all others count as custom sockets.
-   */
+  /** A short name, unique within its system. */
   readonly name: string;
   /** A description for the report, such as 'POST /, keep-alive'. */
   readonly words: string;
@@ -132,6 +130,10 @@ export interface Running {
   /** Kills all the system's processes by pid, whatever state they are in. */
   stop(): Promise<void>;
 }
+
+/** The candidates for a system's peak throughput, over all its write paths. */
+export const peakLoads = ({ ways }: System, bytes: number): { readonly way: string; readonly load: Load }[] =>
+  ways.flatMap(({ name, peaks }) => peaks(bytes).map((load) => ({ way: name, load })));
 
 /** The width of the message number in a message's text. */
 const digits = 12;

@@ -7,7 +7,8 @@ import type { RealCluster } from '../../test/support/realCluster.ts';
 import { median, type Row } from './book.ts';
 import type { EngineJob } from './engine.ts';
 import { LoadProcess } from './load.ts';
-import { clusterOf, onlyOurs, VerdictBuilder } from './own.ts';
+import { ours } from './ours.ts';
+import { clusterOf, VerdictBuilder } from './own.ts';
 import { pause, type Scenario, type Stage, textBytes, times, words } from './stage.ts';
 
 const usual = [3, 4, 5];
@@ -90,6 +91,6 @@ export const voters: Scenario = {
   words:
     'membership changes under steady load: longest gap in acknowledged writes, compared with a leadership transfer',
   isLong: true,
-  unfit: onlyOurs,
+  systems: [ours],
   run: measure,
 };

@@ -45,32 +45,33 @@ Pages('mark a loss as plainly as a win, in both languages', () => {
   assert.match(pagesWith(3000)['README.es.md']!, '| 3.000 ms | **2.000 ms** | 5.000 ms | | pierde |');
 });
 
-Pages('show missed aims and checks, which are not failures', () => {
+Pages('show a value without its limit, and a check that did not hold, and treat neither as a failure', () => {
   const judge = new VerdictBuilder();
-  judge.aim('release', 0.8, { least: 0.95 }, 'too slow');
+  judge.aim('memoryMiB', 80, { most: 100 }, 'small enough');
+  judge.aim('startMs', 3000, { most: 2000 }, 'too slow');
   judge.look(false, 'some writes failed');
-  const result = { systems: [], figures: [], failures: [], verdicts: [judge.verdict('post', 'ours')] };
-  const missed = changed('post', findingsOf(result as unknown as BenchResult));
+  const result = { systems: [], figures: [], failures: [], verdicts: [judge.verdict('stream-table', 'ours')] };
+  const missed = changed('stream-table', findingsOf(result as unknown as BenchResult));
   const page = pagesOf(missed, read)['docs/speed.md']!;
-  assert.match(page, '| 0.80 | ≥0.95: **missed** |');
-  assert.match(page, '- `post` **missed** a check: some writes failed');
+  assert.match(page, '| 100,000 streams: extra start time | 3,000 ms |\n');
+  assert.match(page, '- `stream-table` **failed** a check: some writes failed');
   assert.not.match(page, 'too slow');
-  assert.equal(faultsOf('post', missed), []);
+  assert.equal(faultsOf('stream-table', missed), []);
 });
 
 Pages('name a failed scenario, and treat a missing figure as a failure', () => {
-  const failed = changed('post', { failures: ['the disk is full'] });
+  const failed = changed('stream-table', { failures: ['the disk is full'] });
   const page = pagesOf(failed, read)['docs/speed.md']!;
-  assert.match(page, '- `post` **failed**: the disk is full');
-  assert.match(page, '0.7.1 | not measured |');
-  assert.equal(faultsOf('post', failed), ['the disk is full']);
-  assert.equal(faultsOf('post', changed('post', {})), ['no figure for release']);
+  assert.match(page, '- `stream-table` **failed**: the disk is full');
+  assert.match(page, 'extra start time | not measured |');
+  assert.equal(faultsOf('stream-table', failed), ['the disk is full']);
+  assert.equal(faultsOf('stream-table', changed('stream-table', {})), ['no figure for memoryMiB, startMs']);
   const figures = { memory: { ours: [0, 0, 0] } } as const;
   assert.match(faultsOf('million', changed('million', { figures, isTrial: false })).join(), 'ours has 0');
 });
 
 Pages('all say so if any figure is from a trial run', () => {
-  for (const [file, text] of Object.entries(pagesOf(changed('post', { isTrial: true }), read)))
+  for (const [file, text] of Object.entries(pagesOf(changed('tls', { isTrial: true }), read)))
     assert.match(text, /quick trial run|prueba rápida/, file);
 });
 

@@ -166,8 +166,8 @@ function factsWith(elections: number, isTrial = false) {
       versions: { etcd: '3.4.23', nats: '2.9.10' },
       figures: { failover: { ours: [1], etcd: [2], nats: [3] } },
     },
-    'versus-single': { figures: { 'versus-single 64': { ours: [4], 'ours-http': [5], etcd: [6] } } },
-    overload: { isTrial, aims: { percent: { value: 89 }, elections: { value: elections } } },
+    'versus-single': { figures: { 'single 64': { ours: [4], 'ours-http': [5], etcd: [6] } } },
+    overload: { isTrial, values: { percent: 89, elections } },
   };
   return factsOf((name) => (name === 'docs/speed.json' ? JSON.stringify({ scenarios }) : file(name)));
 }

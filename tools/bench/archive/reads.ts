@@ -10,8 +10,7 @@ import { runProcess as run } from '../../../test/command/running.ts';
 import { urlsOf } from '../../../test/support/operator.ts';
 import { median } from '../book.ts';
 import type { VerdictBuilder } from '../own.ts';
-import { inTurns } from '../pairs.ts';
-import { type Stage, textBytes, words } from '../stage.ts';
+import { inTurns, type Stage, textBytes, words } from '../stage.ts';
 import { type Archived, archivedOf, download, fill, readMessages, rowOf, startArchived, trim } from './setup.ts';
 
 const leastPart = 0.5;

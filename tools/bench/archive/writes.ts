@@ -10,8 +10,7 @@ import { median } from '../book.ts';
 import { LoadProcess } from '../load.ts';
 import { type OwnRunning, ours, startOurs } from '../ours.ts';
 import type { VerdictBuilder } from '../own.ts';
-import { inTurns } from '../pairs.ts';
-import { pause, perSecond, type Stage, textBytes, words } from '../stage.ts';
+import { inTurns, pause, perSecond, type Stage, textBytes, words } from '../stage.ts';
 import { cpuMs } from '../usage.ts';
 import { archivedOf, batchedWrites, fill, type NamedLoad, readMessages, rowOf, singleWrites, trim } from './setup.ts';
 

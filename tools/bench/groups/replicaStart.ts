@@ -10,8 +10,7 @@ import { untilTrue } from '../../../test/support/realCluster.ts';
 import { median } from '../book.ts';
 import { ours } from '../ours.ts';
 import { VerdictBuilder } from '../own.ts';
-import { inTurns } from '../pairs.ts';
-import { pause, restMs, type Stage, words } from '../stage.ts';
+import { inTurns, pause, restMs, type Stage, words } from '../stage.ts';
 import { createStreams, listStreams } from '../streams/calls.ts';
 
 const scenario = 'replica-start';

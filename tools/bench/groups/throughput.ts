@@ -12,15 +12,8 @@
  * A lease holds messages of one stream, so it matters to us whether they lie together in the log. Both cases are measured. NATS
  * delivers in the order of its log, whatever the subjects.
  */
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
-import { median } from '../book.ts';
-import { ours } from '../ours.ts';
-import { VerdictBuilder } from '../own.ts';
-import { inTurns, pairsIn, turnMs } from '../pairs.ts';
-import { nats } from '../peers/nats.ts';
-import { type Stage, times, words } from '../stage.ts';
-import type { Running } from '../systems.ts';
+import { type Cluster, type Contest, record } from '../comparison/compare.ts';
+import { inTurns, times, words } from '../stage.ts';
 import { natsQueue } from './natsQueue.ts';
 import { ourQueue } from './ourQueue.ts';
 import type { Backlog, Group, Queue, Worker } from './queue.ts';
@@ -31,13 +24,11 @@ const workerCount = 8;
 interface Case extends Omit<Backlog, 'streams'> {
   readonly words: string;
   readonly batch: number;
-  /** The throughput that we aim for, as a multiple of the rival's. */
-  readonly aim?: number;
 }
 const cases: readonly Case[] = [
   { name: 'single', words: 'batches of 1', batch: 1, perStream: 4, perAppend: 1 },
-  { name: 'together', words: 'batches of 100, written together', batch: 100, perStream: 200, perAppend: 100, aim: 1 },
-  { name: 'apart', words: 'batches of 100, written one by one', batch: 100, perStream: 100, perAppend: 1, aim: 1 },
+  { name: 'together', words: 'batches of 100, written together', batch: 100, perStream: 200, perAppend: 100 },
+  { name: 'apart', words: 'batches of 100, written one by one', batch: 100, perStream: 100, perAppend: 1 },
 ];
 
 /** One group's way through the backlog. */
@@ -123,60 +114,31 @@ class Pool {
   }
 }
 
-async function measure({ wanted, book, say }: Stage, queues: readonly Queue[], each: Case, judge: VerdictBuilder) {
-  const backlog = { ...each, streams: wanted.streams ?? 1_000 };
-  const pools = queues.map((queue) => new Pool(queue, backlog));
-  try {
-    for (const queue of queues) await queue.fill(backlog);
-    for (const pool of pools) await pool.turn(wanted.warmMs);
-    const ms = Math.min(turnMs, wanted.seconds * 1000);
-    const rates = await inTurns(pools, Math.ceil(pairsIn(wanted) / cases.length), (pool) => pool.turn(ms));
-    for (const [i, pool] of pools.entries()) {
-      await pool.drain();
-      const name = `${each.words}: ${pool.queue.name}`;
-      const row = {
-        id: `${scenario} ${each.name} ${i === 0 ? ours.name : nats.name}`,
-        scenario,
-        words: `${workerCount} workers, ${name}`,
-      };
-      for (const rate of rates[i]!) book.add({ ...row, unit: 'messages/s', best: 'high' }, ours.name, rate);
-      say(`    ${name}: ${words(median(rates[i]!))}/s; ${words(pool.verified)} delivered once and acknowledged`);
-    }
-    const [own = [], rival] = rates;
-    if (!rival) return;
-    const ratio = median(own.map((rate, pair) => rate / rival[pair]!));
-    const line = `${each.words}: ${ratio.toFixed(2)} times ${queues[1]!.name} in ${own.length} pairs`;
-    if (each.aim === undefined) judge.tell(`${line}, no target`);
-    else judge.aim(each.name, ratio, { least: each.aim }, `${line}, target ${each.aim}`);
-  } finally {
-    for (const pool of pools) pool.close();
-  }
+async function queueOf({ name, running }: Cluster): Promise<Queue> {
+  const { leader, others } = await running.endpoints();
+  return name === 'nats' ? natsQueue([leader, ...others]) : ourQueue(leader);
 }
 
-async function run(stage: Stage): Promise<void> {
-  const { running, wanted, folder, book } = stage;
-  const judge = new VerdictBuilder();
-  const queues = [ourQueue((await running.endpoints()).leader)];
-  const missing = wanted.systems.includes(nats.name) ? nats.missing() : 'it was not selected';
-  let rival: Running | undefined;
-  try {
-    if (missing === null) {
-      mkdirSync(join(folder, nats.name));
-      rival = await nats.start(join(folder, nats.name));
-      const { leader, others } = await rival.endpoints();
-      queues.push(natsQueue([leader, ...others]));
-    } else judge.tell(`not compared with ${nats.name}: ${missing}`);
-    for (const each of cases) await measure(stage, queues, each, judge);
-  } finally {
-    await rival?.stop();
-  }
-  book.verdicts.push(judge.verdict(scenario, ours.name));
-}
-
-export const groupThroughput = {
-  name: scenario,
-  words: "8 workers consume a backlog in 1,000 streams, beside NATS JetStream's pull consumers",
-  isLong: true,
-  systems: [ours],
-  run,
-};
+export const workerContests = cases.map((each): Contest => {
+  const row = { id: `${scenario} ${each.name}`, scenario, words: `${workerCount} workers, ${each.words}` };
+  return {
+    words: row.words,
+    run: async (bench, clusters) => {
+      const { streams = 1_000, runs, seconds, warmMs } = bench.wanted;
+      const backlog = { ...each, streams };
+      const pools = (await Promise.all(clusters.map(queueOf))).map((queue) => new Pool(queue, backlog));
+      try {
+        for (const { queue } of pools) await queue.fill(backlog);
+        for (const pool of pools) await pool.turn(warmMs);
+        const rates = await inTurns(pools, runs, (pool) => pool.turn(seconds * 1000));
+        for (const pool of pools) {
+          await pool.drain();
+          bench.say(`    ${pool.queue.name}: ${words(pool.verified)} messages delivered once and acknowledged`);
+        }
+        record(bench, { ...row, unit: 'messages/s', best: 'high' }, clusters, rates);
+      } finally {
+        for (const pool of pools) pool.close();
+      }
+    },
+  };
+});

@@ -6,8 +6,7 @@
 import { median } from '../book.ts';
 import { ours } from '../ours.ts';
 import { VerdictBuilder } from '../own.ts';
-import { inTurns } from '../pairs.ts';
-import { pause, restMs, type Stage, textBytes, words } from '../stage.ts';
+import { inTurns, pause, restMs, type Stage, textBytes, words } from '../stage.ts';
 import { createStreams, request } from '../streams/calls.ts';
 import { pathOf } from '../streams/ways.ts';
 import { textOf } from '../systems.ts';

@@ -1,9 +1,9 @@
 /** Writes a saved result into the pages. Only the text between `<!-- speed:NAME -->` and `<!-- /speed:NAME -->` changes. */
-import { drawn } from '../picture.ts';
-import { contests, figureOf, systems } from './comparison.ts';
+
 import { steps } from './plan.ts';
-import { isTrial, type Saved } from './saved.ts';
-import { chartOf, readmeTable, Sheet, settingOf, speedParts } from './tables.ts';
+import { figureOf, publishedRows, systems } from './rows.ts';
+import type { Saved } from './saved.ts';
+import { readmeTable, Sheet, speedParts } from './tables.ts';
 
 function filled(file: string, page: string, parts: Readonly<Record<string, string>>): string {
   return Object.entries(parts).reduce((text, [name, part]) => {
@@ -21,27 +21,17 @@ export function pagesOf(saved: Saved, read: (file: string) => string): Readonly<
     'README.md': { table: readmeTable(new Sheet(saved, 'en'), 'en') },
     'README.es.md': { table: readmeTable(new Sheet(saved, 'es'), 'es') },
   };
-  const [when, where] = settingOf(saved);
-  const heading = isTrial(saved)
-    ? 'A quick trial run on a busy machine: do not rely on it'
-    : 'Three nodes on one machine';
-  return {
-    ...Object.fromEntries(Object.entries(parts).map(([file, each]) => [file, filled(file, read(file), each)])),
-    'docs/pictures/speed.svg': drawn(chartOf(saved), heading, [
-      when,
-      `${where} Bars are medians, and lines are ranges.`,
-    ]),
-  };
+  return Object.fromEntries(Object.entries(parts).map(([file, each]) => [file, filled(file, read(file), each)]));
 }
 
 /** A system that has stalled must not pass for one that has lost. */
 const zerosIn = (saved: Saved, scenario: string): string[] =>
-  contests
-    .filter((contest) => contest.scenario === scenario)
-    .flatMap((contest) =>
+  publishedRows
+    .filter((published) => published.scenario === scenario)
+    .flatMap((published) =>
       systems
-        .filter((system) => figureOf(saved, contest, system)?.[0] === 0)
-        .map((system) => `${system} has 0 for ${contest.words}`),
+        .filter((system) => figureOf(saved, published, system)?.[0] === 0)
+        .map((system) => `${system} has 0 for ${published.words}`),
     );
 
 /** The failures, and the figures that the pages need but the result lacks. An optional scenario may be absent as a whole. */

@@ -23,17 +23,22 @@ export const steps: readonly Step[] = [
   { scenario: 'versus-delivery', options: '--runs 3 --seconds 1', seconds: 130, needs: rivals },
   { scenario: 'failover', options: '--systems ours,etcd,nats', seconds: 165, needs: ['etcd', 'nats'] },
   { scenario: 'million', options: '--runs 3', seconds: 210, needs: rivals },
-  { scenario: 'stream-appends', options: '--runs 5 --seconds 1', seconds: 75, needs: ['nats', 'reference'] },
-  { scenario: 'stream-conditional', options: '--runs 5 --seconds 1', seconds: 35, needs: ['etcd'] },
-  { scenario: 'group-throughput', options: '--runs 9 --seconds 1', seconds: 75, needs: ['nats'] },
-  { scenario: 'post', options: '--runs 9 --seconds 1', seconds: 45 },
+  { scenario: 'stream-appends', options: '--runs 17 --seconds 0.3', seconds: 80, needs: ['nats', 'reference'] },
+  { scenario: 'stream-conditional', options: '--runs 17 --seconds 0.3', seconds: 35, needs: ['etcd'] },
+  { scenario: 'group-throughput', options: '--runs 10 --seconds 0.3', seconds: 85, needs: ['nats'] },
   { scenario: 'overload', options: '--systems ours', seconds: 35 },
   { scenario: 'archive', options: '--runs 3 --seconds 2', seconds: 270, isOptional: true, needs: ['weed'] },
   { scenario: 'first-views', options: '--runs 3', seconds: 80, isOptional: true, needs: ['chromium'] },
   { scenario: 'regions', options: '--runs 2', seconds: 105, isOptional: true },
   { scenario: 'stream-table', options: '--runs 3', seconds: 55, isOptional: true },
   { scenario: 'client', options: '--systems ours --runs 1 --seconds 1', seconds: 55, isOptional: true },
-  { scenario: 'tls', options: '--runs 5 --seconds 1', seconds: 85, isOptional: true },
+  { scenario: 'tls', options: '--runs 17 --seconds 0.3', seconds: 85, isOptional: true },
+];
+
+/** `--publish --only` also accepts `post`, which is saved but appears in no table. */
+export const allSteps: readonly Step[] = [
+  ...steps,
+  { scenario: 'post', options: '--runs 30 --seconds 0.3', seconds: 45 },
 ];
 
 /** A trial has the smallest sizes that still produce every row. It keeps a step's choice of systems. */

@@ -12,8 +12,9 @@ import { machineOf } from '../machine.ts';
 import { commandPath } from '../peers/servers.ts';
 import { systemOf } from '../registry.ts';
 import type { BenchResult } from '../result.ts';
+import { chartFile, chartOf } from './chart.ts';
 import { faultsIn, pagesOf } from './pages.ts';
-import { optionsOf, runSteps, type Step, steps } from './plan.ts';
+import { allSteps, optionsOf, runSteps, type Step, steps } from './plan.ts';
 import { type Findings, findingsOf, nothingFound, type Saved, savedFile, savedText } from './saved.ts';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
@@ -59,7 +60,7 @@ export function writePages(): number {
     return 1;
   }
   const saved = JSON.parse(read(savedFile)) as Saved;
-  for (const [file, text] of Object.entries(pagesOf(saved, read))) {
+  for (const [file, text] of Object.entries({ ...pagesOf(saved, read), [chartFile]: chartOf(saved) })) {
     writeFileSync(join(root, file), text);
     say(`wrote ${file}`);
   }
@@ -72,9 +73,9 @@ export function writePages(): number {
   return failed.length > 0 ? 1 : 0;
 }
 
-/** Returns the exit code. A missed aim is a result like any other, and does not change it. */
+/** Returns the exit code. A check that does not hold is a result like any other, and does not change it. */
 export async function publish({ only, isTrial, dir, out }: PublishOptions): Promise<number> {
-  const chosen = steps.filter(({ scenario }) => only?.includes(scenario) ?? true);
+  const chosen = only ? allSteps.filter(({ scenario }) => only.includes(scenario)) : steps;
   const missing = [...new Set(chosen.flatMap(({ needs = [] }) => needs))].flatMap((name) => whyMissing(name) ?? []);
   for (const why of missing) complain(`nothing was measured: ${why}`);
   if (missing.length > 0) return 1;

@@ -1,5 +1,4 @@
 /** The saved result of `npm run bench -- --publish`, from which all published tables are written. */
-import type { Aim } from '../book.ts';
 import type { Machine } from '../machine.ts';
 import type { BenchResult } from '../result.ts';
 
@@ -14,8 +13,9 @@ export interface Findings {
   readonly figures: Readonly<Record<string, Readonly<Record<string, Figure>>>>;
   /** The load that gave a figure, where several were tried. */
   readonly loads: Readonly<Record<string, string>>;
-  readonly aims: Readonly<Record<string, Omit<Aim, 'id' | 'line'>>>;
-  /** The checks that did not hold, apart from those in `aims`. */
+  /** Results that have no range, such as a ratio or a peak. */
+  readonly values: Readonly<Record<string, number>>;
+  /** The checks that did not hold, apart from limits on `values`, which speak for themselves. */
   readonly missed: readonly string[];
   readonly failures: readonly string[];
 }
@@ -36,7 +36,7 @@ export interface Saved {
   readonly scenarios: Readonly<Record<string, SavedScenario>>;
 }
 
-export const nothingFound: Findings = { versions: {}, figures: {}, loads: {}, aims: {}, missed: [], failures: [] };
+export const nothingFound: Findings = { versions: {}, figures: {}, loads: {}, values: {}, missed: [], failures: [] };
 
 const rounded = (value: number): number => (value >= 1_000 ? Math.round(value) : Number(value.toPrecision(4)));
 
@@ -50,7 +50,7 @@ export function findingsOf({ systems, figures, verdicts, failures }: BenchResult
     versions: Object.fromEntries(systems.map(({ name, version }) => [name, version])),
     figures: byRow,
     loads: Object.fromEntries(figures.flatMap(({ row, system, note }) => (note ? [[`${row}, ${system}`, note]] : []))),
-    aims: Object.fromEntries(aims.map(({ id, line: _, ...aim }) => [id, { ...aim, value: rounded(aim.value) }])),
+    values: Object.fromEntries(aims.map(({ id, value }) => [id, rounded(value)])),
     missed: notHeld.filter((line) => !aims.some((aim) => aim.line === line)),
     failures: failures.map(({ system, words }) => `${system}: ${words}`),
   };

@@ -1,16 +1,6 @@
 /** Turns a saved result into the Markdown that stands between the markers of the pages. */
 import { regions } from '../../../scripts/wan/regions.ts';
-import { oursOverHttp } from '../versus.ts';
-import {
-  type Contest,
-  contests,
-  figureOf,
-  logContests,
-  outcomeOf,
-  streamContests,
-  systemNames,
-  systems,
-} from './comparison.ts';
+import { logRows, outcomeOf, type PublishedRow, publishedRows, streamRows, systemNames, systems } from './rows.ts';
 import { figureIn, isTrial, type Saved, type SavedScenario } from './saved.ts';
 
 export type Language = 'en' | 'es';
@@ -74,12 +64,9 @@ export class Sheet {
     return figure ? this.number(figure[0], unit) : this.#absent(scenario, `${row} (${system})`);
   }
 
-  /** Returns the cells for a result and its aim. */
-  aim(scenario: string, id: string, unit = ''): Cells {
-    const aim = this.saved.scenarios[scenario]?.aims[id];
-    if (!aim) return [this.#absent(scenario, id), ''];
-    const limit = `${aim.least === undefined ? '≤' : '≥'}${(aim.least ?? aim.most)?.toLocaleString('en-US', { maximumFractionDigits: 2 })}`;
-    return [this.number(aim.value, unit), `${limit}: ${aim.held ? 'met' : '**missed**'}`];
+  value(scenario: string, id: string, unit = ''): string {
+    const value = this.saved.scenarios[scenario]?.values[id];
+    return value === undefined ? this.#absent(scenario, id) : this.number(value, unit);
   }
 
   #absent(scenario: string, row: string): string {
@@ -90,15 +77,14 @@ export class Sheet {
 
 // ---------------------------------------------------------------------------------------------- beside other systems
 
-function cellsOf(sheet: Sheet, contest: Contest, columns = systems, showsHttp = false): Cells {
-  const { scenario, places, unit } = contest;
-  const outcome = outcomeOf(sheet.saved, contest);
+function cellsOf(sheet: Sheet, published: PublishedRow, columns = systems, showsHttp = false): Cells {
+  const { scenario, row, unit } = published;
+  const outcome = outcomeOf(sheet.saved, published);
   const figures = columns.map((system) => {
-    const [row, savedAs] = places[system] ?? [];
-    if (row === undefined) return '';
-    const text = sheet.figure(scenario, row, unit, savedAs);
+    if (!published.systems.includes(system)) return '';
+    const text = sheet.figure(scenario, row, unit, system);
     const hasHttp = showsHttp && system === 'ours' && scenario === 'versus-single';
-    const http = hasHttp ? ` (${sheet.figure(scenario, row, '', oursOverHttp)})` : '';
+    const http = hasHttp ? ` (${sheet.figure(scenario, row, '', 'ours-http')})` : '';
     return `${outcome?.winner === system ? `**${text}**` : text}${http}`;
   });
   const { wins, loses, narrowly } = sheet.phrases;
@@ -114,10 +100,10 @@ const headOf = ({ phrases }: Sheet, columns = systems): Cells => [
 
 export function readmeTable(sheet: Sheet, language: Language): string {
   const { saved, phrases } = sheet;
-  const rows = contests.flatMap((contest) =>
-    contest.readme ? [[contest.readme[language === 'en' ? 0 : 1], ...cellsOf(sheet, contest)]] : [],
+  const rows = publishedRows.flatMap((published) =>
+    published.readme ? [[published.readme[language === 'en' ? 0 : 1], ...cellsOf(sheet, published)]] : [],
   );
-  const winners = contests.flatMap((contest) => outcomeOf(saved, contest)?.winner ?? []);
+  const winners = publishedRows.flatMap((published) => outcomeOf(saved, published)?.winner ?? []);
   const won = winners.filter((winner) => winner === 'ours').length;
   return [
     ...(isTrial(saved) ? [phrases.trial] : []),
@@ -147,63 +133,54 @@ function setting({ saved, phrases }: Sheet): string {
   const oneLine = (text: string): string => text.split('\n')[0]!.replace(/\/\S+\/\S+/g, '…');
   const troubles = Object.entries(saved.scenarios).flatMap(([name, { failures, missed }]) => [
     ...failures.map((text) => `- \`${name}\` **failed**: ${oneLine(text)}`),
-    ...missed.map((text) => `- \`${name}\` **missed** a check: ${oneLine(text)}`),
+    ...missed.map((text) => `- \`${name}\` **failed** a check: ${oneLine(text)}`),
   ]);
   const parts = [isTrial(saved) ? phrases.trial : '', settingOf(saved).join('\n'), troubles.join('\n')];
   return parts.filter((part) => part !== '').join('\n\n');
 }
 
-type AimRow = readonly [words: string, scenario: string, id: string, unit?: string];
-const aimTable = (sheet: Sheet, rows: readonly AimRow[], more: readonly Cells[] = []): string =>
-  table(
-    ['', 'result', 'aim'],
-    [...more, ...rows.map(([words, scenario, id, unit]) => [words, ...sheet.aim(scenario, id, unit)])],
-  );
+type ValueRow = readonly [words: string, id: string, unit?: string];
+const valuesOf = (sheet: Sheet, scenario: string, rows: readonly ValueRow[]): Cells[] =>
+  rows.map(([words, id, unit]) => [words, sheet.value(scenario, id, unit)]);
+const results = (rows: readonly Cells[]): string => table(['', 'result'], rows);
 
 function streams(sheet: Sheet): string {
-  const columns = systems.filter((system) => streamContests.some(({ places }) => places[system]));
-  const rows = streamContests.map((contest) => [contest.words, ...cellsOf(sheet, contest, columns)]);
-  const aims = aimTable(sheet, [
-    ['stream appends ÷ `POST /`', 'stream-appends', 'post'],
-    ['stream appends ÷ NATS', 'stream-appends', 'nats'],
-    ["stream appends ÷ the protocol's reference server", 'stream-appends', 'reference'],
-    ['conditional appends ÷ etcd', 'stream-conditional', 'etcd'],
-    ['workers ÷ NATS, written together', 'group-throughput', 'together'],
-    ['workers ÷ NATS, written singly', 'group-throughput', 'apart'],
-    ['`POST /` ÷ release 0.7.1', 'post', 'release'],
-    ['100,000 streams: extra memory after a restart', 'stream-table', 'memoryMiB', 'MiB'],
-    ['100,000 streams: extra start time', 'stream-table', 'startMs', 'ms'],
+  const columns = systems.filter((system) => streamRows.some((published) => published.systems.includes(system)));
+  const rows = streamRows.map((published) => [published.words, ...cellsOf(sheet, published, columns)]);
+  const appends = (system: string): string => sheet.figure('stream-appends', 'stream-appends 64', '/s', system);
+  const more = results([
+    ['`POST /` in the same run as the appends', appends('ours-http')],
+    ["appends at the protocol's reference server", appends('reference')],
+    ...valuesOf(sheet, 'stream-table', [
+      ['100,000 streams: extra memory after a restart', 'memoryMiB', 'MiB'],
+      ['100,000 streams: extra start time', 'startMs', 'ms'],
+    ]),
   ]);
-  return `${table(headOf(sheet, columns), rows)}\n\n${aims}`;
+  return `${table(headOf(sheet, columns), rows)}\n\n${more}`;
 }
 
-const archive = (sheet: Sheet): string =>
-  aimTable(sheet, [
-    ['longest lag to the bucket, 64 clients', 'archive', 'lag 64 clients', 'ms'],
-    ['longest lag, batches at full speed', 'archive', 'lag batches', 'ms'],
-    ['64 clients ÷ no archive', 'archive', '64 clients during uploads'],
-    ['the same, with an archive reader at the leader', 'archive', '64 clients during archive reads'],
-    ['batches ÷ no archive', 'archive', 'batches during uploads'],
-    ['reading ÷ plain download, 100 B', 'archive', 'read from the archive 100'],
-    ['reading ÷ plain download, 64 kB', 'archive', 'read from the archive 64000'],
-    ['restoring ÷ plain download, 100 B', 'archive', 'restore 100'],
-    ['restoring ÷ plain download, 64 kB', 'archive', 'restore 64000'],
-  ]);
+const archiveRows: readonly ValueRow[] = [
+  ['longest lag to the bucket, 64 clients', 'lag 64 clients', 'ms'],
+  ['longest lag, batches at full speed', 'lag batches', 'ms'],
+  ['64 clients ÷ no archive', '64 clients during uploads'],
+  ['the same, with an archive reader at the leader', '64 clients during archive reads'],
+  ['batches ÷ no archive', 'batches during uploads'],
+  ['reading ÷ plain download, 100 B', 'read from the archive 100'],
+  ['reading ÷ plain download, 64 kB', 'read from the archive 64000'],
+  ['restoring ÷ plain download, 100 B', 'restore 100'],
+  ['restoring ÷ plain download, 64 kB', 'restore 64000'],
+];
 
-function overload(sheet: Sheet): string {
-  const row = (words: string, id: string, unit: string): Cells => [words, sheet.figure('overload', id, unit), ''];
-  const aims: AimRow[] = [
-    ['share of normal throughput', 'overload', 'percent', '%'],
-    ['peak memory per node', 'overload', 'memory', 'MiB'],
-    ['elections', 'overload', 'elections', 'count'],
-  ];
-  return aimTable(sheet, aims, [
-    row('acknowledged', 'overload', '/s'),
-    row('refused', 'overload-refused', 'count'),
-    row('unanswered', 'overload-lost', 'count'),
-    row('latency recovers after', 'overload-recovery', 'ms'),
+const overload = (sheet: Sheet): string =>
+  results([
+    ['acknowledged', sheet.figure('overload', 'overload', '/s')],
+    ['refused', sheet.figure('overload', 'overload-refused', 'count')],
+    ['unanswered', sheet.figure('overload', 'overload-lost', 'count')],
+    ['latency recovers after', sheet.figure('overload', 'overload-recovery', 'ms')],
+    ['share of normal throughput', sheet.value('overload', 'percent', '%')],
+    ['peak memory per node', sheet.value('overload', 'memory', 'MiB')],
+    ['elections', sheet.value('overload', 'elections', 'count')],
   ]);
-}
 
 const views = {
   overview: 'overview',
@@ -218,10 +195,7 @@ const views = {
   cluster: 'cluster',
 };
 const dashboard = (sheet: Sheet): string =>
-  aimTable(
-    sheet,
-    Object.entries(views).map(([hash, words]) => [words, 'first-views', hash, 'ms']),
-  );
+  results(Object.entries(views).map(([hash, words]) => [words, sheet.value('first-views', hash, 'ms')]));
 
 function inRegions(sheet: Sheet): string {
   const cell = (leader: string, client: string): string =>
@@ -243,47 +217,29 @@ function client(sheet: Sheet): string {
   return table(['', ...loads], [row('library', 'library'), row('`fetch`', 'bare')]);
 }
 
-const tls = (sheet: Sheet): string =>
-  aimTable(sheet, [
-    ['TLS ÷ plain, 64 clients', 'tls', '0'],
-    ['batches of 64', 'tls', '1'],
-    ['batches of 512', 'tls', '2'],
-  ]);
+function tls(sheet: Sheet): string {
+  const row = (words: string, batch: number): Cells => [
+    words,
+    ...['ours', 'ours-plain'].map((side) => sheet.figure('tls', `tls ${batch}`, '/s', side)),
+  ];
+  return table(
+    ['', 'with TLS', 'without'],
+    [row('64 clients', 1), row('batches of 64', 64), row('batches of 512', 512)],
+  );
+}
 
 /** The parts of docs/speed.md, by the name of their markers. */
 export const speedParts = (sheet: Sheet): Readonly<Record<string, string>> => ({
   setting: setting(sheet),
   comparison: table(
     headOf(sheet),
-    logContests.map((contest) => [contest.words, ...cellsOf(sheet, contest, systems, true)]),
+    logRows.map((published) => [published.words, ...cellsOf(sheet, published, systems, true)]),
   ),
   streams: streams(sheet),
-  archive: archive(sheet),
+  archive: results(valuesOf(sheet, 'archive', archiveRows)),
   overload: overload(sheet),
   dashboard: dashboard(sheet),
   regions: inRegions(sheet),
   client: client(sheet),
   tls: tls(sheet),
-});
-
-/** The rows of the chart, which are those of the comparisons. */
-export const chartOf = (saved: Saved) => ({
-  rows: contests
-    .filter((contest) => figureOf(saved, contest, 'ours'))
-    .map(({ panel, words, unit, best }) => ({
-      id: words,
-      scenario: panel,
-      words,
-      unit: unit === '/s' ? 'messages/s' : unit,
-      best,
-    })),
-  figures: contests.flatMap((contest) =>
-    systems.flatMap((system) => {
-      const [median, min = 0, max = 0] = figureOf(saved, contest, system) ?? [];
-      return median === undefined
-        ? []
-        : [{ row: contest.words, system: systemNames[system], median, min, max, samples: [] }];
-    }),
-  ),
-  limits: [],
 });

@@ -5,8 +5,7 @@
 import { median } from '../book.ts';
 import { oneNode, ours } from '../ours.ts';
 import { VerdictBuilder } from '../own.ts';
-import { inTurns } from '../pairs.ts';
-import { pause, type Stage, textBytes, times, words } from '../stage.ts';
+import { inTurns, pause, type Stage, textBytes, times, words } from '../stage.ts';
 import { type Endpoint, type Running, textOf } from '../systems.ts';
 import { residentMiB } from '../usage.ts';
 import { forEach, listStreams, readTexts, request } from './calls.ts';

@@ -81,15 +81,14 @@ Bench('measures a real cluster and produces a table, a JSON file and a chart', a
     );
     const result = JSON.parse(readFileSync(join(out, files[0]!), 'utf8')) as BenchResult;
     assert.equal(result.failures, []);
-    // A busy machine may cause a leader change, which fails a verdict and changes the exit code.
-    assert.is(code, result.verdicts.every(({ held }) => held) ? 0 : 1, stdout + stderr);
+    assert.is(code, 0, stdout + stderr);
     const found = new Set(result.figures.map(({ row, system }) => `${system} ${row}`));
     for (const each of [
-      'ours single-http-1',
-      'ours single-http-64',
-      'ours single-socket-64',
-      'ours single-follower-64',
-      'ours delivery-p99',
+      'ours-http single 1',
+      'ours-http single 64',
+      'ours single 64',
+      'ours single follower',
+      'ours delivery idle p99',
       'ours failover',
       'ours handover',
       'ours memory',
@@ -99,7 +98,7 @@ Bench('measures a real cluster and produces a table, a JSON file and a chart', a
     ])
       assert.ok(found.has(each), `${each} is missing in ${[...found].join(', ')}`);
     assert.ok(result.figures.every(({ median, samples }) => samples.length > 0 && median >= 0));
-    assert.match(stdout, '64 clients, one message each, over HTTP');
+    assert.match(stdout, '64 clients, one message each: ours-http');
     assert.match(readFileSync(join(out, files[1]!), 'utf8'), '</svg>');
   });
 });
@@ -108,8 +107,8 @@ Bench('stops the nodes and removes their data when interrupted', async () => {
   await inFolder(async (out) => {
     const run = bench('--quick', '--only', 'single', '--systems', 'ours', '--out', out);
     try {
-      await until('a first figure', () => (run.said().includes('over HTTP') ? true : undefined), 120_000);
-      assert.is(nodesIn(out).length, 3);
+      await until('a first figure', () => (run.said().includes('one message each: ours') ? true : undefined), 120_000);
+      assert.is(nodesIn(out).length, 6, 'one cluster for the WebSocket, and one for HTTP');
     } finally {
       run.child.kill('SIGINT');
     }

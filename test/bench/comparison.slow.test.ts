@@ -1,0 +1,82 @@
+/** Runs the comparison on bare servers, and checks that released scenario names still work. It does not judge the numbers. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { SampleStore } from '../../tools/bench/book.ts';
+import { type Contest, compare, type Side } from '../../tools/bench/comparison/compare.ts';
+import { readBack, single } from '../../tools/bench/comparison/contests.ts';
+import { allSteps } from '../../tools/bench/publish/plan.ts';
+import { systemOf } from '../../tools/bench/registry.ts';
+import { scenarios } from '../../tools/bench/scenarios.ts';
+import { wanted } from './aResult.ts';
+
+const Comparison = suite('bench: comparison');
+
+async function compared(sides: readonly Side[], contests: readonly Contest[]) {
+  const folder = mkdtempSync(join(tmpdir(), 'bench-comparison-'));
+  const book = new SampleStore();
+  const said: string[] = [];
+  await compare({ scenario: 'test', wanted, book, folder, say: (line) => said.push(line) }, sides, contests).finally(
+    () => rmSync(folder, { recursive: true }),
+  );
+  return { ...book.measured(), said: said.join('\n') };
+}
+const tcp = systemOf('tcp');
+const echo = (name: string, system = tcp): Side => ({ name, system, way: 'echo' });
+
+Comparison('gives each side a sample for each turn, and goes on after a side or a contest has failed', async () => {
+  const fail = () => Promise.reject(new Error('broken'));
+  const sides = [
+    echo('a'),
+    echo('b', { ...tcp, start: fail }),
+    echo('c', { ...tcp, missing: () => 'not installed' }),
+    echo('d'),
+  ];
+  const { figures, failures, said } = await compared(sides, [{ words: 'first', run: fail }, single(1)]);
+  assert.equal(
+    figures.map(({ row, system, samples }) => [row, system, samples.length]),
+    [
+      ['single 1', 'a', 3],
+      ['single 1', 'd', 3],
+    ],
+  );
+  assert.equal(
+    failures.map(({ system, words }) => `${system}: ${words}`),
+    ['b: broken', 'all: first: broken'],
+  );
+  assert.match(said, 'not compared with c: not installed');
+  assert.match(said, 'a ÷ d = ');
+});
+
+Comparison('fails a side that has stored less than it acknowledged', async () => {
+  const untilAcknowledged: Contest = {
+    words: 'writing',
+    run: async (bench, clusters) => {
+      while (clusters[0]!.writes.acknowledged === 0) await single(1).run(bench, clusters);
+    },
+  };
+  const { failures } = await compared([{ ...echo('a'), count: async () => 0 }], [untilAcknowledged, readBack]);
+  assert.match(failures[0]?.words ?? '', /^reading back: a: [\d,]+ acknowledged, 0 stored$/);
+});
+
+Comparison('keeps every scenario name that a release accepted', () => {
+  const released =
+    `single batches peaks delivery failover million limits soak overload keyed client learner voters keep catch-up
+    versus-single versus-batches versus-delivery aims wan regions profile way viewers page first-views follower readers tls strangers
+    changeover stream-appends stream-conditional stream-cold stream-readers stream-table post group-throughput group-wake replica-start
+    group-failover archive`.split(/\s+/);
+  const names = scenarios.map(({ name }) => name);
+  for (const name of [...released, ...allSteps.map(({ scenario }) => scenario)]) assert.ok(names.includes(name), name);
+  assert.is(new Set(names).size, names.length);
+  assert.equal(
+    scenarios
+      .filter(({ isLong }) => !isLong)
+      .map(({ name }) => name)
+      .sort(),
+    released.slice(0, 7).sort(),
+  );
+});
+
+Comparison.run();

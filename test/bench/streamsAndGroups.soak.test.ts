@@ -1,0 +1,59 @@
+/**
+ * Runs the scenarios for streams and groups at tiny sizes, without rivals. A scenario fails unless it reads back what it wrote, and
+ * unless every message was delivered and acknowledged. The figures are not judged.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { SampleStore } from '../../tools/bench/book.ts';
+import { compare } from '../../tools/bench/comparison/compare.ts';
+import { oneNode, ours, startOurs } from '../../tools/bench/ours.ts';
+import { scenarios } from '../../tools/bench/scenarios.ts';
+import type { System } from '../../tools/bench/systems.ts';
+import { longTimeouts } from '../support/realCluster.ts';
+
+const Scenarios = suite('bench: scenarios for streams and groups');
+
+const sizes = { runs: 1, seconds: 0.1, warmMs: 100, streams: 10, logMb: 1, rounds: 1, million: 1_000 };
+const wanted = { ...sizes, systems: ['ours'], scenarios: [], clients: [], tryMs: 0, calmMs: 0, dir: '', out: '' };
+
+/** The scenarios share one cluster of `system`, apart from the comparisons, which start their own. */
+async function eachRecordsFigures(system: System, names: readonly string[]): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'bench-scenarios-'));
+  const running = await system.start(folder);
+  const book = new SampleStore();
+  try {
+    for (const name of names) {
+      const scenario = scenarios.find((each) => each.name === name)!;
+      const bench = { scenario: name, book, folder: mkdtempSync(join(folder, name)), wanted, say() {} };
+      if ('sides' in scenario) await compare(bench, scenario.sides(wanted), scenario.contests(wanted));
+      else if ('run' in scenario) await scenario.run({ ...bench, system, running });
+    }
+  } finally {
+    await running.stop();
+    rmSync(folder, { recursive: true, force: true });
+  }
+  assert.equal(book.failures, []);
+  assert.equal([...new Set(book.measured().rows.map(({ scenario }) => scenario))], names);
+}
+
+// `stream-table` comes first, because it needs a node without streams.
+Scenarios('each scenario for streams records its figures', () =>
+  eachRecordsFigures(oneNode, [
+    'stream-table',
+    'stream-appends',
+    'stream-conditional',
+    'stream-readers',
+    'stream-cold',
+  ]),
+);
+
+// `group-failover` comes last, because it leaves a node dead.
+Scenarios('each scenario for groups records its figures', () => {
+  const start = (folder: string) => startOurs(folder, { env: { ...longTimeouts, STABLE_MS: '0' } });
+  return eachRecordsFigures({ ...ours, start }, ['group-throughput', 'group-wake', 'replica-start', 'group-failover']);
+});
+
+Scenarios.run();

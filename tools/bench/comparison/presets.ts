@@ -1,0 +1,198 @@
+/** The scenarios that are comparisons. Each one only chooses the sides and the rows; compare.ts runs them all in the same way. */
+import type { ClusterOptions } from '../../../test/support/realCluster.ts';
+import type { BenchOptions } from '../commandLine.ts';
+import { workerContests } from '../groups/throughput.ts';
+import { bareServers, diskAlone } from '../limits.ts';
+import { ours, startOurs } from '../ours.ts';
+import { systemOf } from '../registry.ts';
+import { type Comparison, textBytes, words } from '../stage.ts';
+import { appendingSides, conditionalSides } from '../streams/sides.ts';
+import type { System } from '../systems.ts';
+import type { Side } from './compare.ts';
+import {
+  alike,
+  atFollower,
+  batches,
+  clientWords,
+  closedLoop,
+  delivery,
+  peak,
+  pipelined,
+  readBack,
+  single,
+  throughput,
+} from './contests.ts';
+
+// ------------------------------------------------------------------------------------------------------------- sides
+
+/** A system on its own protocol, which for this log is the WebSocket. */
+const sideOf = (system: System, name = system.name): Side => ({
+  name,
+  system,
+  way: system.ways.findLast(({ isSingle }) => isSingle)!.name,
+});
+const own = sideOf(ours);
+/** `POST /` has a cluster of its own, because a shared one would get twice the warm-up. */
+const overHttp: Side = { name: 'ours-http', system: ours, way: 'http' };
+const variant = (name: string, options: ClusterOptions): Side =>
+  sideOf({ ...ours, start: (folder) => startOurs(folder, options) }, name);
+const release = (name: string): Side => variant(name, { release: name });
+
+const selected = ({ systems }: BenchOptions): Side[] => systems.map((name) => sideOf(systemOf(name)));
+/** This log takes part even if `--systems` leaves it out. */
+const versus = (wanted: BenchOptions): Side[] => [own, ...selected(wanted).filter(({ system }) => system !== ours)];
+const withHttp = (sides: readonly Side[]): Side[] =>
+  sides.flatMap((side) => (side.system === ours ? [side, overHttp] : [side]));
+/** Leaves out the systems that were not selected. The reference server cannot be selected, and runs if any other rival does. */
+const among = ({ systems }: BenchOptions, sides: readonly Side[]): Side[] =>
+  sides.filter(({ system }) =>
+    system.name === 'reference'
+      ? systems.some((name) => name !== ours.name)
+      : system === ours || systems.includes(system.name),
+  );
+
+// ----------------------------------------------------------------------------------------------------------- presets
+
+const sizes = [textBytes, 1024];
+const batchSizes = [16, 64, 512];
+const singles = ({ clients }: BenchOptions) => [...clients.map(single), atFollower];
+const sixtyFour = (scenario: string, text: string) => [
+  throughput(scenario, '64', `64 clients, ${text}`, alike({ load: closedLoop(64) })),
+  readBack,
+];
+
+export const presets: readonly Comparison[] = [
+  {
+    name: 'single',
+    words: '1, 16, 64 and 256 clients, each with one 100 B message in flight; also 64 clients at a follower',
+    sides: (wanted) => withHttp(selected(wanted)),
+    contests: singles,
+  },
+  {
+    name: 'batches',
+    words: 'requests of 16, 64 and 512 messages, 100 B and 1 KiB, 8 clients',
+    sides: selected,
+    contests: () => sizes.flatMap((bytes) => batchSizes.map((batch) => batches(batch, bytes))),
+  },
+  {
+    name: 'peaks',
+    words: 'peak throughput for 100 B and 1 KiB, with pipelined single messages and with the fastest method',
+    sides: selected,
+    contests: () => sizes.flatMap((bytes) => [pipelined(bytes), peak(bytes)]),
+  },
+  {
+    name: 'delivery',
+    words: 'the time from a write at the leader of an idle cluster until a live reader at the slower follower has it',
+    sides: selected,
+    contests: () => delivery('idle'),
+  },
+  {
+    name: 'limits',
+    words: "the machine's limits: bare node:http, bare Koa, a TCP echo, and group commit on one disk",
+    sides: () => bareServers.map((system) => sideOf(system)),
+    contests: ({ clients }) => [...clients.map(single), diskAlone],
+  },
+  {
+    name: 'versus-single',
+    words: 'the published rows for single messages, which are those of single',
+    isLong: true,
+    sides: (wanted) => withHttp(versus(wanted)),
+    contests: singles,
+  },
+  {
+    name: 'versus-batches',
+    words: "the published rows for requests of 16, 64 and 512 messages, and for each system's best load",
+    isLong: true,
+    sides: versus,
+    contests: () => [...batchSizes.map((batch) => batches(batch, textBytes)), ...sizes.map(peak)],
+  },
+  {
+    name: 'versus-delivery',
+    words: 'the published rows for delivery: when idle, and at 100 and 1,000 writes per second',
+    isLong: true,
+    sides: versus,
+    contests: () => delivery('idle', 100, 1000),
+  },
+  {
+    name: 'stream-appends',
+    words: '64 clients append to 1,000 streams, beside POST /, NATS JetStream and the reference server',
+    isLong: true,
+    sides: (wanted) => among(wanted, appendingSides(wanted.streams ?? 1_000)),
+    contests: ({ streams = 1_000 }) => sixtyFour('stream-appends', `appends to ${words(streams)} streams`),
+  },
+  {
+    name: 'stream-conditional',
+    words: "64 clients make conditional appends to their own streams, beside etcd's compare-and-swap",
+    isLong: true,
+    sides: (wanted) => among(wanted, conditionalSides),
+    contests: () => sixtyFour('stream-conditional', 'conditional appends'),
+  },
+  {
+    name: 'group-throughput',
+    words: "8 workers consume a backlog in 1,000 streams, beside NATS JetStream's pull consumers",
+    isLong: true,
+    sides: (wanted) => among(wanted, [own, sideOf(systemOf('nats'))]),
+    contests: () => workerContests,
+  },
+  // TLS raised the CPU time of a peer frame, at both ends together, from 27 to 45 µs for 200 B, and from 60 to 208 µs for 60 kB.
+  {
+    name: 'tls',
+    words: 'throughput with and without TLS between the nodes',
+    isLong: true,
+    sides: () => [own, variant('ours-plain', { env: { PEER_TLS: 'off' } })],
+    contests: () => [
+      throughput('tls', '1', '64 clients, one message each', alike({ load: closedLoop(64) })),
+      throughput('tls', '64', 'requests of 64, 8 clients', alike({ load: { clients: 8, window: 1, batch: 64 } })),
+      throughput(
+        'tls',
+        '512',
+        'requests of 512, 8 clients, 4 in flight',
+        alike({ load: { clients: 8, window: 4, batch: 512 } }),
+      ),
+    ],
+  },
+  {
+    name: 'follower',
+    words: 'writes at a follower, beside release 0.1.0, in which they took two round trips',
+    isLong: true,
+    sides: () => [own, release('0.1.0')],
+    contests: () =>
+      ['socket', 'http'].flatMap((way) =>
+        [16, 64, 1].map((clients) => {
+          const enter = alike({ way, load: closedLoop(clients), isAtFollower: true });
+          return throughput('follower', `${way} ${clients}`, `${clientWords(clients)} at a follower, ${way}`, enter);
+        }),
+      ),
+  },
+  {
+    name: 'readers',
+    words: 'delivery at 1,000 writes per second, beside release 0.1.0, which had no replication pacing',
+    isLong: true,
+    sides: () => [own, release('0.1.0')],
+    contests: () => delivery(1000),
+  },
+  {
+    name: 'post',
+    words: '64 clients use POST /, beside release 0.7.1, the last one without streams',
+    isLong: true,
+    sides: () => [own, release('0.7.1')].map((side) => ({ ...side, way: 'http', count: ours.readAll })),
+    contests: () => sixtyFour('post', 'POST /'),
+  },
+  {
+    name: 'aims',
+    words: 'single messages, delivery and the best load in one run',
+    notice:
+      'The speed targets and the bare disk quorum were removed. This runs the nearest comparisons, without judging them.',
+    isLong: true,
+    sides: versus,
+    contests: ({ clients }) => [...clients.map(single), ...delivery('idle'), peak(textBytes)],
+  },
+  {
+    name: 'way',
+    words: 'like delivery, for this log alone',
+    notice: 'The timeline of one message was removed. This measures its total, the delivery time.',
+    isLong: true,
+    sides: () => [own],
+    contests: () => delivery('idle'),
+  },
+];

@@ -1,0 +1,53 @@
+/** Kills the leader under a steady load. Systems are measured one after another, because a gap can last for seconds. */
+import type { Row } from './book.ts';
+import type { EngineJob } from './engine.ts';
+import { LoadProcess } from './load.ts';
+import { measured, pause, type Scenario, textBytes, times, warmUpLoad, words } from './stage.ts';
+
+const gapRow = (id: string, text: string): Row => ({ id, scenario: 'failover', words: text, unit: 'ms', best: 'low' });
+const crashRow = gapRow('failover', 'kill -9 of the leader: longest gap in acknowledged writes');
+const returnRow = gapRow('handover', 'the old leader returns (and leads again): longest gap');
+/** How long to keep measuring after the leader is killed and after it returns. This covers any leader change that follows. */
+const afterMs = 3_000;
+
+/** Waits up to a minute for a new acknowledgement. Writes that were acknowledged before the crash do not count. */
+async function acknowledging(load: LoadProcess): Promise<void> {
+  const { acknowledged } = await load.look();
+  for (let seen = await load.look(); seen.acknowledged === acknowledged && seen.ms < 60_000; seen = await load.look())
+    await pause(100);
+}
+
+export const failover: Scenario = {
+  name: 'failover',
+  words: 'the leader is killed under steady load, and comes back: longest gap in acknowledged writes',
+  run: async (stage) => {
+    const { system, running, book, wanted, say } = stage;
+    const { crashLeader, mend } = running;
+    const way = system.ways.find(({ isSingle }) => isSingle);
+    if (!crashLeader || !mend || !way) return;
+    const { leader, others } = await running.endpoints();
+    await measured(stage, way, { ...warmUpLoad, at: [leader], bytes: textBytes }, 2 * wanted.warmMs);
+    const job: EngineJob = { at: [leader, ...others], clients: 9, window: 8, batch: 1, bytes: textBytes, rate: 1_000 };
+    const load = await LoadProcess.start(system.name, way.name, job);
+    try {
+      await pause(2_000);
+      for (const _ of times(Math.max(wanted.runs, wanted.rounds))) {
+        await load.mark();
+        await crashLeader();
+        await pause(afterMs);
+        await acknowledging(load);
+        const crash = await load.look();
+        await load.mark();
+        await mend();
+        await pause(afterMs);
+        await acknowledging(load);
+        const back = await load.look();
+        book.add(crashRow, system.name, crash.longestGapMs);
+        book.add(returnRow, system.name, back.longestGapMs);
+        say(`    gap ${words(crash.longestGapMs)} ms after kill -9, ${words(back.longestGapMs)} ms when it came back`);
+      }
+    } finally {
+      await load.end();
+    }
+  },
+};

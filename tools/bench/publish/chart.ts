@@ -1,0 +1,36 @@
+/** Draws the published comparisons as bars. */
+import { drawn } from '../picture.ts';
+import { figureOf, publishedRows, systemNames, systems } from './rows.ts';
+import { isTrial, type Saved } from './saved.ts';
+import { settingOf } from './tables.ts';
+
+export const chartFile = 'docs/pictures/speed.svg';
+
+const barsOf = (saved: Saved) => ({
+  rows: publishedRows
+    .filter((published) => figureOf(saved, published, 'ours'))
+    .map(({ panel, words, unit, best }) => ({
+      id: words,
+      scenario: panel,
+      words,
+      unit: unit === '/s' ? 'messages/s' : unit,
+      best,
+    })),
+  figures: publishedRows.flatMap((published) =>
+    systems.flatMap((system) => {
+      const [median, min = 0, max = 0] = figureOf(saved, published, system) ?? [];
+      return median === undefined
+        ? []
+        : [{ row: published.words, system: systemNames[system], median, min, max, samples: [] }];
+    }),
+  ),
+  limits: [],
+});
+
+export function chartOf(saved: Saved): string {
+  const [when, where] = settingOf(saved);
+  const heading = isTrial(saved)
+    ? 'A quick trial run on a busy machine: do not rely on it'
+    : 'Three nodes on one machine';
+  return drawn(barsOf(saved), heading, [when, `${where} Bars are medians, and lines are ranges.`]);
+}

@@ -1,0 +1,98 @@
+/** The rows in which this log stands beside other systems, and who wins each. */
+import type { Row } from '../book.ts';
+import { type Figure, figureIn, type Saved } from './saved.ts';
+
+export const systemNames = { ours: 'this log', etcd: 'etcd', nats: 'NATS', redis: 'Redis' } as const;
+export type SystemName = keyof typeof systemNames;
+export const systems = Object.keys(systemNames) as readonly SystemName[];
+
+export interface PublishedRow extends Pick<Row, 'scenario' | 'words' | 'unit' | 'best'> {
+  /** The heading in the chart. */
+  readonly panel: string;
+  /** The id under which the scenario saves it. */
+  readonly row: string;
+  /** The systems that take part, with this log first. */
+  readonly systems: readonly SystemName[];
+  /** Its English and Spanish labels in the READMEs. A row without them is not shown there. */
+  readonly readme?: readonly [en: string, es: string];
+}
+
+const rowsOf =
+  (scenario: string, panel: string, unit = '/s') =>
+  (row: string, words: string, more: Partial<PublishedRow> = {}): PublishedRow => ({
+    ...{ scenario, panel, row, words, unit, systems },
+    best: (more.unit ?? unit) === '/s' ? 'high' : 'low',
+    ...more,
+  });
+const withoutRedis = { systems: ['ours', 'etcd', 'nats'] } as const;
+const besideNats = { systems: ['ours', 'nats'] } as const;
+const single = rowsOf('versus-single', 'One message at a time');
+const batch = rowsOf('versus-batches', 'Batches and pipelines');
+const delivery = rowsOf('versus-delivery', 'Delivery at the slower follower', 'ms');
+const gap = rowsOf('failover', 'Longest gap in writes', 'ms');
+const million = rowsOf('million', 'After a million messages');
+
+export const logRows: readonly PublishedRow[] = [
+  single('single 1', '1 client', { readme: ['1 client, one message at a time', '1 cliente, un mensaje cada vez'] }),
+  single('single 16', '16 clients'),
+  single('single 64', '64 clients'),
+  single('single 256', '256 clients'),
+  single('single follower', '64 clients at a follower', withoutRedis),
+  batch('batches 16 100', 'batches of 16'),
+  batch('batches 64 100', 'batches of 64'),
+  batch('batches 512 100', 'batches of 512'),
+  batch('peaks 100', 'best load', { readme: ['pipelines and batches', 'lotes y envíos encadenados'] }),
+  batch('peaks 1024', 'best load, 1 KiB'),
+  delivery('delivery idle p50', 'delivery when idle, p50'),
+  delivery('delivery 100 p50', 'delivery at 100 writes/s, p50'),
+  delivery('delivery 1000 p50', 'delivery at 1,000 writes/s, p50'),
+  delivery('delivery 1000 p99', 'delivery at 1,000 writes/s, p99'),
+  gap('failover', 'gap after kill -9 of the leader', {
+    ...withoutRedis,
+    readme: ['longest gap in writes when the leader is killed', 'hueco más largo en las escrituras al morir el líder'],
+  }),
+  gap('handover', 'gap when it returns', withoutRedis),
+  million('memory', 'memory per node', { unit: 'MiB' }),
+  million('disk', 'disk per message and node', { unit: 'B' }),
+  million('read', 'reading the whole log'),
+  million('restart', 'full restart, until a write', { unit: 'ms' }),
+];
+
+const inStreams = (scenario: string) => rowsOf(scenario, 'Streams and consumer groups');
+const workers = inStreams('group-throughput');
+
+export const streamRows: readonly PublishedRow[] = [
+  inStreams('stream-appends')('stream-appends 64', 'appends to 1,000 streams', besideNats),
+  inStreams('stream-conditional')('stream-conditional 64', 'conditional appends', { systems: ['ours', 'etcd'] }),
+  workers('group-throughput together', 'workers take 100, written together', besideNats),
+  workers('group-throughput apart', 'workers take 100, written singly', besideNats),
+  workers('group-throughput single', 'workers take 1', besideNats),
+];
+
+export const publishedRows: readonly PublishedRow[] = [...logRows, ...streamRows];
+
+export const figureOf = (
+  saved: Saved,
+  { scenario, row, systems }: PublishedRow,
+  system: SystemName,
+): Figure | undefined => (systems.includes(system) ? figureIn(saved, scenario, row, system) : undefined);
+
+export interface Outcome {
+  readonly winner: SystemName;
+  /** This log is within a tenth of the best of the others, on either side. */
+  readonly isNarrow: boolean;
+}
+
+/** Returns nothing unless every system that takes part was measured. A tie counts as a loss. */
+export function outcomeOf(saved: Saved, published: PublishedRow): Outcome | undefined {
+  const entrants = published.systems;
+  const medians = entrants.flatMap((system) => figureOf(saved, published, system)?.[0] ?? []);
+  if (medians.length < entrants.length) return undefined;
+  const [own = 0, ...others] = medians;
+  const rival = published.best === 'high' ? Math.max(...others) : Math.min(...others);
+  const wins = published.best === 'high' ? own > rival : own < rival;
+  return {
+    winner: wins ? 'ours' : entrants[1 + others.indexOf(rival)]!,
+    isNarrow: Math.max(own, rival) <= 1.1 * Math.min(own, rival),
+  };
+}
