@@ -1,7 +1,8 @@
 /**
- * The fault injection messages between a node and the cluster script. They use the IPC channel, which no other process can write
+ * The status reports and fault injection messages between a node and the cluster script. They use the IPC channel, which no other process can write
  * to.
  *
+ *   node --status--> cluster script
  *   node --order--> cluster script --answer--> that node
  *                   cluster script --active, cut, mend--> every affected node
  */
@@ -9,6 +10,7 @@ import type { NodeId } from '../../actors/protocol/epoch.ts';
 import type { ChaosOrder } from '../../http/chaos.ts';
 import type { ActiveFault } from '../../http/live/protocol.ts';
 import type { Cut } from '../node/cuttableLinks.ts';
+import type { NodeReport } from './leader.ts';
 
 export type ToCluster = { readonly type: 'chaos.order'; readonly ask: number; readonly order: ChaosOrder };
 
@@ -25,6 +27,7 @@ const isOf = (message: unknown, types: readonly string[]): boolean =>
   typeof message.type === 'string' &&
   types.includes(message.type);
 
+export const isReport = (message: unknown): message is NodeReport => isOf(message, ['status']);
 export const isToCluster = (message: unknown): message is ToCluster => isOf(message, ['chaos.order']);
 export const isToNode = (message: unknown): message is ToNode =>
   isOf(message, ['chaos.answer', 'chaos.active', 'chaos.cut', 'chaos.mend']);

@@ -11,10 +11,10 @@
  *   node still resumes on time (waking.ts), notices that its parent is gone, and exits.
  */
 import { constants } from 'node:os';
-import type { ToCluster } from './chaosMessages.ts';
+import { isReport, isToCluster, type ToCluster } from './chaosMessages.ts';
 import { Faults } from './faults.ts';
 import { LeaderNews, lastLeaderOf, leaderOf, type NodeReport, seconds, waitingFor } from './leader.ts';
-import { type NodeEnd, type NodeProcess, startNode } from './nodeProcess.ts';
+import { NodeProcess, type ProcessEnd } from './nodeProcess.ts';
 import {
   type ClusterOptions,
   environmentOf,
@@ -27,6 +27,7 @@ import {
 import { healthOf } from './ports.ts';
 import type { Say } from './say.ts';
 import { curl } from './shell.ts';
+import { pause } from './waiting.ts';
 import { wakeAfter } from './waking.ts';
 
 const readyPollMs = 25;
@@ -37,7 +38,10 @@ const aloneMs = 3_000;
 /** Slightly longer than a node's own shutdown deadline (serve.ts). */
 const stopDeadlineMs = 12_000;
 
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+interface NodeEnd extends ProcessEnd {
+  /** The last lines that the node wrote to stderr. */
+  readonly lastWords: string;
+}
 
 export class Cluster {
   readonly #plan: Plan;
@@ -76,11 +80,10 @@ export class Cluster {
     this.#startedAt = performance.now();
     const kept = this.#options.memory ? 'log in memory, identity in' : 'data in';
     for (const node of started) {
-      this.#spawn(node);
-      const pid = this.#processes.get(node.id)?.pid;
+      const { pid } = this.#spawn(node).child;
       const url = urlOf(node.port, process.env);
       this.#say(
-        `  ${node.id}${node.place && `  ${node.place}`}  ${url}  peers on ${node.peerPort}  pid ${pid ?? '?'}  ${kept} ${node.dataDir}`,
+        `  ${node.id}${node.place ? `  ${node.place}` : ''}  ${url}  peers on ${node.peerPort}  pid ${pid ?? '?'}  ${kept} ${node.dataDir}`,
         'node_started',
         { node: node.id, url, pid, data: node.dataDir },
       );
@@ -105,10 +108,9 @@ export class Cluster {
     this.#stoppingSince = performance.now();
     this.#say('stopping …', 'stopping');
     this.#faults.resumeAll(); // A paused process cannot shut down.
-    for (const node of this.#running()) node.stop();
+    for (const node of this.#processes.values()) node.stop();
     setTimeout(() => {
-      const late = this.#running().map(({ node }) => node.id);
-      this.#say(`${late.join(', ')} did not stop within ${stopDeadlineMs / 1000} s: killed`, 'killing');
+      this.#say(`${this.#running().join(', ')} did not stop within ${stopDeadlineMs / 1000} s: killed`, 'killing');
       this.#killAll();
     }, stopDeadlineMs);
     this.#exitWhenDone();
@@ -117,35 +119,38 @@ export class Cluster {
   #killAll(): void {
     this.#killed = true;
     this.#exitCode = 1;
-    for (const node of this.#running()) node.kill('SIGKILL');
+    for (const node of this.#processes.values()) void node.kill('SIGKILL');
   }
 
-  #running(): NodeProcess[] {
-    return [...this.#processes.values()].filter((node) => node.running());
+  /** The ids of the nodes that are running here. */
+  #running(): number[] {
+    return [...this.#processes].filter(([, { running }]) => running).map(([id]) => id);
   }
 
-  #spawn(node: PlannedNode): void {
-    const env = environmentOf(this.#plan, node, this.#options, process.env);
-    const started = startNode(node, env, {
-      reported: (report) => {
-        const before = this.#reports.get(node.id)?.trouble ?? null;
-        this.#reports.set(node.id, report);
-        if (report.trouble !== null && report.trouble !== before)
-          this.#say(
-            `${node.id} cannot vote: ${report.trouble}. What to do:  ${curl} ${urlOf(node.port, process.env)}/health`,
-            'node_cannot_vote',
-            { node: node.id, trouble: report.trouble },
-          );
-        this.#showLeader();
-      },
-      ordered: (message) => this.#ordered(node.id, message),
-      ended: (end) => this.#ended(node, end),
-    });
+  #spawn(node: PlannedNode): NodeProcess {
+    const started = new NodeProcess(environmentOf(this.#plan, node, this.#options, process.env), { detached: true });
     this.#processes.set(node.id, started);
-    if (!this.#options.chaos) return;
-    // The node may start while faults are active. These messages wait in the channel until it listens.
-    started.send({ type: 'chaos.active', active: this.#faults.active });
-    for (const cut of this.#faults.cutsOf(node.id)) this.#cutAt(node.id, cut);
+    started.child.on('message', (message) => {
+      if (isReport(message)) this.#reported(node, message);
+      else if (isToCluster(message)) this.#ordered(node.id, message);
+    });
+    void started.ended.then((end) => this.#ended(node, { ...end, lastWords: started.output.slice(-4096).trim() }));
+    if (this.#options.chaos) {
+      // The node may start while faults are active. These messages wait in the channel until it listens.
+      started.send({ type: 'chaos.active', active: this.#faults.active });
+      for (const cut of this.#faults.cutsOf(node.id)) this.#cutAt(node.id, cut);
+    }
+    return started;
+  }
+
+  #reported({ id, port }: PlannedNode, report: NodeReport): void {
+    const { trouble } = report;
+    if (trouble !== null && trouble !== this.#reports.get(id)?.trouble) {
+      const line = `${id} cannot vote: ${trouble}. What to do:  ${curl} ${urlOf(port, process.env)}/health`;
+      this.#say(line, 'node_cannot_vote', { node: id, trouble });
+    }
+    this.#reports.set(id, report);
+    this.#showLeader();
   }
 
   // ------------------------------------------------------------------------------------------------------ faults
@@ -156,10 +161,11 @@ export class Cluster {
   }
 
   #makeFaults(): Faults {
-    const running = (id: number): NodeProcess | undefined => this.#running().find(({ node }) => node.id === id);
+    const running = (id: number): NodeProcess | undefined =>
+      this.#running().includes(id) ? this.#processes.get(id) : undefined;
     const signal = (id: number, name: NodeJS.Signals): string | undefined => {
       const found = running(id);
-      found?.kill(name);
+      void found?.kill(name);
       return found ? undefined : `${id} is not running here`;
     };
     return new Faults({
@@ -168,7 +174,7 @@ export class Cluster {
       pause: (id, ms) => {
         if (!('SIGSTOP' in constants.signals)) return 'this system cannot pause a process';
         this.#callOffWaking(id);
-        const pid = running(id)?.pid;
+        const pid = running(id)?.child.pid;
         if (pid !== undefined) this.#wakers.set(id, wakeAfter(pid, ms));
         return signal(id, 'SIGSTOP');
       },
@@ -188,7 +194,7 @@ export class Cluster {
         running(peer)?.send({ type: 'chaos.mend', peer: id });
       },
       changed: (active) => {
-        for (const node of this.#running()) node.send({ type: 'chaos.active', active });
+        for (const node of this.#processes.values()) node.send({ type: 'chaos.active', active });
       },
       say: (line) => this.#say(line, 'chaos', { text: line }),
     });
@@ -209,7 +215,7 @@ export class Cluster {
   #revive(id: number): string | undefined {
     const node = this.#plan.started.find((one) => one.id === id);
     if (!node) return `${id} was not started here`;
-    if (this.#processes.get(id)?.running() || this.#away.get(id)) return `${id} is already running`;
+    if (this.#processes.get(id)?.running || this.#away.get(id)) return `${id} is already running`;
     this.#away.delete(id);
     this.#spawn(node);
     return undefined;
@@ -221,9 +227,9 @@ export class Cluster {
       // node that cannot vote will never know a leader. It has already been reported, and the others are ready without it.
       const serves = async (): Promise<boolean> =>
         this.#cannotVote(id) ||
-        (typeof this.#reports.get(id)?.leaderId === 'number' && (await healthOf(port, 1_000))?.status === 200);
+        (typeof this.#reports.get(id)?.leaderId === 'number' && (await healthOf(port))?.healthy === true);
       while (!(await serves())) {
-        if (this.#stoppingSince !== null || this.#processes.get(id)?.running() !== true) return;
+        if (this.#stoppingSince !== null || this.#processes.get(id)?.running !== true) return;
         await pause(readyPollMs);
       }
     }
@@ -252,7 +258,7 @@ export class Cluster {
   }
 
   #leaderNow(): number | null {
-    const running = this.#running().map(({ node }) => node.id);
+    const running = this.#running();
     const reports = [...this.#reports.values()].filter(({ nodeId }) => running.includes(nodeId));
     const startedHere = this.#plan.started.map(({ id }) => id).filter((id) => !this.#away.get(id));
     return leaderOf(reports, new Set(startedHere));
@@ -273,8 +279,8 @@ export class Cluster {
     if (this.#news === null && performance.now() - this.#startedAt > aloneMs) void this.#tellWaiting();
     for (const [id, back] of this.#away) {
       const port = this.#plan.nodes.find((node) => node.id === id)?.port ?? 0;
-      void healthOf(port, 1_000).then((health) => {
-        const answers = health?.nodeId === id;
+      void healthOf(port).then((health) => {
+        const answers = health?.id === id;
         if (answers === back || this.#stoppingSince !== null) return;
         this.#away.set(id, answers);
         if (answers) this.#faults.started(id);
@@ -291,8 +297,8 @@ export class Cluster {
   async #tellWaiting(): Promise<void> {
     const { nodes, started, launcher } = this.#plan;
     const others = nodes.filter((node) => !started.includes(node));
-    const answers = await Promise.all(others.map(({ port }) => healthOf(port, 1_000)));
-    const absent = others.map(({ id }) => id).filter((_, i) => answers[i] === null);
+    const answers = await Promise.all(others.map(({ port }) => healthOf(port)));
+    const absent = others.map(({ id }) => id).filter((_, i) => answers[i] === undefined);
     const [own] = this.#reports.values();
     if (absent.length === 0 || !own || this.#waitTold || this.#news !== null || this.#stoppingSince !== null) return;
     if (own.leaderId !== null || own.trouble !== null) return;

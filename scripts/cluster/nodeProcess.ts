@@ -1,101 +1,79 @@
 /**
- * One node as a child process of the cluster script.
+ * Child processes, for `npm start`, the experiments and the tests.
  *
- * The child has its own process group, so Ctrl-C reaches only the cluster script, which then stops the nodes gracefully. The node
- * reports the leader over the IPC channel, and shuts down gracefully when that channel closes (main.ts). This works whether the
- * script stops the node or is killed itself, and also on Windows, where a process cannot catch a termination signal.
+ * A node reports the leader over an IPC channel, and shuts down gracefully when that channel closes (node/main.ts). This works
+ * whether its parent stops the node or is killed itself, and also on Windows, where a process cannot catch a termination signal.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Environment } from '../node/config.ts';
-import { isToCluster, type ToCluster, type ToNode } from './chaosMessages.ts';
-import type { NodeReport } from './leader.ts';
-import type { PlannedNode } from './plan.ts';
+import type { ToNode } from './chaosMessages.ts';
 
-export interface NodeEnd {
+/** Both fields are null if the process could not be started. */
+export interface ProcessEnd {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** The last lines that the node wrote to stderr. */
-  readonly lastWords: string;
 }
 
-export interface NodeProcess {
-  readonly node: PlannedNode;
-  readonly pid: number | undefined;
-  readonly running: () => boolean;
+export class Subprocess {
+  readonly child: ChildProcess;
+  /** Resolves when the process has exited and all its output has been read. */
+  readonly ended: Promise<ProcessEnd>;
+  /** The last `keptLength` characters of whichever of stdout and stderr are pipes. */
+  output = '';
+  running = true;
+
+  constructor(child: ChildProcess, keptLength = 16_384) {
+    this.child = child;
+    const keep = (text: string): void => {
+      this.output = (this.output + text).slice(-keptLength);
+    };
+    const pipes = [child.stdout, child.stderr].flatMap((pipe) => pipe?.setEncoding('utf8').on('data', keep) ?? []);
+    // Node.js does not emit the child's 'close' if the parent closed the IPC channel. So wait for 'exit' and for each pipe.
+    const drained = Promise.all(pipes.map((pipe) => new Promise((resolve) => pipe.once('close', resolve))));
+    this.ended = new Promise((resolve) => {
+      const finish = (end: ProcessEnd): void => {
+        this.running = false;
+        resolve(end);
+      };
+      child.on('exit', (code, signal) => void drained.then(() => finish({ code, signal })));
+      child.on('error', ({ message }) => {
+        keep(message);
+        if (child.pid === undefined) finish({ code: null, signal: null });
+      });
+    });
+  }
+
+  /** Sends the signal, and resolves when the process has ended. */
+  kill(signal: NodeJS.Signals): Promise<ProcessEnd> {
+    if (this.running) this.child.kill(signal);
+    return this.ended;
+  }
+}
+
+export interface NodeStart {
+  /** The program and its arguments. Default: this build's node, run by this version of Node.js. */
+  readonly command?: readonly string[];
+  /** Gives the node its own process group, so that Ctrl-C reaches only the parent. */
+  readonly detached?: boolean;
+}
+
+const serveScript = fileURLToPath(new URL('../serve.js', import.meta.url));
+
+/** A node's `output` is only its stderr. Its JSON lines go to its log file. */
+export class NodeProcess extends Subprocess {
+  constructor(env: Environment, { command = [process.execPath, serveScript], detached = false }: NodeStart = {}) {
+    const [program = '', ...args] = command;
+    super(spawn(program, args, { env: { ...env }, detached, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] }));
+  }
+
   /** Asks the node to transfer leadership, finish its requests and exit. */
-  stop(): void;
-  kill(signal: NodeJS.Signals): void;
-  /** The message is dropped if the node has exited. */
-  send(message: ToNode): void;
-}
+  stop(): void {
+    if (this.child.connected) this.child.disconnect();
+  }
 
-export interface NodeListener {
-  reported(report: NodeReport): void;
-  ordered(order: ToCluster): void;
-  ended(end: NodeEnd): void;
-}
-
-const lastWordsBytes = 4096;
-
-export function startNode(node: PlannedNode, env: Environment, listener: NodeListener): NodeProcess {
-  let running = true;
-  let lastWords = '';
-  const child: ChildProcess = spawn(process.execPath, [fileURLToPath(new URL('../serve.js', import.meta.url))], {
-    env: { ...env },
-    detached: true,
-    // The JSON lines go to the node's log file, which keeps the terminal readable.
-    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-  });
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    lastWords = (lastWords + text).slice(-lastWordsBytes);
-  });
-  child.on('message', (message) => {
-    const report = reportIn(message);
-    if (report !== undefined) listener.reported(report);
-    else if (isToCluster(message)) listener.ordered(message);
-  });
-  const ended = (code: number | null, signal: NodeJS.Signals | null): void => {
-    if (!running) return;
-    running = false;
-    listener.ended({ code, signal, lastWords: lastWords.trim() });
-  };
-  // Node.js does not emit 'close' if the parent closed the IPC channel. So use 'exit', and wait for the rest of stderr.
-  child.on('exit', (code, signal) => {
-    if (child.stderr?.closed !== false) ended(code, signal);
-    else child.stderr.once('close', () => ended(code, signal));
-  });
-  child.on('error', (error) => {
-    lastWords += error.message;
-    if (child.pid === undefined) ended(null, null);
-  });
-  return {
-    node,
-    pid: child.pid,
-    running: () => running,
-    stop: () => {
-      if (child.connected) child.disconnect();
-    },
-    kill: (signal) => {
-      if (running) child.kill(signal);
-    },
-    send: (message) => {
-      if (running && child.connected) child.send(message, () => {}); // The node may be exiting right now.
-    },
-  };
-}
-
-function reportIn(message: unknown): NodeReport | undefined {
-  const isReport =
-    typeof message === 'object' &&
-    message !== null &&
-    'type' in message &&
-    message.type === 'status' &&
-    'nodeId' in message &&
-    'role' in message &&
-    'leaderId' in message &&
-    'epoch' in message &&
-    'formed' in message &&
-    'trouble' in message;
-  return isReport ? (message as NodeReport) : undefined;
+  /** The message is dropped if the node has exited, or is exiting right now. */
+  send(message: ToNode): void {
+    if (this.running && this.child.connected) this.child.send(message, () => {});
+  }
 }

@@ -169,8 +169,8 @@ export interface PlannedNode {
   readonly port: number;
   readonly peerPort: number;
   readonly dataDir: string;
-  /** A label for the node's location. May be empty. */
-  readonly place: string;
+  /** A label for the node's location. */
+  readonly place?: string;
   /** The peer port on which this node reaches each node, including itself. */
   readonly finds: ReadonlyMap<number, number>;
 }
@@ -198,7 +198,6 @@ export function planOf(options: ClusterOptions, logDir: string, launcher: Launch
     port: id,
     peerPort: id + offset,
     dataDir: join(dataDir, `${id}`),
-    place: '',
     finds: new Map(ids.map((peer) => [peer, peer + offset])),
   }));
   return {
@@ -216,30 +215,26 @@ export function planOf(options: ClusterOptions, logDir: string, launcher: Launch
 export const urlOf = (port: number, env: Environment): string =>
   env.TLS_CERT?.trim() ? `https://localhost:${port}` : `http://127.0.0.1:${port}`;
 
-/** The variables that the plan sets. The nodes do not inherit them from the caller's environment. */
-const planned = new Set(
-  ['NODE_ID', 'PORT', 'HOST', 'PEER_PORT', 'PEER_HOST', 'PEERS', 'DATA_DIR', 'LOG_DIR', 'MEMORY', 'CHAOS'].concat(
-    'NODE_URLS',
-    'CLUSTER_SECRET',
-    'CLUSTER_SECRET_FILE',
-    'NODE_PRIORITY',
-  ),
-);
+/** The variables that tell a node where it runs, and where its peers are. */
+export const addressesOf = (node: PlannedNode, logDir: string): Environment => ({
+  NODE_ID: `${node.id}`,
+  HOST: '127.0.0.1',
+  PORT: `${node.port}`,
+  PEER_HOST: '127.0.0.1',
+  PEER_PORT: `${node.peerPort}`,
+  PEERS: [...node.finds].map(([id, port]) => `${id}@127.0.0.1:${port}`).join(','),
+  DATA_DIR: node.dataDir,
+  LOG_DIR: logDir,
+});
 
+/** The plan overrides the caller's environment. CLUSTER_SECRET is dropped, because the plan has its own secret file. */
 export function environmentOf(plan: Plan, node: PlannedNode, options: ClusterOptions, env: Environment): Environment {
-  const kept = Object.entries(env).filter(([name]) => !planned.has(name));
+  const { CLUSTER_SECRET: _, ...inherited } = env;
   return {
-    ...Object.fromEntries(kept),
-    NODE_ID: `${node.id}`,
-    HOST: '127.0.0.1',
-    PORT: `${node.port}`,
-    PEER_HOST: '127.0.0.1',
-    PEER_PORT: `${node.peerPort}`,
-    PEERS: [...node.finds].map(([id, port]) => `${id}@127.0.0.1:${port}`).join(','),
+    ...inherited,
+    ...addressesOf(node, plan.logDir),
     NODE_PRIORITY: options.leader === node.id ? '1' : '0',
     NODE_URLS: plan.nodes.map(({ id, port }) => `${id}@${urlOf(port, env)}`).join(','),
-    DATA_DIR: node.dataDir,
-    LOG_DIR: plan.logDir,
     CLUSTER_SECRET_FILE: plan.secretFile,
     ...(options.archiveDir !== null && { ARCHIVE_URL: folderLocation(options.archiveDir).url }),
     MEMORY: options.memory ? '1' : '0',

@@ -1,7 +1,7 @@
 /** Checks the ports of a local cluster: which are taken and by what, and whether a node answers on one. */
-import { request } from 'node:http';
 import { createServer } from 'node:net';
 import { reserved } from '../node/portAdvice.ts';
+import { type Health, NodeClient } from './nodeClient.ts';
 import { type ClusterOptions, commandLine, type Plan } from './plan.ts';
 
 /** Why a server cannot listen on the port, or null if it can. */
@@ -14,37 +14,9 @@ const troubleWith = (port: number): Promise<string | null> =>
 
 export const isFree = async (port: number): Promise<boolean> => (await troubleWith(port)) === null;
 
-interface Health {
-  readonly status: number;
-  readonly nodeId: number | null;
-}
-
-/** The response to /health on this port, or null if nothing answers. */
-export const healthOf = (port: number, timeoutMs: number): Promise<Health | null> =>
-  new Promise((resolve) => {
-    const call = request({ host: '127.0.0.1', port, path: '/health', timeout: timeoutMs, agent: false }, (response) => {
-      let body = '';
-      response.setEncoding('utf8');
-      response.on('data', (text: string) => {
-        if (body.length < 65_536) body += text;
-      });
-      response.on('error', () => resolve(null));
-      response.on('end', () => resolve({ status: response.statusCode ?? 0, nodeId: nodeIdIn(body) }));
-    });
-    call.on('timeout', () => call.destroy());
-    call.on('error', () => resolve(null));
-    call.end();
-  });
-
-function nodeIdIn(body: string): number | null {
-  try {
-    const parsed: unknown = JSON.parse(body);
-    const found = typeof parsed === 'object' && parsed !== null && 'node_id' in parsed ? parsed.node_id : null;
-    return typeof found === 'number' ? found : null;
-  } catch {
-    return null;
-  }
-}
+/** What the node on this port reports, or undefined if no node answers there. */
+export const healthOf = (port: number, withinMs?: number): Promise<Health | undefined> =>
+  new NodeClient(port, `http://127.0.0.1:${port}`).status(withinMs);
 
 /** Lines that say which ports are taken and what to do about it. Empty if all are free. */
 export async function takenPorts(
@@ -57,7 +29,7 @@ export async function takenPorts(
   for (const { id, port, peerPort } of plan.started) {
     const trouble = await troubleWith(port);
     if (trouble !== null) {
-      const running = (await healthOf(port, 2_000))?.nodeId === id;
+      const running = (await healthOf(port, 2_000))?.id === id;
       ours ||= running;
       lines.push(
         `port ${port} (clients of node ${id}) ${trouble}${running ? `: node ${id} is already running there` : ''}`,

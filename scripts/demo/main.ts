@@ -10,8 +10,10 @@ import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { optionsOrExit } from '../arguments.ts';
+import { type AtEnd, withCleanup } from '../experiment/cleanup.ts';
 import { startCluster, Unusable } from '../experiment/cluster.ts';
 import { type Say, sayOn } from '../experiment/say.ts';
+import { LeaderWatch } from '../experiment/watch.ts';
 import { isMain } from '../main.ts';
 import { parseCommandLine, usage, type Wanted } from './commandLine.ts';
 import { cut, encode, filmArguments, lengthMs, loopArguments, type Picture } from './film.ts';
@@ -19,7 +21,7 @@ import { loopOf, type Marks } from './pace.ts';
 import { Missed, type Played, play } from './play.ts';
 import { type Recording, record } from './recording.ts';
 import { openBrowser, Stage } from './stage.ts';
-import { RoleWatcher } from './standings.ts';
+import { standingOf } from './stagePage.ts';
 import { type Tools, toolsFor } from './tools.ts';
 import { numbersOf, words } from './words.ts';
 
@@ -28,54 +30,33 @@ const lastMs = 1_000;
 const megabyte = 1_000_000;
 const sizeOf = (path: string): string => `${(statSync(path).size / megabyte).toFixed(1)} MB`;
 
-/** A stack of cleanup functions for everything that was started. They run once, in reverse order. */
-class CleanupStack {
-  readonly #all: (() => unknown)[] = [];
-  #isEnding: Promise<void> | undefined;
-
-  add(end: () => unknown): void {
-    if (this.#isEnding)
-      void end(); // Cleanup has already begun, so end it right away.
-    else this.#all.push(end);
-  }
-  all(): Promise<void> {
-    this.#isEnding ??= this.#run();
-    return this.#isEnding;
-  }
-  async #run(): Promise<void> {
-    for (const end of this.#all.reverse()) {
-      try {
-        await end();
-      } catch {
-        // It is ending by itself or has already ended. Clean up the rest anyway.
-      }
-    }
-  }
-}
-
 interface Shot {
   readonly played: Played;
   readonly pictures: readonly Picture[];
 }
 
-async function shoot(wanted: Wanted, tools: Tools, folder: string, ends: CleanupStack, say: Say): Promise<Shot> {
+async function shoot(wanted: Wanted, tools: Tools, folder: string, atEnd: AtEnd, say: Say): Promise<Shot> {
   const { language, headed, speed } = wanted;
   say.line('starting three nodes and a browser …');
   const starting = startCluster({ nodes: 3, port: null, wan: false });
-  ends.add(async () => (await starting).end());
+  atEnd(async () => (await starting).end());
   const cluster = await starting;
   const launching = openBrowser(tools.chromium, headed);
-  ends.add(async () => (await launching).close());
+  atEnd(async () => (await launching).close());
   const browser = await launching;
   const [first] = cluster.nodes;
   const stage = await Stage.open(browser, cluster.nodes, first?.url ?? '', language);
   const w = words[language];
-  const kinds = { leads: w.leads, follows: w.follows, chooses: w.chooses, dead: w.dead } as const;
-  const standings = new RoleWatcher(
-    cluster,
-    (node, kind) => void stage.standing(node, kind, kinds[kind]).catch(() => {}),
-  );
-  ends.add(() => standings.stop());
+  const standings = new LeaderWatch(cluster, Date.now).start({
+    everyMs: 25,
+    // A dead node refuses connections at once, so a long timeout costs nothing and keeps a busy node from looking dead.
+    answerWithinMs: 5_000,
+    changed: (node, health) => {
+      const kind = standingOf(node, health);
+      stage.standing(node, kind, w[kind]).catch(() => {});
+    },
+  });
+  atEnd(() => standings.stop());
   const numbers = numbersOf(language);
   const began = performance.now();
   const scene = (name: string): void => {
@@ -92,7 +73,7 @@ async function encodeVideos(
   pictures: readonly Picture[],
   marks: Marks,
   { out, folder, ffmpeg }: { readonly out: string; readonly folder: string; readonly ffmpeg: string },
-  ends: CleanupStack,
+  atEnd: AtEnd,
   say: Say,
 ): Promise<void> {
   mkdirSync(out, { recursive: true });
@@ -111,38 +92,22 @@ async function encodeVideos(
       if (tenths > told) say.progress(`${name}: ${10 * tenths} %`);
       told = tenths;
     });
-    ends.add(() => encoding.end());
+    atEnd(() => encoding.end());
     await encoding.done;
     say.line(`${path}: ${(lengthMs(shown) / 1000).toFixed(1)} s, ${sizeOf(path)}`);
   }
 }
 
-async function perform(wanted: Wanted, tools: Tools, say: Say): Promise<void> {
-  const ends = new CleanupStack();
-  let isInterrupted = false;
-  const interrupt = (): void => {
-    isInterrupted = true;
-    void ends.all().then(() => process.exit(130));
-  };
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  for (const signal of signals) process.on(signal, interrupt);
+async function perform(wanted: Wanted, tools: Tools, atEnd: AtEnd, say: Say): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'dlog-demo-'));
-  ends.add(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
-  try {
-    const { played, pictures } = await shoot(wanted, tools, folder, ends, say);
-    const { acknowledged, messages, lost, doubled, violations } = played;
-    say.line(
-      `${acknowledged} writes acknowledged, ${messages} messages in each log: ${lost} lost, ${doubled} doubled, ${violations} causality violations`,
-    );
-    if (wanted.out !== null && tools.ffmpeg !== null) {
-      await encodeVideos(pictures, played.marks, { out: wanted.out, folder, ffmpeg: tools.ffmpeg }, ends, say);
-    }
-  } catch (error) {
-    if (isInterrupted) await new Promise(() => {}); // The cleanup caused this error, so wait for the exit.
-    throw error;
-  } finally {
-    await ends.all();
-    for (const signal of signals) process.off(signal, interrupt);
+  atEnd(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
+  const { played, pictures } = await shoot(wanted, tools, folder, atEnd, say);
+  const { acknowledged, messages, lost, doubled, violations } = played;
+  say.line(
+    `${acknowledged} writes acknowledged, ${messages} messages in each log: ${lost} lost, ${doubled} doubled, ${violations} causality violations`,
+  );
+  if (wanted.out !== null && tools.ffmpeg !== null) {
+    await encodeVideos(pictures, played.marks, { out: wanted.out, folder, ffmpeg: tools.ffmpeg }, atEnd, say);
   }
 }
 
@@ -150,7 +115,7 @@ async function main(say: Say): Promise<number> {
   const wanted = optionsOrExit('npm run demo', parseCommandLine(process.argv.slice(2)), usage);
   const tools = toolsFor(wanted.out !== null); // Check before anything is started.
   if ('chromium' in tools) {
-    await perform(wanted, tools, say);
+    await withCleanup((atEnd) => perform(wanted, tools, atEnd, say));
     return 0;
   }
   process.stderr.write(`npm run demo:\n  ${tools.join('\n  ')}\n`);

@@ -7,16 +7,8 @@ import { execFileSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import {
-  type Cluster,
-  leaderOf,
-  nodeOf,
-  pause,
-  pollUntil,
-  settled,
-  startCluster,
-  Unusable,
-} from '../experiment/cluster.ts';
+import { pause, pollUntil } from '../cluster/waiting.ts';
+import { type Cluster, leaderOf, nodeOf, settled, startCluster, Unusable } from '../experiment/cluster.ts';
 import { isMain } from '../main.ts';
 import { openBrowser } from './stage.ts';
 import { toolsFor } from './tools.ts';

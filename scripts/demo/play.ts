@@ -4,13 +4,15 @@
  * - Every wait has a timeout. If it expires, the demo ends with a message that says what did not happen.
  * - At the end, all three logs are compared with the responses that the clients received.
  */
+
+import { pause, pollUntil } from '../cluster/waiting.ts';
 import { auditOf, logsOf, violationsOf } from '../experiment/audit.ts';
-import { type Cluster, nodeOf, pause, pollUntil } from '../experiment/cluster.ts';
+import { type Cluster, nodeOf } from '../experiment/cluster.ts';
 import { Load } from '../experiment/load.ts';
 import { gapAround } from '../experiment/statistics.ts';
+import type { LeaderWatch } from '../experiment/watch.ts';
 import { holdMs, type Marks } from './pace.ts';
 import { goTo, reconnect, type Stage, scrollTo } from './stage.ts';
-import type { RoleWatcher } from './standings.ts';
 import type { Numbers, Words } from './words.ts';
 
 /** Something that the demo expected did not happen. */
@@ -19,7 +21,7 @@ export class Missed extends Error {}
 export interface DemoContext {
   readonly cluster: Cluster;
   readonly stage: Stage;
-  readonly standings: RoleWatcher;
+  readonly standings: LeaderWatch;
   readonly words: Words;
   readonly numbers: Numbers;
   readonly speed: number;

@@ -6,7 +6,7 @@
  */
 import { type Browser, type BrowserContext, chromium, type Frame, type Page } from 'playwright-core';
 import { Unusable } from '../experiment/cluster.ts';
-import { type Column, stagePage, stageSize } from './stagePage.ts';
+import { type Column, type Standing, stagePage, stageSize } from './stagePage.ts';
 import type { Language } from './words.ts';
 
 /** The page uses the nodes' IP address, because a page from elsewhere would not be allowed to reach them. */
@@ -15,7 +15,6 @@ const stageUrl = 'http://127.0.0.1/stage';
 /** The timeout for starting the browser, and for elements to appear in it. */
 const patienceMs = 60_000;
 
-export type Standing = 'leads' | 'follows' | 'chooses' | 'dead';
 export type Route = 'overview' | 'trace' | 'actors';
 
 const launchArguments = [

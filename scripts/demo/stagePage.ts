@@ -2,6 +2,17 @@
  * The demo's page: a heading for each node with its dashboard below, and captions at the bottom. One dashboard can be shown
  * across all three columns. The page has no logic of its own, and its `stage` object only does what it is told.
  */
+import type { Health } from '../cluster/nodeClient.ts';
+
+export type Standing = 'leads' | 'follows' | 'chooses' | 'dead';
+
+/** A node's role according to its /health response. */
+export function standingOf(id: number, health: Health | undefined): Standing {
+  if (health === undefined) return 'dead';
+  if (health.leader === null) return 'chooses';
+  return health.leader === id ? 'leads' : 'follows';
+}
+
 export const stageSize = { width: 1600, height: 900 } as const;
 
 /**

@@ -11,7 +11,8 @@ import { constants } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { connect } from '../../client/node.ts';
 import { optionsOrExit, parse } from '../arguments.ts';
-import { type Cluster, leaderOf, nodeOf, pollUntil, settled, startCluster, Unusable } from '../experiment/cluster.ts';
+import { pollUntil } from '../cluster/waiting.ts';
+import { type Cluster, leaderOf, nodeOf, settled, startCluster, Unusable } from '../experiment/cluster.ts';
 import { serveSite } from './site.ts';
 
 const examples = [

@@ -4,9 +4,10 @@
  * An acknowledged write must appear exactly once in every log, with the id in its acknowledgement. A refused write must appear in
  * no log.
  */
+
+import type { Message } from '../cluster/nodeClient.ts';
+import { pollUntil } from '../cluster/waiting.ts';
 import type { Cluster } from './cluster.ts';
-import { pollUntil } from './cluster.ts';
-import type { Message } from './node.ts';
 import type { GuaranteeCheck, WriteSample } from './results.ts';
 
 export interface Audit {
@@ -78,7 +79,7 @@ const readWithinMs = 30_000;
 export async function logsOf(cluster: Cluster, after: number): Promise<Logs> {
   const logs = await Promise.all(
     cluster.nodes.map(
-      async (node) => [node.id, await pollUntil(() => node.messages(after), readWithinMs, 100)] as const,
+      async (node) => [node.id, await pollUntil(() => node.messagesAfter(after), readWithinMs, 100)] as const,
     ),
   );
   return new Map(logs);
@@ -86,12 +87,12 @@ export async function logsOf(cluster: Cluster, after: number): Promise<Logs> {
 
 /** The newest id that any node has committed. */
 export async function newestId({ nodes }: Cluster): Promise<number> {
-  const metrics = await Promise.all(nodes.map((node) => node.metrics()));
+  const metrics = await Promise.all(nodes.map((node) => node.scrape()));
   return Math.max(0, ...metrics.map((each) => each?.get('dlog_last_message_id') ?? 0));
 }
 
 export async function violationsOf({ nodes }: Cluster): Promise<number> {
-  const metrics = await Promise.all(nodes.map((node) => node.metrics()));
+  const metrics = await Promise.all(nodes.map((node) => node.scrape()));
   return metrics.reduce((sum, each) => sum + (each?.get('dlog_causality_violations_total') ?? 0), 0);
 }
 

@@ -9,10 +9,11 @@
  * A session consists of a Lamport token: the newest `Lamport-Time` that the client has seen. The client sends it with every
  * request, and sends each request to a different node.
  */
+
+import { jsonIn } from '../cluster/nodeClient.ts';
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
 import { nodeOf, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
-import { jsonIn } from './node.ts';
 import type { CausalMessage, CausalRelation, CausalRound, Relation, WriteSample } from './results.ts';
 import { ms } from './statistics.ts';
 
@@ -44,7 +45,7 @@ class Client {
     const node = nodeOf(this.#context.cluster, this.#node);
     const token = Math.max(this.#token, message.lamport);
     const answer = await node.ask(`/messages/${message.id}`, { headers: { 'Lamport-Time': `${token}` } });
-    if (answer?.status !== 200) throw new Unusable(`${node.url} does not show message ${message.id}: ${answer?.text}`);
+    if (answer?.status !== 200) throw new Unusable(`${node.url} does not show message ${message.id}: ${answer?.body}`);
     this.#token = Math.max(token, Number(answer.headers['lamport-time'] ?? 0));
     for (const known of [message.name, ...message.after]) this.#knows.add(known);
   }
@@ -92,8 +93,8 @@ async function relationOf(
     Promise.all(
       cluster.nodes.map(async (node) => {
         const answer = await node.ask(url, { headers });
-        if (answer?.status !== 200) throw new Unusable(`${node.url}${url}: ${answer?.text ?? 'no answer'}`);
-        const said = String(jsonIn(answer.text).relation) as Relation;
+        if (answer?.status !== 200) throw new Unusable(`${node.url}${url}: ${answer?.body ?? 'no answer'}`);
+        const said = String(jsonIn(answer.body).relation) as Relation;
         return isTurned ? turned[said] : said;
       }),
     );

@@ -6,38 +6,24 @@
  * - A cluster that we started is always stopped, and its directory is removed.
  * - An existing cluster keeps running. Injected faults are healed, even if the experiment fails or is interrupted.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { type Health, NodeClient } from '../cluster/nodeClient.ts';
+import { Subprocess } from '../cluster/nodeProcess.ts';
 import { isFree } from '../cluster/ports.ts';
-import { LogNode } from './node.ts';
+import { pollUntil } from '../cluster/waiting.ts';
 import { regionsOf } from './regions.ts';
 import type { Label } from './results.ts';
-
-export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-
-/** Polls until the result is defined. Returns undefined after `withinMs`. */
-export async function pollUntil<T>(
-  look: () => T | undefined | Promise<T | undefined>,
-  withinMs: number,
-  everyMs = 10,
-): Promise<T | undefined> {
-  const deadline = performance.now() + withinMs;
-  for (;;) {
-    const found = await look();
-    if (found !== undefined || performance.now() > deadline) return found;
-    await pause(everyMs);
-  }
-}
 
 /** The arguments or the cluster are unusable, and the user has to fix them. */
 export class Unusable extends Error {}
 
 export interface Cluster {
   /** Sorted by id. */
-  readonly nodes: readonly LogNode[];
+  readonly nodes: readonly NodeClient[];
   readonly regions: ReadonlyMap<number, string>;
   readonly own: boolean;
   /** A description of the simulated network, if there is one. */
@@ -48,9 +34,8 @@ export interface Cluster {
   end(): Promise<void>;
 }
 
-const quorumOf = (nodes: number): number => Math.floor(nodes / 2) + 1;
-export const majorityOf = ({ nodes }: Cluster): number => quorumOf(nodes.length);
-export const nodeOf = ({ nodes }: Cluster, id: number): LogNode => {
+export const majorityOf = ({ nodes }: Cluster): number => Math.floor(nodes.length / 2) + 1;
+export const nodeOf = ({ nodes }: Cluster, id: number): NodeClient => {
   const found = nodes.find((node) => node.id === id);
   if (!found) throw new Unusable(`there is no node ${id}; there are ${nodes.map((node) => node.id).join(', ')}`);
   return found;
@@ -63,47 +48,43 @@ export function leaderNamed(named: readonly (number | null | undefined)[], major
   return [...counts].find(([, count]) => count >= majority)?.[0] ?? null;
 }
 
+/** The leader that all nodes report, or null if they disagree, or if one is unhealthy or does not answer. */
+export function leaderOfAll(healths: readonly (Health | undefined)[]): number | null {
+  const leader = healths[0]?.leader ?? null;
+  return healths.every((health) => health?.healthy && health.leader === leader) ? leader : null;
+}
+
+const healthsOf = ({ nodes }: Cluster): Promise<(Health | undefined)[]> =>
+  Promise.all(nodes.map((node) => node.status()));
+
 export async function leaderOf(cluster: Cluster): Promise<number | null> {
-  const healths = await Promise.all(cluster.nodes.map((node) => node.health()));
-  return leaderNamed(
-    healths.map((health) => health?.leader),
-    majorityOf(cluster),
-  );
+  const named = (await healthsOf(cluster)).map((health) => health?.leader);
+  return leaderNamed(named, majorityOf(cluster));
 }
 
 /** Waits until all nodes are healthy and agree on a leader for `steadyMs`. A restarted node may be about to take over. */
 export async function settled(cluster: Cluster, withinMs: number, steadyMs = 500): Promise<number | null> {
-  let leader: number | undefined;
+  let last: number | null = null;
   let since = 0;
-  const found = await pollUntil(
-    async () => {
-      const healths = await Promise.all(cluster.nodes.map((node) => node.health()));
-      const named = healths.every((health) => health?.healthy)
-        ? new Set(healths.map((health) => health?.leader))
-        : null;
-      const [only] = named?.size === 1 ? [...named] : [];
-      if (typeof only !== 'number' || only !== leader) since = performance.now();
-      leader = only ?? undefined;
-      return leader !== undefined && performance.now() - since >= steadyMs ? leader : undefined;
-    },
-    withinMs,
-    50,
-  );
-  return found ?? null;
+  const steady = async (): Promise<number | undefined> => {
+    const leader = leaderOfAll(await healthsOf(cluster));
+    if (leader !== last) [last, since] = [leader, performance.now()];
+    return leader !== null && performance.now() - since >= steadyMs ? leader : undefined;
+  };
+  return (await pollUntil(steady, withinMs, 50)) ?? null;
 }
 
 // --------------------------------------------------------------------------------------------- an existing cluster
 
 export async function clusterAt(urls: readonly string[], label: Label, token?: string): Promise<Cluster> {
-  const found: LogNode[] = [];
+  const found: NodeClient[] = [];
   const faults: string[] = [];
   await Promise.all(
     urls.map(async (url) => {
-      const probe = new LogNode(0, url, token);
-      const health = await probe.health(5_000);
-      probe.close();
+      const probe = new NodeClient(0, url, { token });
+      const health = await probe.status(5_000);
       if (health === undefined) faults.push(`${url}: no node answers there`);
-      else found.push(new LogNode(health.id, url, token));
+      else found.push(probe.clone(health.id));
     }),
   );
   found.sort((a, b) => a.id - b.id);
@@ -111,7 +92,7 @@ export async function clusterAt(urls: readonly string[], label: Label, token?: s
     const twin = found[i - 1];
     if (twin?.id === id) faults.push(`${twin.url} and ${url}: both are node ${id}`);
   }
-  const voters = (await found[0]?.metrics())?.get('dlog_voters');
+  const voters = (await found[0]?.scrape())?.get('dlog_voters');
   if (voters !== undefined && voters < 3) faults.push(`a cluster of ${voters}: experiments need at least 3 nodes`);
   else if (faults.length === 0 && voters !== found.length) {
     faults.push(
@@ -178,6 +159,7 @@ export interface Start {
   readonly env?: NodeJS.ProcessEnv | undefined;
 }
 
+/** Runs the script of `npm start` or `npm run wan` as a process, so that our own work never delays its links or its faults. */
 export async function startCluster({ nodes: count, port, wan, env }: Start): Promise<Cluster> {
   const first = await firstPort(count, port);
   const folder = mkdtempSync(join(tmpdir(), 'dlog-experiment-'));
@@ -187,46 +169,26 @@ export async function startCluster({ nodes: count, port, wan, env }: Start): Pro
     env: { ...environmentOf(process.env), ...env, LOG_DIR: join(folder, 'logs'), LOG_LEVEL: 'info' },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding('utf8').on('data', (text: string) => {
-      output = (output + text).slice(-8_192);
-    });
-  }
-  const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
-  const atExit = (): void => {
-    child.kill('SIGTERM');
-  };
-  process.once('exit', atExit);
-  const nodes = Array.from({ length: count }, (_, i) => new LogNode(first + i, `http://127.0.0.1:${first + i}`));
+  const launcher = new Subprocess(child, 8_192);
+  const terminate = (): Promise<unknown> => launcher.kill('SIGTERM');
+  process.once('exit', terminate);
+  const ids = Array.from({ length: count }, (_, i) => first + i);
+  const nodes = ids.map((id) => new NodeClient(id, `http://127.0.0.1:${id}`, { keepAlive: true }));
   const end = async (): Promise<void> => {
-    process.off('exit', atExit);
+    process.off('exit', terminate);
     for (const node of nodes) node.close();
-    await stop(child, ended);
+    const late = setTimeout(() => launcher.kill('SIGKILL'), stopWithinMs);
+    await terminate();
+    clearTimeout(late);
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   };
-  const ready = await pollUntil(
-    async () => {
-      if (child.exitCode !== null) return 'ended' as const;
-      const healths = await Promise.all(nodes.map((node) => node.health(500)));
-      return healths.every((health) => health?.healthy) ? ('ready' as const) : undefined;
-    },
-    startWithinMs,
-    50,
-  );
-  if (ready === 'ready') {
-    const ids = nodes.map(({ id }) => id);
-    const links = /^\s*(links \(simulated\).*)$/m.exec(output)?.[1] ?? null;
+  // The script reports that it is ready once all its nodes are healthy.
+  const isReady = (): boolean => /^ready in /m.test(launcher.output);
+  await pollUntil(() => isReady() || !launcher.running || undefined, startWithinMs);
+  if (isReady()) {
+    const links = /^\s*(links \(simulated\).*)$/m.exec(launcher.output)?.[1] ?? null;
     return { nodes, regions: regionsOf(wan ? 'wan' : 'local', ids), own: true, links, broken: new Map(), end };
   }
   await end();
-  throw new Unusable(`the cluster did not start:\n${output.trim()}`);
-}
-
-/** Stops the cluster script, and kills it if that takes too long. */
-async function stop(child: ChildProcess, ended: Promise<void>): Promise<void> {
-  child.kill('SIGTERM');
-  const late = setTimeout(() => child.kill('SIGKILL'), stopWithinMs);
-  await ended;
-  clearTimeout(late);
+  throw new Unusable(`the cluster did not start:\n${launcher.output.trim()}`);
 }

@@ -6,9 +6,10 @@
  * leadership to the preferred node.
  */
 
+import { pause } from '../cluster/waiting.ts';
 import { type RoundTrips, writeLatency } from '../wan/commitLatency.ts';
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
-import { type Cluster, leaderOf, nodeOf, pause, Unusable } from './cluster.ts';
+import { type Cluster, leaderOf, nodeOf, Unusable } from './cluster.ts';
 import type { Settings } from './commandLine.ts';
 import type { Context, Measured } from './experiment.ts';
 import { roundTrips } from './latency.ts';

@@ -5,14 +5,16 @@
  * Nodes count the answered pings, and report that count with the last round trip. So we sample a ping at most once, and never one
  * that was answered before the experiment began.
  */
+
+import { pause } from '../cluster/waiting.ts';
 import type { RoundTrips } from '../wan/commitLatency.ts';
-import { type Cluster, pause } from './cluster.ts';
+import { type Cluster } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { lightRoundTripMs } from './regions.ts';
 import type { PairSample } from './results.ts';
 import { ms, spreadOf } from './statistics.ts';
 
-type Told = Awaited<ReturnType<Cluster['nodes'][number]['metrics']>>;
+type Told = Awaited<ReturnType<Cluster['nodes'][number]['scrape']>>;
 
 export interface Pair {
   readonly source: number;
@@ -65,7 +67,7 @@ async function pingsOf(
   const isDone = (): boolean => pairs.every(({ pings }) => pings.isDone);
   const until = now() + count * everyMs + patienceMs;
   while (!isDone() && now() < until) {
-    const told = new Map(await Promise.all(nodes.map(async (node) => [node.id, await node.metrics()] as const)));
+    const told = new Map(await Promise.all(nodes.map(async (node) => [node.id, await node.scrape()] as const)));
     const atMs = ms(now());
     for (const { source, pings } of pairs) pings.look(told.get(source), atMs);
     say.progress(`${Math.min(...pairs.map(({ pings }) => pings.samples.length))} of ${count} pings of each pair`);

@@ -2,8 +2,10 @@
  * The failover experiment. It kills the leader repeatedly while clients write, and measures when that is noticed, when a majority
  * agrees on a new leader, when a write is acknowledged again, and how long no write was acknowledged.
  */
+
+import { pause, pollUntil } from '../cluster/waiting.ts';
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
-import { type Cluster, leaderOf, majorityOf, nodeOf, pause, pollUntil, settled, Unusable } from './cluster.ts';
+import { type Cluster, leaderOf, majorityOf, nodeOf, settled, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { Load, spread } from './load.ts';
 import type { FailureRound, LeaderSpell, WriteSample } from './results.ts';

@@ -8,8 +8,9 @@
  * - Every attempt is a sample, so a later success does not hide a refusal or an unknown outcome.
  */
 import { ClosedLoop, type LoopClient } from '../closedLoop.ts';
-import { type Cluster, nodeOf, pause } from './cluster.ts';
-import type { LogNode } from './node.ts';
+import type { NodeClient } from '../cluster/nodeClient.ts';
+import { pause } from '../cluster/waiting.ts';
+import { type Cluster, nodeOf } from './cluster.ts';
 import type { WriteSample } from './results.ts';
 import { ms } from './statistics.ts';
 
@@ -63,7 +64,7 @@ export class Load extends ClosedLoop<WriteSample> {
     return {
       call: async (n) => {
         for (let tries = 1; ; tries++) {
-          const { outcome } = await this.#attempt(client, nodes[at] as LogNode, `${name} ${client}.${n + 1}`);
+          const { outcome } = await this.#attempt(client, nodes[at] as NodeClient, `${name} ${client}.${n + 1}`);
           if (outcome === 'acknowledged' || this.#now() >= this.#givesUpAt) return;
           if (!moves || tries % nodes.length === 0) await pause(againMs);
           if (!moves) return;
@@ -78,7 +79,7 @@ export class Load extends ClosedLoop<WriteSample> {
     };
   }
 
-  async #attempt(client: number, node: LogNode, message: string): Promise<WriteSample> {
+  async #attempt(client: number, node: NodeClient, message: string): Promise<WriteSample> {
     const { timeoutMs, onWrite } = this.#options;
     const atMs = this.#now();
     const { seen: _, ...written } = await node.write(message, { timeoutMs, key: message.replaceAll(' ', '-') });

@@ -9,6 +9,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { optionsOrExit } from '../arguments.ts';
 import { isMain } from '../main.ts';
 import { causality } from './causality.ts';
+import { withCleanup } from './cleanup.ts';
 import { type Cluster, checkChaos, clusterAt, leaderOf, settled, startCluster, Unusable } from './cluster.ts';
 import { parseCommandLine, usage, type Wanted } from './commandLine.ts';
 import { concurrency } from './concurrency.ts';
@@ -81,19 +82,11 @@ async function runAll(wanted: Wanted, say: Say): Promise<boolean> {
   const { urls, label, experiments, out, language } = wanted;
   if (urls.length === 0) say.line(`starting ${wanted.nodes} nodes${wanted.wan ? ' in three regions' : ''} …`);
   const token = process.env.API_TOKEN || undefined;
-  const coming = urls.length === 0 ? startCluster(wanted) : clusterAt(urls, label, token);
-  let isStopping = false;
-  const stop = (): void => {
-    if (isStopping) return; // npm forwards the terminal's signal a second time.
-    isStopping = true;
-    const ended = coming.then((cluster) => cluster.end()).catch(() => {});
-    void ended.then(() => process.exit(130)); // Exit only after the cleanup.
-  };
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  for (const signal of signals) process.on(signal, stop);
-  const cluster = await coming;
   let held = true;
-  try {
+  await withCleanup(async (atEnd) => {
+    const coming = urls.length === 0 ? startCluster(wanted) : clusterAt(urls, label, token);
+    atEnd(async () => (await coming).end());
+    const cluster = await coming;
     if (experiments.some((name) => needsChaos.has(name))) await checkChaos(cluster);
     for (const name of experiments) {
       if ((await settled(cluster, settleWithinMs)) === null) {
@@ -108,10 +101,7 @@ async function runAll(wanted: Wanted, say: Say): Promise<boolean> {
       say.line(`  ${out}/${stemOf(done)}*`);
       held &&= done.held;
     }
-  } finally {
-    for (const signal of signals) process.off(signal, stop);
-    await cluster.end();
-  }
+  });
   say.line('');
   showTable(summarise(out), say);
   return held;

@@ -2,8 +2,10 @@
  * The partition experiment. The largest minority that includes the leader is cut off while clients write on both sides. The
  * minority must refuse writes, the majority must continue, and after healing nothing may be lost or duplicated.
  */
+
+import { pause, pollUntil } from '../cluster/waiting.ts';
 import { auditOf, logsOf, newestId, promisesOf, violationsOf } from './audit.ts';
-import { type Cluster, majorityOf, nodeOf, pause, pollUntil, settled, Unusable } from './cluster.ts';
+import { type Cluster, majorityOf, nodeOf, settled, Unusable } from './cluster.ts';
 import type { Context, Measured } from './experiment.ts';
 import { Load } from './load.ts';
 import type { WriteSample } from './results.ts';

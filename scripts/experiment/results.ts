@@ -10,6 +10,9 @@
  * Times are in milliseconds. `atMs` normally counts from the start of the run. It counts from the kill request in leader-failure
  * (per round) and in durability, from the cut in partition, and from the start of the conversation in causality.
  */
+import type { Outcome } from '../cluster/nodeClient.ts';
+
+export type { Outcome };
 
 export const experimentNames = [
   'concurrency',
@@ -66,8 +69,6 @@ export interface ClusterSeen {
   /** The simulated network, as `npm run wan` describes it. */
   readonly links: string | null;
 }
-
-export type Outcome = 'acknowledged' | 'refused' | 'unknown';
 
 /** One write, as its client saw it. */
 export interface WriteSample {

@@ -6,17 +6,18 @@
  */
 import { WebSocket } from 'ws';
 import type { Hello, Tick, Want } from '../../http/live/protocol.ts';
-import { type Cluster, leaderNamed, majorityOf, pause } from './cluster.ts';
-import type { LogNode } from './node.ts';
+import type { Health, NodeClient } from '../cluster/nodeClient.ts';
+import { pause } from '../cluster/waiting.ts';
+import { type Cluster, leaderNamed, leaderOfAll, majorityOf } from './cluster.ts';
 import type { LeaderSpell, StoryMark } from './results.ts';
 import { ms } from './statistics.ts';
 
-const everyMs = 10;
-const answerWithinMs = 1_000;
-
-interface Named {
-  readonly leader: LeaderSpell['leader'];
-  readonly healthy: boolean;
+export interface WatchOptions {
+  readonly everyMs: number;
+  /** A node that takes longer to answer counts as silent. */
+  readonly answerWithinMs: number;
+  /** Called when a node reports another leader, or falls silent. */
+  readonly changed?: (node: number, health: Health | undefined) => void;
 }
 
 type Spell = { -readonly [Key in keyof LeaderSpell]: LeaderSpell[Key] };
@@ -24,7 +25,7 @@ type Spell = { -readonly [Key in keyof LeaderSpell]: LeaderSpell[Key] };
 export class LeaderWatch {
   readonly #cluster: Cluster;
   readonly #now: () => number;
-  readonly #named = new Map<number, Named>();
+  readonly #healths = new Map<number, Health | undefined>();
   readonly #spells: Spell[] = [];
   #watching: Promise<void>[] = [];
   #stopping = false;
@@ -34,23 +35,24 @@ export class LeaderWatch {
     this.#now = now;
   }
 
-  start(): this {
-    this.#watching = this.#cluster.nodes.map((node) => this.#watch(node));
+  start(options: WatchOptions = { everyMs: 10, answerWithinMs: 1_000 }): this {
+    this.#watching = this.#cluster.nodes.map((node) => this.#watch(node, options));
     return this;
   }
 
   /** The leader that a majority currently reports. */
   get leader(): number | null {
-    const named = [...this.#named.values()].map(({ leader }) => (leader === 'silent' ? null : leader));
+    const named = [...this.#healths.values()].map((health) => health?.leader);
     return leaderNamed(named, majorityOf(this.#cluster));
   }
   /** The leader, if all nodes are healthy and report the same one. */
   get leaderOfAll(): number | null {
-    const all = [...this.#named.values()];
-    const isOne = new Set(all.map(({ leader }) => leader)).size === 1;
-    return isOne && all.length === this.#cluster.nodes.length && all.every(({ healthy }) => healthy)
-      ? this.leader
-      : null;
+    return leaderOfAll(this.#cluster.nodes.map(({ id }) => this.#healths.get(id)));
+  }
+  /** Describes what each node reports, for timeout messages. */
+  get told(): string {
+    const named = (health?: Health): string => (health ? `follows ${health.leader ?? 'nobody'}` : 'is silent');
+    return this.#cluster.nodes.map(({ id }) => `${id} ${named(this.#healths.get(id))}`).join(', ');
   }
 
   async stop(): Promise<readonly LeaderSpell[]> {
@@ -59,17 +61,18 @@ export class LeaderWatch {
     return this.#spells.map((spell) => ({ ...spell, fromMs: ms(spell.fromMs), toMs: ms(spell.toMs) }));
   }
 
-  async #watch(node: LogNode): Promise<void> {
+  async #watch(node: NodeClient, { everyMs, answerWithinMs, changed }: WatchOptions): Promise<void> {
     let spell: Spell | undefined;
     while (!this.#stopping) {
-      const health = await node.health(answerWithinMs);
+      const health = await node.status(answerWithinMs);
       const leader = health === undefined ? 'silent' : health.leader;
-      this.#named.set(node.id, { leader, healthy: health?.healthy === true });
+      this.#healths.set(node.id, health);
       const at = this.#now();
       if (spell) spell.toMs = at; // A spell lasts until the poll that sees the next one.
       if (spell?.leader !== leader) {
         spell = { node: node.id, fromMs: at, toMs: at, leader };
         this.#spells.push(spell);
+        changed?.(node.id, health);
       }
       await pause(everyMs);
     }
@@ -79,7 +82,11 @@ export class LeaderWatch {
 const storyWithinMs = 3_000;
 
 /** Fetches a node's recent events from its dashboard feed. Returns none if the node does not answer. */
-function storyOf({ id, url, authorization }: LogNode): Promise<readonly (StoryMark & { readonly wallMs: number })[]> {
+function storyOf({
+  id,
+  url,
+  authorization,
+}: NodeClient): Promise<readonly (StoryMark & { readonly wallMs: number })[]> {
   return new Promise((resolve) => {
     const socket = new WebSocket(`${url.replace(/^http/, 'ws')}/live`, { headers: authorization });
     const done = (story: readonly (StoryMark & { readonly wallMs: number })[]): void => {

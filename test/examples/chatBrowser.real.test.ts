@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
-import { LogNode } from '../../scripts/experiment/node.ts';
+import { NodeClient } from '../../scripts/cluster/nodeClient.ts';
 import { accessibilityViolations, clippedTexts, hasBrowser, inBrowser } from '../support/browser.ts';
 import { until } from '../support/waiting.ts';
 import { withExample } from './runner.ts';
@@ -85,7 +85,7 @@ test('shows one order at two nodes, survives the loss of one, scrolls back, and 
       await talk(ana, ben, 'tea');
 
       // Ana's node is also the preferred leader.
-      assert.is(await new LogNode(first, urlOf(first)).chaos('kill', { node: last, ms: 300_000 }), undefined);
+      assert.is(await new NodeClient(first, urlOf(first)).chaos('kill', { node: last, ms: 300_000 }), undefined);
       await ana.getByText(new RegExp(`via 127.0.0.1:(?!${last})`)).waitFor();
       await talk(ana, ben, 'coffee');
 

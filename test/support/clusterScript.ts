@@ -1,9 +1,11 @@
 /** Runs the cluster script as a process, as `npm start` does for users, and captures its output. */
-import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Subprocess } from '../../scripts/cluster/nodeProcess.ts';
+import { pollUntil } from '../../scripts/cluster/waiting.ts';
 import { holdPort } from './ports.ts';
 
 export const clusterScript = fileURLToPath(new URL('../../scripts/cluster/main.js', import.meta.url));
@@ -19,43 +21,19 @@ export interface ScriptProcess {
 export const run = (file: string, args: readonly string[], env: NodeJS.ProcessEnv): ScriptProcess =>
   captureOutput(spawn(process.execPath, [file, ...args], { env: { ...process.env, ...env }, stdio: 'pipe' }));
 
-export function captureOutput(child: ChildProcessWithoutNullStreams): ScriptProcess {
-  let text = '';
-  const listeners = new Set<() => void>();
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding('utf8').on('data', (more: string) => {
-      text += more;
-      for (const listener of listeners) listener();
-    });
-  }
-  let ended: number | null | undefined;
-  child.on('close', (code) => {
-    ended = code;
-    for (const listener of listeners) listener();
-  });
-  const until = <T>(what: string, look: () => T | undefined, withinMs: number): Promise<T> =>
-    new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        child.kill('SIGTERM'); // Otherwise the child would keep the failed test's process alive.
-        done(() => reject(new Error(`no ${what} within ${withinMs} ms:\n${text}`)));
-      }, withinMs);
-      const done = (act: () => void): void => {
-        clearTimeout(timer);
-        listeners.delete(check);
-        act();
-      };
-      const check = (): void => {
-        const found = look();
-        if (found !== undefined) done(() => resolve(found));
-      };
-      listeners.add(check);
-      check();
-    });
+export function captureOutput(child: ChildProcess): ScriptProcess {
+  const script = new Subprocess(child, Number.POSITIVE_INFINITY);
+  const until = async <T>(what: string, look: () => T | undefined, withinMs = 60_000): Promise<T> => {
+    const found = await pollUntil(look, withinMs);
+    if (found !== undefined) return found;
+    child.kill('SIGTERM'); // Otherwise the child would keep the failed test's process alive.
+    throw new Error(`no ${what} within ${withinMs} ms:\n${script.output}`);
+  };
   return {
     child,
-    text: () => text,
-    says: (pattern, withinMs = 60_000) => until(`${pattern}`, () => pattern.exec(text) ?? undefined, withinMs),
-    ends: (withinMs = 60_000) => until('end', () => (ended === undefined ? undefined : ended), withinMs),
+    text: () => script.output,
+    says: (pattern, withinMs) => until(`${pattern}`, () => pattern.exec(script.output) ?? undefined, withinMs),
+    ends: (withinMs) => until('end', () => (script.running ? undefined : child.exitCode), withinMs),
   };
 }
 

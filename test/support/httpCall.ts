@@ -1,11 +1,11 @@
 /** HTTP requests to a local port. */
-import { type HttpAnswer, type HttpCall, httpCall } from '../../scripts/experiment/httpCall.ts';
+import { type HttpAnswer, type HttpCall, httpCall } from '../../scripts/cluster/httpCall.ts';
 
 export type { HttpAnswer, HttpCall };
 
 /** Uses HTTPS if `ca` is set. Rejects if no complete response arrives. */
 export const call = (port: number, path: string, options: HttpCall = {}): Promise<HttpAnswer> =>
-  httpCall(`${options.ca === undefined ? 'http' : 'https'}://127.0.0.1:${port}`, path, options);
+  httpCall(`http://127.0.0.1:${port}`, path, options);
 
 /** Describes why a call got no response. If it could not even connect, the node cannot have seen the request. */
 export function failureOf(error: unknown): { readonly code: string; readonly isUnsent: boolean } {

@@ -9,14 +9,15 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Cable, type Direction, type RequestError } from '../../scripts/wan/cable.ts';
+import { addressesOf } from '../../scripts/cluster/plan.ts';
+import { Cable, type RequestError } from '../../scripts/wan/cable.ts';
 import { judge } from '../history/checkers.ts';
 import type { Event } from '../history/history.ts';
 import { messagesIn } from '../history/messages.ts';
 import { abandonLoads, type Target } from './loadClient.ts';
 import { freePort } from './ports.ts';
 import { everyFolder, type NodeEnd, RealNode } from './realNode.ts';
-import { until } from './waiting.ts';
+import { until, untilTrue } from './waiting.ts';
 
 /** Re-exports the helpers that most cluster tests need. */
 export { call, type HttpAnswer, type HttpCall } from './httpCall.ts';
@@ -37,6 +38,13 @@ export interface ClusterOptions {
   readonly under?: (id: number, folder: string) => readonly string[];
   /** The directory in which the cluster's folder is created. */
   readonly parent?: string;
+}
+
+/** The segments and the stable period are smaller than by default, so that tests finish sooner. Benchmarks use the defaults. */
+const testSettings = { CLUSTER_SECRET: 'a-secret-of-this-test-run', CHAOS: '1', SEGMENT_MB: '16', STABLE_MS: '500' };
+
+async function planNode(id: number, folder: string) {
+  return { id, port: await freePort(), peerPort: await freePort(), dataDir: join(folder, `${id}`) };
 }
 
 export class RealCluster {
@@ -63,53 +71,22 @@ export class RealCluster {
   }: ClusterOptions): Promise<RealCluster> {
     const folder = mkdtempSync(join(parent, 'dlog-cluster-'));
     everyFolder.add(folder);
-    const ids = Array.from({ length: nodes }, (_, i) => i + 1);
-    const ports = new Map<number, number>();
-    const peerPorts = new Map<number, number>();
-    for (const id of ids) {
-      ports.set(id, await freePort());
-      peerPorts.set(id, await freePort());
-    }
-    const laid: Cable[] = [];
-    if (cables) {
-      for (const from of ids) {
-        for (const to of ids.filter((id) => id !== from)) {
-          const cable = new Cable(from, to, await freePort(), peerPorts.get(to) ?? 0);
-          await cable.open();
-          laid.push(cable);
-        }
-      }
-    }
-    const addressOf = (from: number, to: number): number =>
-      laid.find((cable) => cable.from === from && cable.to === to)?.port ?? peerPorts.get(to) ?? 0;
+    const planned = [];
+    for (let id = 1; id <= nodes; id++) planned.push(await planNode(id, folder));
     const logDir = join(folder, 'logs');
-    const made = ids.map((id) => {
-      const dataDir = join(folder, `${id}`);
-      const own: NodeJS.ProcessEnv = {
-        NODE_ID: `${id}`,
-        HOST: '127.0.0.1',
-        PORT: `${ports.get(id)}`,
-        PEER_HOST: '127.0.0.1',
-        PEER_PORT: `${peerPorts.get(id)}`,
-        PEERS: ids.map((to) => `${to}@127.0.0.1:${addressOf(id, to)}`).join(','),
-        DATA_DIR: dataDir,
-        LOG_DIR: logDir,
-        CLUSTER_SECRET: 'a-secret-of-this-test-run',
-        CHAOS: '1',
-        // Smaller than the defaults, so that tests finish sooner. Benchmarks use the defaults.
-        SEGMENT_MB: '16',
-        STABLE_MS: '500',
-      };
-      return new RealNode({
-        id,
-        port: ports.get(id) ?? 0,
-        peerPort: peerPorts.get(id) ?? 0,
-        dataDir,
-        logDir,
-        env: { ...withoutOwn(process.env), ...own, ...env, ...envOf(id) },
-        under: under(id, folder),
-      });
-    });
+    const laid: Cable[] = [];
+    const made: RealNode[] = [];
+    for (const node of planned) {
+      const finds = new Map(planned.map(({ id, peerPort }) => [id, peerPort]));
+      for (const peer of planned.filter(({ id }) => cables && id !== node.id)) {
+        const cable = new Cable(node.id, peer.id, await freePort(), peer.peerPort);
+        await cable.open();
+        laid.push(cable);
+        finds.set(peer.id, cable.port);
+      }
+      const own = { ...withoutOwn(process.env), ...addressesOf({ ...node, finds }, logDir), ...testSettings };
+      made.push(new RealNode(node, logDir, { ...own, ...env, ...envOf(node.id) }, under(node.id, folder)));
+    }
     for (const node of made) node.release = release;
     return new RealCluster(folder, made, laid);
   }
@@ -118,20 +95,11 @@ export class RealCluster {
   async join(id: number, knows = this.ids): Promise<RealNode> {
     const [first] = this.nodes;
     if (!first) throw new Error('there is nothing to join');
-    const [port, peerPort] = [await freePort(), await freePort()];
-    const [dataDir, logDir] = [join(this.folder, `${id}`), join(this.folder, 'logs')];
-    const own = {
-      NODE_ID: `${id}`,
-      PORT: `${port}`,
-      PEER_HOST: '0.0.0.0',
-      PEER_PORT: `${peerPort}`,
-      DATA_DIR: dataDir,
-      PEERS: (first.env.PEERS ?? '')
-        .split(',')
-        .filter((peer) => knows.includes(Number.parseInt(peer, 10)))
-        .join(','),
-    };
-    const node = new RealNode({ id, port, peerPort, dataDir, logDir, env: { ...first.env, ...own }, under: [] });
+    const planned = await planNode(id, this.folder);
+    const logDir = join(this.folder, 'logs');
+    const peers = (first.env.PEERS ?? '').split(',').filter((peer) => knows.includes(Number.parseInt(peer, 10)));
+    const own = { ...addressesOf({ ...planned, finds: new Map() }, logDir), PEER_HOST: '0.0.0.0', PEERS: peers.join() };
+    const node = new RealNode(planned, logDir, { ...first.env, ...own }, []);
     this.nodes.push(node);
     return node;
   }
@@ -157,40 +125,26 @@ export class RealCluster {
   async ready(...ids: readonly number[]): Promise<number> {
     const beganAt = performance.now();
     const wanted = ids.length === 0 ? this.ids.filter((id) => this.node(id).running) : ids;
-    for (const id of wanted) {
-      await until(
-        `/health of ${id}`,
-        async () => {
-          if (!this.node(id).running) throw new Error(`node ${id} ended: ${this.node(id).process?.stderr}`);
-          return (await this.node(id).health())?.status === 200 ? true : undefined;
-        },
-        60_000,
-        40,
-      );
+    for (const node of wanted.map((id) => this.node(id))) {
+      const isHealthy = async (): Promise<true | undefined> => {
+        if (!node.running) throw new Error(`node ${node.id} ended: ${node.process?.stderr}`);
+        return (await node.health())?.status === 200 || undefined;
+      };
+      await until(`/health of ${node.id}`, isHealthy, 60_000, 40);
     }
     return performance.now() - beganAt;
   }
 
   /** Waits until `id` reports that it leads. After a disk stall, a node avoids leading for a while, longer each time (R23). */
-  async leads(id: number, withinMs = 90_000): Promise<void> {
-    await until(
-      `${id} to lead`,
-      async () => {
-        const answer = await this.node(id).health();
-        return answer?.status === 200 && answer.json.is_leader === true ? true : undefined;
-      },
-      withinMs,
-    );
+  leads(id: number, withinMs = 90_000): Promise<void> {
+    return untilTrue(`${id} to lead`, () => isLeader(this.node(id)), withinMs);
   }
 
   /** Waits for a node that reports that it is the leader. */
   leader(...among: readonly number[]): Promise<RealNode> {
-    const asked = among.length === 0 ? this.ids : among;
+    const asked = among.length === 0 ? this.nodes : among.map((id) => this.node(id));
     const leading = async (): Promise<RealNode | undefined> => {
-      for (const id of asked) {
-        const answer = this.node(id).running ? await this.node(id).health() : undefined;
-        if (answer?.status === 200 && answer.json.is_leader === true) return this.node(id);
-      }
+      for (const node of asked) if (node.running && (await isLeader(node))) return node;
       return undefined;
     };
     return until('a leader', leading, 60_000);
@@ -210,28 +164,16 @@ export class RealCluster {
    * Injects a fault on the cables between a node and `others` (all nodes if none are given). Returns a function that clears it.
    */
   trouble(trouble: RequestError, id: number, ...others: readonly number[]): () => void {
-    const lifts = this.#cablesOf(id)
-      .filter(({ from, to }) => others.length === 0 || others.includes(from === id ? to : from))
-      .map((cable) => cable.impose(trouble));
-    return () => {
-      for (const lift of lifts) lift();
-    };
+    return liftAll(this.#cablesOf(id, others).map((cable) => cable.impose(trouble)));
   }
   /** Silently holds back the traffic from one node to another. Returns a function that clears the fault. */
   silence(from: number, to: number): () => void {
-    const lifts = this.cables.flatMap((cable) => {
-      const direction = directionOf(cable, from, to);
-      return direction === undefined ? [] : [cable.impose({ silent: [direction] })];
-    });
-    return () => {
-      for (const lift of lifts) lift();
-    };
+    const between = this.#cablesOf(from, [to]);
+    return liftAll(between.map((cable) => cable.impose({ silent: [cable.from === from ? 'up' : 'down'] })));
   }
   /** Resets the connections between a node and `others`. New connections succeed. */
   reset(id: number, ...others: readonly number[]): void {
-    for (const cable of this.#cablesOf(id)) {
-      if (others.length === 0 || others.includes(cable.from === id ? cable.to : cable.from)) cable.reset();
-    }
+    for (const cable of this.#cablesOf(id, others)) cable.reset();
   }
 
   /** Cuts both directions between `id` and all other nodes. */
@@ -244,10 +186,7 @@ export class RealCluster {
   }
   /** Silently blocks all traffic to and from `id`. */
   dropAll(id: number): void {
-    for (const other of this.ids.filter((each) => each !== id)) {
-      this.dropFrom(id, other);
-      this.dropFrom(other, id);
-    }
+    this.trouble({ silent: ['up', 'down'] }, id);
   }
   delay(ms: number): void {
     for (const cable of this.cables) cable.impose({ delayMs: ms });
@@ -256,8 +195,9 @@ export class RealCluster {
     for (const cable of this.cables) cable.heal();
   }
 
-  #cablesOf(id: number): Cable[] {
-    return this.cables.filter(({ from, to }) => from === id || to === id);
+  #cablesOf(id: number, others: readonly number[]): Cable[] {
+    const isOther = (end: number): boolean => others.length === 0 || others.includes(end);
+    return this.cables.filter(({ from, to }) => (from === id && isOther(to)) || (to === id && isOther(from)));
   }
 
   /** Checks the clients' history against the current logs of these nodes. Returns the violations, or an empty list. */
@@ -321,9 +261,13 @@ function isOneGrowing(logs: readonly Buffer[]): boolean {
   return goOn && longer.some((log) => log.length > shortest.length);
 }
 
-const directionOf = (cable: Cable, from: number, to: number): Direction | undefined => {
-  if (cable.from === from && cable.to === to) return 'up';
-  return cable.from === to && cable.to === from ? 'down' : undefined;
+async function isLeader(node: RealNode): Promise<boolean> {
+  const answer = await node.health();
+  return answer?.status === 200 && answer.json.is_leader === true;
+}
+
+const liftAll = (lifts: readonly (() => void)[]) => (): void => {
+  for (const lift of lifts) lift();
 };
 
 /**

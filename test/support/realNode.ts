@@ -3,17 +3,16 @@
  *
  * Every process started here is killed by its pid on exit, and its folder is removed, however the test ends.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { call, type HttpAnswer, type HttpCall } from './httpCall.ts';
+import { NodeClient, wholeLog } from '../../scripts/cluster/nodeClient.ts';
+import { NodeProcess as LaunchedNode, type ProcessEnd as NodeEnd } from '../../scripts/cluster/nodeProcess.ts';
+import type { PlannedNode } from '../../scripts/cluster/plan.ts';
 import { nodeScript } from './releases.ts';
 import { until } from './waiting.ts';
 
-export interface NodeEnd {
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
-}
+export type { NodeEnd };
 
 /** Processes to kill on exit. */
 export const everyChild = new Set<ChildProcess>();
@@ -29,35 +28,17 @@ function endAll(): void {
 process.on('exit', endAll);
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1));
 
-/** Starts the node script as a process and keeps the end of its stderr. */
-export class NodeProcess {
-  readonly child: ChildProcess;
-  readonly ended: Promise<NodeEnd>;
-  stderr = '';
-  running = true;
-
+/** `under` is a wrapper command, such as a tracer. */
+export class NodeProcess extends LaunchedNode {
   constructor(env: NodeJS.ProcessEnv, under: readonly string[] = [], script = nodeScript()) {
-    const [command = '', ...args] = [...under, process.execPath, script];
-    // The IPC channel makes the node exit by itself when this process dies.
-    this.child = spawn(command, args, { env, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+    super(env, { command: [...under, process.execPath, script] });
     everyChild.add(this.child);
-    this.child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      this.stderr = (this.stderr + text).slice(-16_384);
-    });
-    this.ended = new Promise((resolve) => {
-      const finish = (code: number | null, signal: NodeJS.Signals | null): void => {
-        this.running = false;
-        everyChild.delete(this.child);
-        resolve({ code, signal });
-      };
-      this.child.on('close', finish);
-      this.child.on('error', (error) => {
-        this.stderr += error.message;
-        finish(null, null);
-      });
-    });
+    void this.ended.then(() => everyChild.delete(this.child));
   }
 
+  get stderr(): string {
+    return this.output;
+  }
   get pid(): number {
     return this.child.pid ?? 0;
   }
@@ -68,8 +49,7 @@ export interface LogLine extends Readonly<Record<string, unknown>> {
   readonly msg: string;
 }
 
-export class RealNode {
-  readonly id: number;
+export class RealNode extends NodeClient {
   readonly port: number;
   readonly peerPort: number;
   readonly dataDir: string;
@@ -80,22 +60,14 @@ export class RealNode {
   release: string | undefined;
   process: NodeProcess | undefined;
 
-  constructor(given: {
-    id: number;
-    port: number;
-    peerPort: number;
-    dataDir: string;
-    logDir: string;
-    env: NodeJS.ProcessEnv;
-    under: readonly string[];
-  }) {
-    this.id = given.id;
-    this.port = given.port;
-    this.peerPort = given.peerPort;
-    this.dataDir = given.dataDir;
-    this.logFile = join(given.logDir, `node_${given.id}.log`);
-    this.env = given.env;
-    this.#under = given.under;
+  constructor(planned: Omit<PlannedNode, 'finds'>, logDir: string, env: NodeJS.ProcessEnv, under: readonly string[]) {
+    super(planned.id, `http://127.0.0.1:${planned.port}`);
+    this.port = planned.port;
+    this.peerPort = planned.peerPort;
+    this.dataDir = planned.dataDir;
+    this.logFile = join(logDir, `node_${planned.id}.log`);
+    this.env = env;
+    this.#under = under;
   }
 
   /** The script for the next start. */
@@ -118,44 +90,15 @@ export class RealNode {
 
   /** Sends the signal and resolves when the process has exited. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<NodeEnd> {
-    this.signal(signal);
-    return (await this.process?.ended) ?? { code: null, signal: null };
-  }
-
-  call(path: string, options?: HttpCall): Promise<HttpAnswer> {
-    return call(this.port, path, options);
-  }
-
-  /** The response from /health, or undefined if the node does not respond. */
-  async health(): Promise<HttpAnswer | undefined> {
-    try {
-      return await this.call('/health', { withinMs: 1_000 });
-    } catch {
-      return undefined;
-    }
-  }
-
-  async post(
-    message: string,
-    { timeoutMs = 10_000, key }: { timeoutMs?: number; key?: string } = {},
-  ): Promise<HttpAnswer> {
-    return this.call(`/?timeout=${timeoutMs}`, {
-      body: JSON.stringify({ message }),
-      headers: key === undefined ? {} : { 'Idempotency-Key': key },
-      withinMs: timeoutMs + 5_000,
-    });
+    return (await this.process?.kill(signal)) ?? { code: null, signal: null };
   }
 
   /** Reads all messages as NDJSON with a linearizable read. Retries while there is no leader. */
-  async messages(): Promise<Buffer> {
-    const answer = await until(`all messages of ${this.id}`, async () => {
-      const found = await this.call('/messages?consistency=linearizable', {
-        headers: { Accept: 'application/x-ndjson' },
-        withinMs: 60_000,
-      });
-      return found.status === 200 ? found : undefined;
+  messages(): Promise<Buffer> {
+    return until(`all messages of ${this.id}`, async () => {
+      const { status, body } = await this.call('/messages?consistency=linearizable', wholeLog);
+      return status === 200 ? body : undefined;
     });
-    return answer.body;
   }
 
   async metrics(): Promise<Record<string, unknown>> {

@@ -8,8 +8,7 @@ import * as assert from 'uvu/assert';
 import { parseCommandLine, type Wanted } from '../../../scripts/demo/commandLine.ts';
 import { cut, doneMs, filmArguments, lengthMs, listOf, loopArguments } from '../../../scripts/demo/film.ts';
 import { holdMs, joined, loopOf, readingMs } from '../../../scripts/demo/pace.ts';
-import { stagePage } from '../../../scripts/demo/stagePage.ts';
-import { standingOf } from '../../../scripts/demo/standings.ts';
+import { stagePage, standingOf } from '../../../scripts/demo/stagePage.ts';
 import { toolsFor, whereIs } from '../../../scripts/demo/tools.ts';
 import { languages, numbersOf, type Words, words } from '../../../scripts/demo/words.ts';
 

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Message } from '../../../scripts/cluster/nodeClient.ts';
 import { checkChaos, clusterAt, environmentOf, Unusable } from '../../../scripts/experiment/cluster.ts';
 import { Load } from '../../../scripts/experiment/load.ts';
-import type { Message } from '../../../scripts/experiment/node.ts';
 import type { PairSample, Summary } from '../../../scripts/experiment/results.ts';
 import { slow } from '../../support/seeds.ts';
 

@@ -1,13 +1,13 @@
 /** What experiments derive from their samples (statistics, guarantees, decisions), and their arguments. */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { type Message, metricsIn, writtenIn } from '../../../scripts/cluster/nodeClient.ts';
 import { auditOf, promisesOf } from '../../../scripts/experiment/audit.ts';
 import { happenedIn } from '../../../scripts/experiment/causality.ts';
 import { leaderNamed } from '../../../scripts/experiment/cluster.ts';
 import { parseCommandLine } from '../../../scripts/experiment/commandLine.ts';
 import { diedOf } from '../../../scripts/experiment/durability.ts';
 import { PairPings } from '../../../scripts/experiment/latency.ts';
-import { type Message, metricsIn, writtenIn } from '../../../scripts/experiment/node.ts';
 import { sidesOf } from '../../../scripts/experiment/partition.ts';
 import { lightRoundTripMs, regionsOf } from '../../../scripts/experiment/regions.ts';
 import type { LeaderSpell, WriteSample } from '../../../scripts/experiment/results.ts';
@@ -236,7 +236,7 @@ Decisions("take a node's leader periods from its events where available, and fro
 
 Decisions('treat a write without a clear answer as unknown', () => {
   const answer = (status: number, body: object): ReturnType<typeof writtenIn> =>
-    writtenIn({ status, headers: {}, text: JSON.stringify(body) });
+    writtenIn({ status, body: Buffer.from(JSON.stringify(body)) });
   assert.equal(writtenIn(undefined), { outcome: 'unknown', code: 'NO_ANSWER' });
   assert.equal(answer(503, { code: 'NO_LEADER', outcome: 'not_done' }), { outcome: 'refused', code: 'NO_LEADER' });
   assert.equal(answer(503, { code: 'OUTCOME_UNKNOWN', outcome: 'unknown' }), {

@@ -1,4 +1,4 @@
-/** Makes one HTTP request and reads the whole response. The experiments and the tests share this client. */
+/** Makes one HTTP request and reads the whole response. */
 import { type Agent, request } from 'node:http';
 import { request as requestSecurely } from 'node:https';
 
@@ -16,7 +16,7 @@ export interface HttpCall {
   readonly withinMs?: number;
   /** An agent for reusing connections. Without one, each call opens its own connection. */
   readonly agent?: Agent;
-  /** The only certificate that an HTTPS call trusts. */
+  /** Makes the call over HTTPS, and is the only certificate that it trusts. */
   readonly ca?: string;
 }
 
@@ -27,6 +27,7 @@ export function httpCall(
   { method, headers, body, withinMs = 30_000, agent, ca }: HttpCall = {},
 ): Promise<HttpAnswer> {
   const url = new URL(origin);
+  if (ca !== undefined) url.protocol = 'https:';
   return new Promise((resolve, reject) => {
     const asked = (url.protocol === 'https:' ? requestSecurely : request)(
       url,

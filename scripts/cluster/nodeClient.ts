@@ -1,18 +1,13 @@
 /**
- * An HTTP client for one node. Its URL may be the local end of a tunnel.
+ * An HTTP client for one node, for `npm start`, the experiments and the tests. Its URL may be the local end of a tunnel.
  *
- * Calls never throw. Without a response they return `undefined`, and a write has one of three outcomes.
+ * Only `call` and `post` reject without a response. The other methods return `undefined`, and a write has one of three outcomes.
  */
 import { Agent } from 'node:http';
 import { Agent as SecureAgent } from 'node:https';
-import { type HttpCall, httpCall } from './httpCall.ts';
-import type { Outcome } from './results.ts';
+import { type HttpAnswer, type HttpCall, httpCall } from './httpCall.ts';
 
-export interface Answer {
-  readonly status: number;
-  readonly headers: NodeJS.Dict<string | string[]>;
-  readonly text: string;
-}
+export type Outcome = 'acknowledged' | 'refused' | 'unknown';
 
 export interface Health {
   readonly id: number;
@@ -40,30 +35,34 @@ export interface WriteOptions {
   readonly lamportTime?: number;
 }
 
-export const jsonIn = (text: string): Readonly<Record<string, unknown>> => {
+export const jsonIn = (text: string | Buffer): Readonly<Record<string, unknown>> => {
   try {
-    const said: unknown = JSON.parse(text);
+    const said: unknown = JSON.parse(String(text));
     return typeof said === 'object' && said !== null ? (said as Record<string, unknown>) : {};
   } catch {
     return {};
   }
 };
 
-export class LogNode {
+/** The options for reading a log of any length, one message per line. */
+export const wholeLog: HttpCall = { headers: { Accept: 'application/x-ndjson' }, withinMs: 60_000 };
+
+export class NodeClient {
   readonly id: number;
   readonly url: string;
   readonly #token: string | undefined;
-  readonly #agent: Agent;
+  readonly #agent: Agent | undefined;
 
-  constructor(id: number, url: string, token?: string) {
+  /** With `keepAlive`, connections are reused until `close`. Otherwise each call opens its own. */
+  constructor(id: number, url: string, { token, keepAlive }: { token?: string | undefined; keepAlive?: true } = {}) {
     this.id = id;
     this.url = url;
     this.#token = token;
-    this.#agent = new (new URL(url).protocol === 'https:' ? SecureAgent : Agent)({ keepAlive: true });
+    this.#agent = keepAlive && new (new URL(url).protocol === 'https:' ? SecureAgent : Agent)({ keepAlive });
   }
 
   close(): void {
-    this.#agent.destroy();
+    this.#agent?.destroy();
   }
 
   /** The header that authenticates this client. */
@@ -72,32 +71,38 @@ export class LogNode {
   }
 
   /** Returns a client for the same node with connections of its own. */
-  clone(): LogNode {
-    return new LogNode(this.id, this.url, this.#token);
+  clone(id = this.id): NodeClient {
+    return new NodeClient(id, this.url, { token: this.#token, keepAlive: true });
   }
 
-  ask(path: string, call: HttpCall = {}): Promise<Answer | undefined> {
+  call(path: string, call: HttpCall = {}): Promise<HttpAnswer> {
     const headers = { ...this.authorization, ...call.headers };
-    return httpCall(this.url, path, { withinMs: 20_000, agent: this.#agent, ...call, headers }).then(
-      ({ status, headers, body }) => ({ status, headers, text: body.toString('utf8') }),
-      () => undefined,
-    );
+    return httpCall(this.url, path, { ...(this.#agent && { agent: this.#agent }), ...call, headers });
   }
 
-  async health(withinMs = 1_000): Promise<Health | undefined> {
-    const answer = await this.ask('/health', { withinMs });
-    return answer && healthIn(answer);
+  ask(path: string, call?: HttpCall): Promise<HttpAnswer | undefined> {
+    return this.call(path, { withinMs: 20_000, ...call }).catch(() => undefined);
+  }
+
+  health(withinMs = 1_000): Promise<HttpAnswer | undefined> {
+    return this.ask('/health', { withinMs });
+  }
+
+  /** What /health reports. Also undefined if the server there is not a node. */
+  async status(withinMs?: number): Promise<Health | undefined> {
+    const { node_id, leader_id, status } = jsonIn((await this.health(withinMs))?.body ?? '');
+    if (typeof node_id !== 'number') return undefined;
+    return { id: node_id, healthy: status === 'healthy', leader: typeof leader_id === 'number' ? leader_id : null };
   }
 
   /** The node's Prometheus metrics, keyed by name and labels. */
-  async metrics(): Promise<ReadonlyMap<string, number> | undefined> {
+  async scrape(): Promise<ReadonlyMap<string, number> | undefined> {
     const answer = await this.ask('/metrics', { headers: { Accept: 'text/plain' }, withinMs: 5_000 });
-    return answer?.status === 200 ? metricsIn(answer.text) : undefined;
+    return answer?.status === 200 ? metricsIn(String(answer.body)) : undefined;
   }
 
-  async write(message: string, options: WriteOptions = {}): Promise<Written> {
-    const { timeoutMs = 10_000, key, lamportTime } = options;
-    const answer = await this.ask(`/?timeout=${timeoutMs}`, {
+  post(message: string, { timeoutMs = 10_000, key, lamportTime }: WriteOptions = {}): Promise<HttpAnswer> {
+    return this.call(`/?timeout=${timeoutMs}`, {
       body: JSON.stringify({ message }),
       headers: {
         ...(key !== undefined && { 'Idempotency-Key': key }),
@@ -105,29 +110,24 @@ export class LogNode {
       },
       withinMs: timeoutMs + 5_000,
     });
-    return writtenIn(answer);
+  }
+
+  async write(message: string, options?: WriteOptions): Promise<Written> {
+    return writtenIn(await this.post(message, options).catch(() => undefined));
   }
 
   /** Reads the messages after an id, including all acknowledged ones. Returns undefined if the read fails. */
-  async messages(after: number): Promise<readonly Message[] | undefined> {
-    const answer = await this.ask(`/messages?consistency=linearizable&after=${after}`, {
-      headers: { Accept: 'application/x-ndjson' },
-      withinMs: 60_000,
-    });
+  async messagesAfter(id: number): Promise<readonly Message[] | undefined> {
+    const answer = await this.ask(`/messages?consistency=linearizable&after=${id}`, wholeLog);
     if (answer?.status !== 200) return undefined;
-    return answer.text
-      .split('\n')
-      .filter((line) => line !== '')
-      .map((line) => {
-        const said = jsonIn(line);
-        return {
-          id: Number(said.id),
-          content: String(said.content),
-          lamport: Number(said.lamport_timestamp),
-          node: Number(said.node_id),
-          seen: Number(said.seen),
-        };
-      });
+    const lines = String(answer.body).match(/[^\n]+/g) ?? [];
+    return lines.map(jsonIn).map((said) => ({
+      id: Number(said.id),
+      content: String(said.content),
+      lamport: Number(said.lamport_timestamp),
+      node: Number(said.node_id),
+      seen: Number(said.seen),
+    }));
   }
 
   /** Injects or heals a fault. Returns undefined on success, or else the reason. A node that is killed does not answer. */
@@ -137,29 +137,17 @@ export class LogNode {
     const answer = await this.clone().ask(path, { method: 'POST', withinMs: 7_000, ...body });
     if (answer === undefined) return what === 'kill' ? undefined : 'it did not answer';
     if (answer.status === 200) return undefined;
-    const { error, detail } = jsonIn(answer.text);
+    const { error, detail } = jsonIn(answer.body);
     return answer.status === 404 ? 'chaos is off' : `${String(error)}: ${String(detail ?? answer.status)}`;
   }
 }
 
-/** Parses a response from /health. Pure. */
-export function healthIn({ text }: Answer): Health | undefined {
-  const { node_id, leader_id, status } = jsonIn(text);
-  if (typeof node_id !== 'number') return undefined;
-  return { id: node_id, healthy: status === 'healthy', leader: typeof leader_id === 'number' ? leader_id : null };
-}
-
 /** Parses the response to a write. The outcome is unknown if there is no response, or if it does not state one. Pure. */
-export function writtenIn(answer: Answer | undefined): Written {
+export function writtenIn(answer: Pick<HttpAnswer, 'status' | 'body'> | undefined): Written {
   if (answer === undefined) return { outcome: 'unknown', code: 'NO_ANSWER' };
-  const said = jsonIn(answer.text);
+  const said = jsonIn(answer.body);
   if (answer.status === 200 && typeof said.id === 'number') {
-    return {
-      outcome: 'acknowledged',
-      id: said.id,
-      lamport: Number(said.lamport_timestamp),
-      seen: Number(said.seen),
-    };
+    return { outcome: 'acknowledged', id: said.id, lamport: Number(said.lamport_timestamp), seen: Number(said.seen) };
   }
   const code = typeof said.code === 'string' ? said.code : `HTTP_${answer.status}`;
   return { outcome: said.outcome === 'not_done' ? 'refused' : 'unknown', code };
