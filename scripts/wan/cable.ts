@@ -12,7 +12,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 /** 'up' is the direction away from the node that dialled. */
 export type Direction = 'up' | 'down';
 
-export interface RequestError {
+export interface LinkFault {
   /** Resets both ends at once, and refuses new connections. */
   readonly cut?: boolean;
   /** Holds back all traffic in these directions, without either end being told. */
@@ -141,7 +141,7 @@ export class Cable {
   readonly #server: Server;
   readonly #chance: () => number;
   readonly #connections = new Set<Connection>();
-  readonly #troubles = new Set<RequestError>();
+  readonly #troubles = new Set<LinkFault>();
   #bytesUntilReset = Number.POSITIVE_INFINITY;
 
   #isClosed = false;
@@ -170,7 +170,7 @@ export class Cable {
   }
 
   /** Imposes a fault, and returns a function that lifts it. */
-  impose(trouble: RequestError): () => void {
+  impose(trouble: LinkFault): () => void {
     this.#troubles.add(trouble);
     if (trouble.cut === true) this.reset();
     this.#changed();
@@ -226,7 +226,7 @@ export class Cable {
     return true;
   }
 
-  #sum(of: (trouble: RequestError) => number): number {
+  #sum(of: (trouble: LinkFault) => number): number {
     let sum = 0;
     for (const trouble of this.#troubles) sum += of(trouble);
     return sum;

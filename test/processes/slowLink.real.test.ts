@@ -5,7 +5,7 @@
  */
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { RequestError } from '../../scripts/wan/cable.ts';
+import type { LinkFault } from '../../scripts/wan/cable.ts';
 import { longestGap } from '../history/checkers.ts';
 import { now, startLoad } from '../support/loadClient.ts';
 import { longTimeouts, printNote, untilTrue, withRunningCluster } from '../support/realCluster.ts';
@@ -16,7 +16,7 @@ const missed = { writes: 600, bytes: 8_000 };
 const connections = 16;
 
 /** Node 1 misses the writes, then returns over links with this fault. With `everywhere`, the other link has it too. */
-async function comesBack(link: RequestError, everywhere: boolean): Promise<void> {
+async function comesBack(link: LinkFault, everywhere: boolean): Promise<void> {
   await withRunningCluster({ cables: true, env: longTimeouts }, async (cluster) => {
     const elections = (...ids: readonly number[]): Promise<unknown[]> =>
       Promise.all(ids.map(async (id) => (await cluster.node(id).metrics()).leader_elections));

@@ -10,7 +10,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { addressesOf } from '../../scripts/cluster/plan.ts';
-import { Cable, type RequestError } from '../../scripts/wan/cable.ts';
+import { Cable, type LinkFault } from '../../scripts/wan/cable.ts';
 import { judge } from '../history/checkers.ts';
 import type { Event } from '../history/history.ts';
 import { messagesIn } from '../history/messages.ts';
@@ -163,7 +163,7 @@ export class RealCluster {
   /**
    * Injects a fault on the cables between a node and `others` (all nodes if none are given). Returns a function that clears it.
    */
-  trouble(trouble: RequestError, id: number, ...others: readonly number[]): () => void {
+  trouble(trouble: LinkFault, id: number, ...others: readonly number[]): () => void {
     return liftAll(this.#cablesOf(id, others).map((cable) => cable.impose(trouble)));
   }
   /** Silently holds back the traffic from one node to another. Returns a function that clears the fault. */

@@ -5,7 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import type { RequestError } from '../../scripts/wan/cable.ts';
+import type { LinkFault } from '../../scripts/wan/cable.ts';
 import type { NodeEnd } from '../../test/support/realCluster.ts';
 import type { SeededRandom } from '../../test/support/seededRandom.ts';
 import { broken, type Fault, type NodeState, type Skipped, seconds, type World } from './fault.ts';
@@ -184,7 +184,7 @@ const all = (lifts: readonly (() => void)[]) => (): void => {
   for (const lift of lifts) lift();
 };
 /** Injects the same fault on all cables between these nodes and the nodes outside the group. */
-const imposeOn = (world: World, ids: readonly number[], trouble: RequestError): (() => void) =>
+const imposeOn = (world: World, ids: readonly number[], trouble: LinkFault): (() => void) =>
   all(
     ids.map((id) =>
       world.cluster.trouble(

@@ -91,7 +91,7 @@ Arguments('accept --only for a member of the cluster, and never with --fresh', (
 Planning('gives each node its ports and its folder', () => {
   const plan = planOf(optionsOf('--nodes', '3'), 'logs');
   const { finds, ...node } = plan.nodes[2] ?? { finds: new Map() };
-  assert.equal(node, { id: 8003, port: 8003, peerPort: 9003, dataDir: join('data', '8003'), place: '' });
+  assert.equal(node, { id: 8003, port: 8003, peerPort: 9003, dataDir: join('data', '8003') });
   assert.equal([...finds], [[8001, 9001], [8002, 9002], [8003, 9003]]); // biome-ignore format: one line
   assert.is(plan.started.length, 3);
   assert.equal(

@@ -6,10 +6,11 @@ import { defaultOptions, planOf } from '../../../scripts/cluster/plan.ts';
 import { takenPorts } from '../../../scripts/cluster/ports.ts';
 import { portAdvice } from '../../../scripts/node/portAdvice.ts';
 import { freePort } from '../../support/clusterScript.ts';
+import { slow } from '../../support/seeds.ts';
 
 const Ports = suite('cluster ports');
 
-Ports('held by a node are reported as such, even if it is slow to respond', async () => {
+slow(Ports)('held by a node are reported as such, even if it is slow to respond', async () => {
   const firstPort = await freePort();
   const options = { ...defaultOptions, nodes: 1, firstPort };
   const node = createServer((_, response) => {

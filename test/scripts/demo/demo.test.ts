@@ -1,6 +1,4 @@
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
@@ -81,21 +79,6 @@ Programs('include ffmpeg only when recording', () => {
 Programs('that lack a required codec are rejected', () => {
   const told = toolsFor(true, '/bin', among(both), () => ' V..... libvpx-vp9 \n');
   assert.equal(told, ["/bin/ffmpeg cannot write libwebp_anim: Debian's ffmpeg can"]);
-});
-
-Programs('that are missing end the command before anything is started', () => {
-  const script = fileURLToPath(new URL('../../../scripts/demo/main.js', import.meta.url));
-  const folder = mkdtempSync(join(tmpdir(), 'dlog-test-'));
-  const { status, stdout, stderr } = spawnSync(process.execPath, [script, '--out', join(folder, 'film')], {
-    encoding: 'utf8',
-    env: { ...process.env, PATH: '', TMPDIR: folder },
-  });
-  assert.is(status, 2);
-  assert.match(stderr, 'Chromium is not installed');
-  assert.is(stdout, '');
-  const left = readdirSync(folder);
-  rmSync(folder, { recursive: true });
-  assert.equal(left, []);
 });
 
 // ------------------------------------------------------------------------------------------------------------- pace

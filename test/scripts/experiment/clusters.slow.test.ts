@@ -1,5 +1,4 @@
 /** Experiments against clusters that respond unexpectedly, and the command itself. */
-import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,10 +8,12 @@ import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Message } from '../../../scripts/cluster/nodeClient.ts';
-import { checkChaos, clusterAt, environmentOf, Unusable } from '../../../scripts/experiment/cluster.ts';
+import { clusterAt, environmentOf, Unusable } from '../../../scripts/experiment/cluster.ts';
 import { Load } from '../../../scripts/experiment/load.ts';
 import type { PairSample, Summary } from '../../../scripts/experiment/results.ts';
-import { slow } from '../../support/seeds.ts';
+import { run } from '../../support/clusterScript.ts';
+import { freePort } from '../../support/ports.ts';
+import { withTestCluster } from '../../support/testCluster.ts';
 
 const Clusters = suite('experiment clusters');
 
@@ -28,13 +29,12 @@ const bodyOf = async (request: IncomingMessage): Promise<string> => {
 
 /** Options for a fake healthy node that acknowledges every write, but returns only the messages that `shows` accepts. */
 interface Fake {
-  readonly voters?: number;
   readonly log?: Message[];
   readonly shows?: (each: Message) => boolean;
   /** The peer metrics that it returns for the nth request. */
   readonly peers?: (id: number, asked: number) => string;
 }
-async function fakeNode(id: number, { voters = 3, log = [], shows = () => true, peers = () => '' }: Fake = {}) {
+async function fakeNode(id: number, { log = [], shows = () => true, peers = () => '' }: Fake) {
   let asked = 0;
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? '', 'http://x');
@@ -43,7 +43,7 @@ async function fakeNode(id: number, { voters = 3, log = [], shows = () => true, 
     };
     if (pathname === '/health') return json(200, { status: 'healthy', node_id: id, leader_id: 3 });
     if (pathname === '/metrics')
-      return void response.end(`dlog_voters ${voters}\ndlog_last_message_id ${log.length}\n${peers(id, ++asked)}`);
+      return void response.end(`dlog_voters 3\ndlog_last_message_id ${log.length}\n${peers(id, ++asked)}`);
     if (pathname === '/messages') {
       const lines = log.filter(shows).map((each) => JSON.stringify({ ...each, lamport_timestamp: each.lamport }));
       return void response.end(lines.join('\n'));
@@ -70,76 +70,71 @@ async function withNodes<T>(nodes: readonly FakeNode[], act: (urls: readonly str
     }
   }
 }
-const three = (more: Fake = {}): Promise<FakeNode[]> => Promise.all([1, 2, 3].map((id) => fakeNode(id, more)));
+const three = (more: Fake): Promise<FakeNode[]> => Promise.all([1, 2, 3].map((id) => fakeNode(id, more)));
 
-const whyNot = async (act: () => Promise<unknown>): Promise<string> => {
-  try {
-    await act();
-    return '';
-  } catch (error) {
-    assert.instance(error, Unusable);
-    return (error as Error).message;
-  }
-};
+async function whyNot(urls: readonly string[]): Promise<string> {
+  const error = await clusterAt(urls, 'local').catch((error) => error);
+  assert.instance(error, Unusable);
+  return error.message;
+}
 
 Clusters('started by the experiment require no token, even if the environment sets one', () => {
   const env = { PATH: '/bin', API_TOKEN: 'secret', API_TOKEN_FOR: 'all', API_TOKEN_FILE: '/token' };
   assert.equal(environmentOf(env), { PATH: '/bin' });
 });
 
-Clusters('are refused, listing every URL where no node answers', async () => {
-  await withNodes([await fakeNode(1)], async ([url = '']) => {
-    const why = await whyNot(() => clusterAt([url, 'http://127.0.0.1:1', 'http://127.0.0.1:2'], 'local'));
-    assert.match(why, 'http://127.0.0.1:1: no node answers there');
-    assert.match(why, 'http://127.0.0.1:2: no node answers there');
-  });
-});
+const unusedUrl = async (): Promise<string> => `http://127.0.0.1:${await freePort()}`;
+
+Clusters('are refused, listing every URL where no node answers', () =>
+  withTestCluster({ nodes: 1 }, async ({ urls }) => {
+    const unused = [await unusedUrl(), await unusedUrl()];
+    const why = await whyNot([...urls, ...unused]);
+    for (const url of unused) assert.match(why, `${url}: no node answers there`);
+  }),
+);
 
 Clusters('are refused if they are too small, or a node is missing or listed twice', async () => {
-  await withNodes(await three({ voters: 1 }), async (urls) => {
-    assert.match(await whyNot(() => clusterAt(urls, 'local')), 'a cluster of 1: experiments need at least 3 nodes');
+  await withTestCluster({ nodes: 1 }, async ({ urls }) => {
+    assert.match(await whyNot(urls), 'a cluster of 1: experiments need at least 3 nodes');
   });
-  await withNodes(await three({ voters: 5 }), async (urls) => {
-    assert.match(await whyNot(() => clusterAt(urls, 'local')), 'the cluster has 5 nodes, and 3 are named');
-  });
-  await withNodes(await Promise.all([1, 1, 3].map((id) => fakeNode(id))), async (urls) => {
-    assert.match(await whyNot(() => clusterAt(urls, 'local')), 'both are node 1');
+  await withTestCluster({ nodes: 5 }, async (cluster) => {
+    assert.match(await whyNot(cluster.urls.slice(0, 3)), 'the cluster has 5 nodes, and 3 are named');
+    assert.match(await whyNot([...cluster.urls, cluster.node(1).url]), 'both are node 1');
   });
 });
 
-Clusters('are refused for fault experiments if chaos is off', async () => {
-  await withNodes(await three(), async (urls) => {
-    const cluster = await clusterAt(urls, 'local');
-    assert.match(await whyNot(() => checkChaos(cluster)), 'chaos is off, or this machine may not order it. Start');
-    await cluster.end();
-  });
-});
-
-Clusters('that are gone for good do not keep a client from stopping', async () => {
-  const gone = await withNodes(await three(), (urls) => clusterAt(urls, 'local'));
-  const options = { name: 'x', homes: [1, 2], moves: true, timeoutMs: 10_000, thinkMs: 0 };
-  const load = new Load(gone, () => performance.now(), options).start();
-  const writes = await load.stop(200);
-  assert.ok(writes.length > gone.nodes.length, 'they had asked every node');
-  assert.ok(writes.every(({ outcome }) => outcome !== 'acknowledged'));
-  await gone.end();
-});
+Clusters('that are gone for good do not keep a client from stopping', () =>
+  withTestCluster({}, async (cluster) => {
+    const gone = await clusterAt(cluster.urls, 'local');
+    await cluster.close();
+    // The clients' clock counts their attempts, so that a busy machine does not use up their patience.
+    let attempts = 0;
+    const options = { name: 'x', homes: [1, 2], moves: true, timeoutMs: 10_000, thinkMs: 0, onWrite: () => attempts++ };
+    const writes = await new Load(gone, () => attempts, options).start().stop(12);
+    assert.is(new Set(writes.map(({ node }) => node)).size, 3, 'they asked every node');
+    assert.ok(writes.length > gone.nodes.length);
+    assert.ok(writes.every(({ outcome }) => outcome !== 'acknowledged'));
+    await gone.end();
+  }),
+);
 
 const script = fileURLToPath(new URL('../../../scripts/experiment/main.js', import.meta.url));
 
-function experiment(...args: readonly string[]): Promise<{ readonly code: number | null; readonly output: string }> {
-  return new Promise((resolve) => {
-    const child = spawn(process.execPath, [script, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
-    let output = '';
-    for (const stream of [child.stdout, child.stderr])
-      stream.setEncoding('utf8').on('data', (text: string) => {
-        output += text;
-      });
-    child.on('close', (code) => resolve({ code, output }));
-  });
+async function experiment(...args: readonly string[]): Promise<{ code: number | null; output: string }> {
+  const { ends, text } = run(script, args, {});
+  return { code: await ends(), output: text() };
 }
 
-slow(Clusters)('that lose an acknowledged message are detected: exit code 1, and the run is saved', async () => {
+Clusters('without chaos are refused for experiments with faults', () =>
+  withTestCluster({}, async ({ urls }) => {
+    const out = mkdtempSync(join(tmpdir(), 'experiment-'));
+    const { code, output } = await experiment('leader-failure', '--urls', urls.join(), '--out', out);
+    assert.is(code, 2);
+    assert.match(output, 'chaos is off, or this machine may not order it. Start the cluster with npm start -- --chaos');
+  }),
+);
+
+Clusters('that lose an acknowledged message are detected: exit code 1, and the run is saved', async () => {
   const log: Message[] = [];
   await withNodes(await three({ log, shows: ({ id }) => id !== 7 }), async (urls) => {
     const out = mkdtempSync(join(tmpdir(), 'experiment-'));
@@ -188,7 +183,8 @@ Clusters('that are unreachable, and invalid arguments, give exit code 2', async 
   const unknown = await experiment('leadership');
   assert.is(unknown.code, 2);
   assert.match(unknown.output, 'EXPERIMENT: leadership; accepted: concurrency, ');
-  const nobody = await experiment('latency', '--urls', 'http://127.0.0.1:1,http://127.0.0.1:2,http://127.0.0.1:3');
+  const unused = [await unusedUrl(), await unusedUrl(), await unusedUrl()];
+  const nobody = await experiment('latency', '--urls', unused.join());
   assert.is(nobody.code, 2);
   assert.match(nobody.output, 'no node answers there');
 });

@@ -7,7 +7,6 @@ import * as assert from 'uvu/assert';
 import { warningsOf } from '../../../scripts/cluster/folder.ts';
 import { defaultOptions, planOf } from '../../../scripts/cluster/plan.ts';
 import { blockedPortWarning } from '../../../scripts/node/portAdvice.ts';
-import { withCluster } from '../../support/realCluster.ts';
 
 const Blocked = suite('blocked ports');
 
@@ -27,13 +26,6 @@ Blocked('are the same for the warning as for fetch', async () => {
     assert.is(blockedPortWarning(port) !== undefined, await isRefusedByFetch(port), `${port}`);
   }
 });
-
-Blocked('are reported in the log of a node', () =>
-  withCluster({ nodes: 1, env: { PORT: '10080' } }, async (cluster) => {
-    cluster.start();
-    assert.match((await cluster.node(1).logged('port_blocked')).msg, 'refuse port 10080');
-  }),
-);
 
 Blocked('are reported by npm start', () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'ports-'));

@@ -1,4 +1,3 @@
-import { spawn, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
@@ -12,20 +11,14 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { LogLevel } from '../../../scripts/node/config.ts';
 import { createLogger, type Logger, type LoggerOptions } from '../../../scripts/node/logger.ts';
-import { reasonAgainstTracing } from '../../../tools/torture/root/tracing.ts';
-import { allowed, needs } from '../../support/needs.ts';
-import { untilTrue } from '../../support/waiting.ts';
 
 const Lines = suite('logger');
 const Rotation = suite('log rotation');
-const Traced = allowed(reasonAgainstTracing()) ? Rotation : Rotation.skip;
-const RequestError = suite('a log file error');
-const Unread = suite('unread stdout');
+const Failure = suite('a log file error');
 
 type Line = Readonly<Record<string, unknown>>;
 
@@ -243,21 +236,6 @@ Rotation('starts a new line after one that a kill or a full disk cut short', asy
   assert.equal([cut, JSON.parse(next).event], ['{"event":"cut sh', 'next']);
 });
 
-Traced('keeps writing to a file that cannot be renamed, as on Windows while it is being read', () => {
-  const path = join(mkdtempSync(join(tmpdir(), 'logger-')), 'log');
-  const program = `
-    const { RotatingFile } = await import(${JSON.stringify(import.meta.resolve('../../../scripts/node/rotatingFile.js'))});
-    const told = (words) => process.stdout.write(words);
-    const file = new RotatingFile({ path: process.argv[1], maxBytes: 8, maxFiles: 3, onError: told, onRecovered: told });
-    for (const line of ['one', 'two', 'three', 'four']) file.write(line + '\\n');
-    file.drained(() => process.exit());
-  `;
-  const inject = ['-f', '-qq', '-o', '/dev/null', '-e', 'inject=rename:error=EBUSY'];
-  const node = [process.execPath, '--input-type=module', '--eval', program, path];
-  assert.is(spawnSync('strace', [...inject, ...node], { encoding: 'utf8' }).stdout, '');
-  assert.is(readFileSync(path, 'utf8'), 'one\ntwo\nthree\nfour\n');
-});
-
 Rotation('accepts a line larger than the file size limit', async () => {
   const { logger, folder, written } = aLogger({ maxBytes: 1_000, maxFiles: 3 });
   logger.write('info', 'small', '');
@@ -268,7 +246,7 @@ Rotation('accepts a line larger than the file size limit', async () => {
   assert.is(written('node_7.log.1')[0]?.event, 'large');
 });
 
-RequestError('is reported once on stdout, and the node keeps running', async () => {
+Failure('is reported once on stdout, and the node keeps running', async () => {
   const { logger, folder, shown } = aLogger();
   writeFileSync(folder, 'a file stands where the folder should be');
   for (let n = 0; n < 5; n++) {
@@ -280,7 +258,7 @@ RequestError('is reported once on stdout, and the node keeps running', async () 
   assert.is(events.filter((event) => event === 'e').length, 5);
 });
 
-RequestError('ends when the file is writable again, with a count of the lost lines', async () => {
+Failure('ends when the file is writable again, with a count of the lost lines', async () => {
   const { logger, folder, file, shown } = aLogger();
   writeFileSync(folder, '');
   for (let n = 0; n < 3; n++) logger.write('info', 'lost', '');
@@ -293,7 +271,7 @@ RequestError('ends when the file is writable again, with a count of the lost lin
   assert.is(recovered?.lost, 3);
 });
 
-RequestError('from a full disk is survived', async () => {
+Failure('from a full disk is survived', async () => {
   if (!existsSync('/dev/full')) return;
   const { logger, folder, file, shown } = aLogger();
   mkdirSync(folder);
@@ -307,40 +285,6 @@ RequestError('from a full disk is survived', async () => {
   assert.match(String(told?.msg), 'ENOSPC');
 });
 
-const talker = fileURLToPath(new URL('./talker.js', import.meta.url));
-for (const [what, command] of [
-  ['a pipe that is not read', (words: readonly string[]) => words],
-  [
-    'a terminal that is held',
-    (words: readonly string[]) => ['script', '--quiet', '--command', words.join(' '), '/dev/null'],
-  ],
-  [
-    "another user's terminal that is held",
-    (words: readonly string[]) => ['script', '--quiet', '--command', `${words.join(' ')} foreign`, '/dev/null'],
-  ],
-] as const) {
-  Unread(`never blocks on ${what}, and reports how many lines it dropped`, async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'logger-'));
-    const count = 8_000;
-    const [name = '', ...words] = command([process.execPath, talker, folder, `${count}`]);
-    if (name === 'script' && !needs('script')) return;
-    const child = spawn(name, words, { stdio: ['ignore', 'pipe', 'inherit'] });
-    await untilTrue('all is said', () => existsSync(join(folder, 'said')));
-    let text = '';
-    for await (const piece of child.stdout) text += String(piece);
-    const shown = linesIn(text);
-    const numbers = shown.filter(({ event }) => event === 'said').map(({ n }) => n);
-    assert.equal(numbers, [...numbers.keys()]);
-    assert.ok(numbers.length < 6_000, 'what waits is bounded');
-    const { event, lost } = shown.at(-1) ?? {};
-    assert.equal([event, lost], ['stdout_recovered', count - numbers.length]);
-    const written = linesIn(readFileSync(join(folder, 'node_7.log'), 'utf8'));
-    assert.is(written.length, count + 1, 'the file has them all');
-    rmSync(folder, { recursive: true });
-  });
-}
-
 Lines.run();
 Rotation.run();
-RequestError.run();
-Unread.run();
+Failure.run();

@@ -1,6 +1,4 @@
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
@@ -335,19 +333,6 @@ Missing('the quoted code names the location, the file and what it searched for',
   const work = (): unknown => lookedUp(asked, sources, file);
   assert.throws(work, (error: unknown) => error instanceof ReportInputError);
   assert.match(messageOf(work), 'a.tex:1, actors/clock.ts: nothing begins with "noSuchThing"');
-});
-
-Missing('LaTeX says what to install, and writes nothing', () => {
-  const out = join(mkdtempSync(join(tmpdir(), 'report-')), 'report.pdf');
-  const { status, stderr } = spawnSync(process.execPath, [join(built, 'scripts', 'report', 'main.js'), '--out', out], {
-    cwd: root,
-    encoding: 'utf8',
-    env: { ...process.env, PATH: '/nowhere' },
-  });
-  assert.is(status, 2);
-  assert.match(stderr, 'pdflatex is missing (Debian: texlive-latex-base)');
-  assert.match(stderr, 'apt-get install --no-install-recommends librsvg2-bin texlive-latex-base');
-  assert.not(existsSync(out));
 });
 
 // -------------------------------------------------------------------------------------------------------------- whole

@@ -57,18 +57,4 @@ Experiments('leave an existing cluster as they found it, even when interrupted',
   assert.is(await cluster.ends(), 0);
 });
 
-Experiments('with faults are refused by a cluster without chaos', async () => {
-  const { cluster, port } = await aCluster();
-  await cluster.says(/ready in/);
-  const urls = [0, 1, 2].map((offset) => `http://127.0.0.1:${port + offset}`).join();
-  const told = run(script, ['leader-failure', '--urls', urls, '--out', folder()], {});
-  assert.is(await told.ends(), 2);
-  assert.match(
-    told.text(),
-    'chaos is off, or this machine may not order it. Start the cluster with npm start -- --chaos',
-  );
-  cluster.child.kill('SIGTERM');
-  assert.is(await cluster.ends(), 0);
-});
-
 Experiments.run();

@@ -1,3 +1,5 @@
+/** `npm start` and a single node as users run them: their output, signals and exit codes. */
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -8,10 +10,10 @@ import * as assert from 'uvu/assert';
 import { prepareFolder } from '../../scripts/cluster/folder.ts';
 import { defaultOptions, planOf } from '../../scripts/cluster/plan.ts';
 import { aCluster, freePort, run, clusterScript as script } from '../support/clusterScript.ts';
-import { call, until } from '../support/realCluster.ts';
-import { slow } from '../support/seeds.ts';
+import { call, until, untilTrue, withCluster } from '../support/realCluster.ts';
 
-const Cluster = suite('cluster process');
+const Cluster = suite('npm start');
+const Node = suite('a node process');
 
 const serveScript = fileURLToPath(new URL('../../scripts/serve.js', import.meta.url));
 
@@ -37,7 +39,7 @@ Cluster('starts, reports readiness, and stops on Ctrl-C with exit code 0', async
   assert.is(last.node_id, port);
 });
 
-slow(Cluster)('reports a node that exited, and prints a command that restarts it', async () => {
+Cluster('reports a node that exited, and prints a command that restarts it', async () => {
   const { cluster, port, env } = await aCluster('--chaos');
   await cluster.says(/ready in/);
   const victim = port + 1;
@@ -56,7 +58,7 @@ slow(Cluster)('reports a node that exited, and prints a command that restarts it
   assert.is(await cluster.ends(), 0);
 });
 
-slow(Cluster)('explains what a node started alone is waiting for, and which commands help', async () => {
+Cluster('explains what a node started alone is waiting for, and which commands help', async () => {
   const port = await freePort();
   const folder = mkdtempSync(join(tmpdir(), 'cluster-'));
   const args = ['--port', `${port}`, '--data', join(folder, 'data')];
@@ -83,7 +85,29 @@ slow(Cluster)('explains what a node started alone is waiting for, and which comm
   }
 });
 
-Cluster('reports all configuration errors of a manually configured node', async () => {
+Cluster('stops its nodes gracefully even while they are starting', async () => {
+  const { cluster, port } = await aCluster();
+  await cluster.says(new RegExp(`  ${port + 2}  http`));
+  cluster.child.kill('SIGTERM');
+  assert.is(await cluster.ends(), 0, cluster.text());
+});
+
+/** A zombie process counts as ended too. */
+const hasEnded = (pid: string): boolean =>
+  /^(?:Z|$)/.test(spawnSync('ps', ['-o', 'stat=', '-p', pid], { encoding: 'utf8' }).stdout.trim());
+
+Cluster('takes its nodes along when it is killed', async () => {
+  const { cluster } = await aCluster();
+  await cluster.says(/ready in/);
+  cluster.child.kill('SIGKILL');
+  await cluster.ends();
+  const pids = [...cluster.text().matchAll(/ pid (\d+) /g)].map(([, pid = '']) => pid);
+  assert.is(pids.length, 3);
+  // A node's ports close some time before its process exits.
+  for (const pid of pids) await untilTrue(`process ${pid} to end`, () => hasEnded(pid));
+});
+
+Node('reports all errors in its configuration', async () => {
   const node = run(serveScript, [], { NODE_ID: '8001', PORT: 'x', PEERS: '8001@10.0.0.1:9001', SUSPECT_MS: '20' });
   assert.is(await node.ends(), 2);
   assert.match(node.text(), /PORT: x; accepted: integer 1\.\.65535/);
@@ -92,7 +116,7 @@ Cluster('reports all configuration errors of a manually configured node', async 
   assert.match(node.text(), '"event":"config_refused"');
 });
 
-Cluster('says which port is taken when a node cannot start', async () => {
+Node('says which port is taken when it cannot start', async () => {
   const port = await freePort();
   const folder = mkdtempSync(join(tmpdir(), 'node-'));
   const holder = createServer();
@@ -109,4 +133,22 @@ Cluster('says which port is taken when a node cannot start', async () => {
   assert.match(node.text(), '"event":"client_port_refused"');
 });
 
+Node('warns in its log about a port that fetch refuses', () =>
+  withCluster({ nodes: 1, env: { PORT: '10080' } }, async (cluster) => {
+    cluster.start();
+    assert.match((await cluster.node(1).logged('port_blocked')).msg, 'refuse port 10080');
+  }),
+);
+
+Node('says at startup that its limit on open files is too low', () =>
+  withCluster({ under: () => ['sh', '-c', 'ulimit -n 150; exec "$0" "$@"'] }, async (cluster) => {
+    cluster.start(1);
+    const { process } = cluster.node(1);
+    assert.is((await process?.ended)?.code, 1);
+    const advice = 'this process may open only 150 files, but needs at least 176: raise its limit (ulimit -n)';
+    assert.match(process?.stderr ?? '', advice);
+  }),
+);
+
 Cluster.run();
+Node.run();
