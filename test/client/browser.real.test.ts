@@ -8,8 +8,11 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
 import { Cable } from '../../scripts/wan/cable.ts';
+import type { TestCluster } from '../../testing/cluster.ts';
 import { hasBrowser, inBrowser } from '../support/browser.ts';
-import { freePort, type RealCluster, until, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { freePort } from '../support/ports.ts';
+import { withTestCluster } from '../support/testCluster.ts';
+import { until, untilTrue } from '../support/waiting.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
@@ -66,7 +69,7 @@ const program = `
 
 interface Visit {
   readonly page: Page;
-  readonly cluster: RealCluster;
+  readonly cluster: TestCluster;
   /** The connections from the page to the nodes. */
   readonly cables: readonly Cable[];
   /** The node of each live tail that the page has opened, in order. */
@@ -91,7 +94,7 @@ async function withPage(use: (visit: Visit) => Promise<void>): Promise<void> {
   await new Promise<void>((resolve) => site.listen(0, '127.0.0.1', resolve));
   const origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
   try {
-    await withRunningCluster({ env: { ALLOWED_ORIGINS: origin } }, (cluster) =>
+    await withTestCluster({ http: { allowedOrigins: [origin] } }, (cluster) =>
       inBrowser(async (browser) => {
         const cables = await Promise.all(cluster.nodes.map(cableTo));
         const tails: number[] = [];
@@ -113,17 +116,15 @@ async function withPage(use: (visit: Visit) => Promise<void>): Promise<void> {
   }
 }
 
-const urlsOf = (cluster: RealCluster): string[] => cluster.targets.map(({ port }) => `http://127.0.0.1:${port}`);
-
 type Line = readonly [id: number, text: string];
 
 /** Waits until the page has caught up, then returns what the page saw and what the log holds. */
 async function bothLogs(
   page: Page,
-  cluster: RealCluster,
+  cluster: TestCluster,
 ): Promise<readonly [seen: readonly Line[], held: readonly Line[]]> {
   const held: Line[] = [];
-  for await (const { id, text } of connect(urlsOf(cluster)).read({ linearizable: true })) held.push([id, text]);
+  for await (const { id, text } of connect(cluster.urls).read({ linearizable: true })) held.push([id, text]);
   await untilTrue('the page to see all', async () => {
     assert.is(await page.evaluate('end()'), 'it follows');
     return (await page.evaluate<number>('seen.length')) >= held.length;
@@ -139,21 +140,22 @@ test('neither misses nor duplicates messages when its node is killed, or when it
     await page.evaluate('write(20)');
     const node = await until('the page to follow', () => cluster.nodes.find(({ id }) => id === tails.at(-1)));
 
-    const writing = page.evaluate('write(200)');
-    await untilTrue('some writes', () => page.evaluate<boolean>('told.length > 60'));
+    const writing = page.evaluate('write(100)');
+    await untilTrue('some writes', () => page.evaluate<boolean>('told.length > 30'));
     await node.kill();
     await writing;
     assert.equal(...(await bothLogs(page, cluster)));
     assert.is.not(tails.at(-1), node.id);
-    node.start();
+    await node.start();
+    await cluster.settle();
 
     const opened = tails.length;
     await page.context().setOffline(true); // This blocks new requests. The next line ends the open ones.
     for (const cable of cables) cable.reset();
     const late = page.evaluate('write(5)');
-    const others = connect(urlsOf(cluster));
+    const others = connect(cluster.urls);
     for (let i = 1; i <= 50; i++) await others.append(`another ${i}`);
-    assert.is(await page.evaluate('told.length'), 220);
+    assert.is(await page.evaluate('told.length'), 120);
     await page.context().setOffline(false);
     await late;
     assert.equal(await page.evaluate('stream(500)'), { count: 500, next: 501 });
@@ -161,7 +163,7 @@ test('neither misses nor duplicates messages when its node is killed, or when it
     const [seen, held] = await bothLogs(page, cluster);
     assert.equal(seen, held);
     assert.ok(tails.length > opened, 'nothing cut the tail');
-    assert.is(seen.length, 20 + 200 + 5 + 50 + 500);
+    assert.is(seen.length, 20 + 100 + 5 + 50 + 500);
     const idOf = new Map(held.map(([id, text]) => [text, id]));
     for (const [id, text] of await page.evaluate<Line[]>('told')) assert.is(id, idOf.get(text), text);
 

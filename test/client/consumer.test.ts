@@ -1,25 +1,25 @@
-/** `consume()` at real nodes. */
-import { writeFileSync } from 'node:fs';
+/** `consume()` at a cluster of three nodes. */
 import { hostname } from 'node:os';
-import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Append, connect, type Delivery, type Log, type Options } from '../../client/node.ts';
-import { makeToken } from '../../http/auth/tokenFile.ts';
-import { longTimeouts, type RealCluster, type RealNode, untilTrue, withCluster } from '../support/realCluster.ts';
-import { SharedCluster } from '../support/sharedCluster.ts';
-import { blockEventLoop, pause } from '../support/waiting.ts';
+import type { Append, Delivery } from '../../client/node.ts';
+import type { TestClusterOptions } from '../../testing/cluster.ts';
+import { bearer, callAt, tokensFor } from '../support/nodeCalls.ts';
+import { slow } from '../support/seeds.ts';
+import { largeWrites } from '../support/testCluster.ts';
+import { pause, untilTrue } from '../support/waiting.ts';
 import { all, failureOf } from './outcomes.ts';
+import { type ClientOptions, clientTests, type World } from './world.ts';
 
-const Consumers = suite('client: consumers at real nodes');
-const shared = new SharedCluster(Consumers, { cables: true, env: longTimeouts });
+const Consumers = suite('client: consumers');
+const clientTest = clientTests(Consumers, largeWrites);
 
-const urlOf = ({ port }: RealNode): string => `http://127.0.0.1:${port}`;
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
+/** Blocks the event loop, without using the CPU. */
+const block = (ms: number): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 const never = new Promise<never>(() => {});
 
 interface Request {
-  readonly url: string;
   /** `claim`, `renew`, `ack` or `fail`. */
   readonly action: string;
   readonly body: { appends: Append[]; error?: string };
@@ -27,34 +27,20 @@ interface Request {
 }
 type Intercept = (request: Request, send: () => Promise<Response>) => Promise<Response>;
 
-/** A client that records its calls to groups, without the retries of those that have a key. With `first`, it starts at that node. */
-function aClient(
-  cluster: RealCluster,
-  { first, intercept, ...options }: Options & { first?: number; intercept?: Intercept } = {},
-) {
+/** A client that records its calls to groups, without the retries of those that have a key. */
+function aWorker({ client }: World, { intercept, ...options }: ClientOptions & { intercept?: Intercept } = {}) {
   const requests: Request[] = [];
-  const notices: string[] = [];
-  let hasStarted = first === undefined;
-  const log = connect(cluster.nodes.map(urlOf), {
-    ...options,
-    notice: (text) => notices.push(text),
-    fetch: (input, init) => {
-      const url = String(input);
-      hasStarted ||= !url.endsWith('/health');
-      if (!hasStarted && !url.startsWith(urlOf(cluster.node(first ?? 1)))) return Promise.reject(new Error('hidden'));
-      const [, action] = /\/v1\/groups\/[^/]+\/(\w+)/.exec(url) ?? [];
-      if (!action) return fetch(url, init);
-      const key = new Headers(init?.headers).get('idempotency-key');
-      const request = { url, action, key, body: JSON.parse(String(init?.body)) };
-      if (!key || !requests.some((earlier) => earlier.key === key)) requests.push(request);
-      return intercept ? intercept(request, () => fetch(url, init)) : fetch(url, init);
-    },
-  });
-  clients.push(log);
-  return { log, notices, sent: (name: string) => requests.filter(({ action }) => action === name) };
+  const recording: typeof fetch = (url, init) => {
+    const [, action] = /\/v1\/groups\/[^/]+\/(\w+)/.exec(String(url)) ?? [];
+    if (!action) return fetch(url, init);
+    const key = new Headers(init?.headers).get('idempotency-key');
+    const request = { action, key, body: JSON.parse(String(init?.body)) };
+    if (!key || !requests.some((earlier) => earlier.key === key)) requests.push(request);
+    return intercept ? intercept(request, () => fetch(url, init)) : fetch(url, init);
+  };
+  const sent = (name: string) => requests.filter(({ action }) => action === name);
+  return { ...client({ ...options, fetch: recording }), sent };
 }
-const clients: Log<string>[] = [];
-const closeClients = () => Promise.all(clients.splice(0).map((log) => log.close({ timeoutMs: 0 })));
 
 interface Status {
   readonly lag: number;
@@ -65,20 +51,17 @@ interface Status {
   readonly behind: readonly { worker: string | null; failures: number; error?: string }[];
 }
 
-function aWorld(cluster: RealCluster) {
-  const client = aClient(cluster);
-  const status = async (group: string, id = 2) =>
-    (await cluster.node(id).call(`/v1/groups/${group}`)).json as unknown as Status;
-  return {
-    ...client,
-    cluster,
-    status,
-    drained: (group: string) => untilTrue(`${group} to catch up`, async () => (await status(group)).lag === 0, 60_000),
-    values: async <V>(stream: string) => (await all(client.log.stream<V>(stream).read())).map(({ value }) => value),
-  };
+function withGroups(world: World) {
+  const status = async (group: string) =>
+    (await callAt(world.cluster.node(2), `/v1/groups/${group}`)).json as unknown as Status;
+  const drained = (group: string) => untilTrue(`${group} to catch up`, async () => (await status(group)).lag === 0);
+  return { ...world, ...aWorker(world), status, drained };
 }
-const test = (name: string, run: (world: ReturnType<typeof aWorld>) => Promise<void>): void =>
-  Consumers(name, () => shared.use((cluster) => run(aWorld(cluster)).finally(closeClients)));
+const test = (
+  name: string,
+  run: (world: ReturnType<typeof withGroups>) => Promise<void>,
+  own?: TestClusterOptions,
+): void => clientTest(name, (world) => run(withGroups(world)), own);
 
 /** A promise that the test resolves. */
 function aGate<T = void>() {
@@ -98,7 +81,7 @@ test('it creates the group, works on streams in parallel, and acknowledges each 
   const gate = aGate();
   const seen: Delivery<number>[] = [];
   const options = { streams: 'orders/*', concurrency: 2, leaseMs: 60_000, backoffMs: 7, tries: 3 };
-  const pool = log.consume<number>('billing', options, async (message) => {
+  log.consume<number>('billing', options, async (message) => {
     seen.push(message);
     await gate.opened;
     const { stream, value } = message;
@@ -113,8 +96,6 @@ test('it creates the group, works on streams in parallel, and acknowledges each 
   assert.is(await log.describeGroup('missing').catch(({ code }) => code), 'GROUP_NOT_FOUND');
   gate.open();
   await drained('billing');
-  await pool.stop();
-  await pool.done;
   assert.equal([await values('invoices/a'), await values('invoices/b'), await values('audit')].map(String), [
     '1,2,3',
     '1,2,3',
@@ -137,7 +118,7 @@ test('it starts from now, passes bytes, and with max 1 a handler sees its earlie
   assert.equal(await values('bytesOut'), [Uint8Array.of(9), Uint8Array.of(0, 1), Uint8Array.of(255, 2)]);
 });
 
-test('it acknowledges as much as fits in one write', async ({ log, sent, drained, values }) => {
+slow(test)('it acknowledges as much as fits in one write', async ({ log, sent, drained, values }) => {
   const half = 'é'.repeat(1024 * 1024 - 600);
   let tail = '-1';
   const cases: Record<string, (n: number, stream: string) => Append[]> = {
@@ -151,13 +132,12 @@ test('it acknowledges as much as fits in one write', async ({ log, sent, drained
     await log.stream(group).append([0, 1, 2]);
     const before = sent('ack').length;
     const seen: number[] = [];
-    const pool = log.consume<number>(group, { streams: group }, async ({ value }) => {
+    log.consume<number>(group, { streams: group }, async ({ value }) => {
       if (name === 'expected') tail = (await all(log.stream(`${group}/*`).read())).at(-1)?.offset ?? '-1';
       seen.push(value);
       return resultsOf(value, group);
     });
     await drained(group);
-    await pool.stop();
     assert.equal([seen, sent('ack').length - before, sent('fail')], [[0, 1, 2, 2], 2, []], name);
     const count = [0, 1, 2].flatMap((n) => resultsOf(n, group).flatMap((append) => append.values)).length;
     assert.is((await values(`${group}/*`)).length, count, name);
@@ -217,7 +197,7 @@ test('refused results fail the lease, and only the culprit becomes a dead letter
 
 test('a refused dead letter is reported, and the worker goes on', async ({ log, cluster, notices }) => {
   const headers = { 'Stream-Closed': 'true' };
-  await cluster.node(1).call('/v1/stream/dead/shut', { method: 'PUT', body: '', headers });
+  await callAt(cluster.node(1), '/v1/stream/dead/shut', { method: 'PUT', body: '', headers });
   await log.stream('shut/a').append(['fails']);
   const gate = aGate();
   log.consume('shut', { streams: 'shut/*', tries: 2, backoffMs: 0 }, ({ value }) =>
@@ -228,15 +208,26 @@ test('a refused dead letter is reported, and the worker goes on', async ({ log, 
   await gate.opened;
 });
 
-test('it renews a lease, even between handlers that never yield', async ({ log, sent, drained }) => {
-  await log.stream('slow').append(numbers(20));
-  let calls = 0;
-  log.consume('slow', { streams: 'slow', leaseMs: 3_000 }, () => {
-    calls++;
-    blockEventLoop(175);
+test('it renews a lease, even between handlers that never yield', async (world) => {
+  let renewals = 0;
+  const { log, sent } = aWorker(world, {
+    intercept: ({ action }, send) => (action === 'renew' ? send().finally(() => renewals++) : send()),
   });
-  await drained('slow');
-  assert.equal([calls, sent('ack').length, sent('renew').length > 0], [20, 1, true]);
+  await log.stream('slow').append(numbers(20));
+  let [calls, sentBefore] = [0, 0];
+  log.consume<number>('slow', { streams: 'slow', leaseMs: 1_000 }, async ({ value }) => {
+    calls++;
+    if (value === 0) {
+      await world.cluster.advance(500);
+      sentBefore = sent('renew').length;
+    } else if (value === 19) {
+      assert.ok(sent('renew').length > sentBefore, 'no renewal was sent');
+      await untilTrue('the renewal', () => renewals > sentBefore);
+      await world.cluster.advance(501);
+    } else if (sent('renew').length === sentBefore) block(60);
+  });
+  await world.drained('slow');
+  assert.equal([calls, sent('ack').length], [20, 1]);
 });
 
 test('a handler that takes too long fails, and what it returns later is dropped', async (world) => {
@@ -258,9 +249,10 @@ test('a handler that takes too long fails, and what it returns later is dropped'
   assert.equal([signals[0]?.reason.code, signals[1]?.aborted], ['TIMEOUT', false]);
 });
 
-test('a lost lease aborts the signal, and its results are dropped', async ({ cluster, status, drained, values }) => {
+test('a lost lease aborts the signal, and its results are dropped', async (world) => {
+  const { cluster, status, drained, values } = world;
   const expired = aGate();
-  const { log } = aClient(cluster, {
+  const { log } = aWorker(world, {
     intercept: async ({ action }, send) => (action === 'renew' ? expired.opened.then(send) : send()),
   });
   await log.stream('lost').append([1, 2, 3]);
@@ -270,15 +262,17 @@ test('a lost lease aborts the signal, and its results are dropped', async ({ clu
     signal = message.signal;
     return never;
   });
-  await untilTrue('the lease to run out', async () => !!signal && (await status('lost')).behind[0]?.failures === 1);
+  await untilTrue('the second message', () => !!signal);
+  await cluster.advance(1_000);
+  await untilTrue('the lease to run out', async () => (await status('lost')).behind[0]?.failures === 1);
   expired.open();
   await drained('lost');
   assert.equal([signal?.reason.code, await values('lostOut')], ['LEASE_LOST', [1, 2, 3]]);
 });
 
-test('an acknowledgement whose answer is lost is repeated with its key', async ({ cluster, values }) => {
+test('an acknowledgement whose answer is lost is repeated with its key', async (world) => {
   const keys: unknown[] = [];
-  const { log, notices } = aClient(cluster, {
+  const { log, notices } = aWorker(world, {
     intercept: async ({ action, key }, send) => {
       const response = await send();
       if (action === 'ack' && keys.push(key) === 1) throw new Error('the answer was lost');
@@ -292,16 +286,18 @@ test('an acknowledgement whose answer is lost is repeated with its key', async (
   });
   await pool.done;
   assert.ok(keys[0] && keys[0] === keys[1]);
-  assert.equal([await values('twiceOut'), notices.filter((text) => text.startsWith('group'))], [[1], []]);
+  assert.equal([await world.values('twiceOut'), notices.filter((text) => text.startsWith('group'))], [[1], []]);
 });
 
 test('stop() and close() finish the current message, and give the others back', async (world) => {
-  const { cluster, status, values } = world;
+  const { status, values } = world;
   await world.log.stream('stops').append([1, 2, 3, 4]);
   for (const [i, how] of ['stop', 'close'].entries()) {
-    const { log } = aClient(cluster);
+    const { log } = aWorker(world);
     const [started, gate] = [aGate(), aGate()];
-    const pool = log.session().consume('stops', { streams: 'stops', concurrency: 2 }, async (message) => {
+    // stop() also waits for an idle worker, whose claim gets a second of grace. close() stops the workers in the same way.
+    const concurrency = how === 'stop' ? 2 : 1;
+    const pool = log.session().consume('stops', { streams: 'stops', concurrency }, async (message) => {
       started.open();
       await gate.opened;
       return copyTo('stopsOut')(message);
@@ -315,7 +311,7 @@ test('stop() and close() finish the current message, and give the others back', 
     await pool.done;
   }
 
-  const { log } = aClient(cluster);
+  const { log } = aWorker(world);
   await log.consume('stops', { streams: 'stops' }, async () => {
     void log.close();
     await log.append('too late');
@@ -324,8 +320,8 @@ test('stop() and close() finish the current message, and give the others back', 
   assert.throws(() => log.consume('stops', { streams: 'stops' }, () => {}), /the client was closed/);
 });
 
-test('stop() gives back a lease whose answer is on its way', async ({ cluster, status }) => {
-  const { log, sent } = aClient(cluster, {
+test('stop() gives back a lease whose answer is on its way', async (world) => {
+  const { log, sent } = aWorker(world, {
     intercept: async ({ action }, send) => {
       const response = await send();
       if (action === 'claim') void pool.stop();
@@ -336,12 +332,12 @@ test('stop() gives back a lease whose answer is on its way', async ({ cluster, s
   await log.stream('onItsWay').append([1]);
   const pool = log.consume('onItsWay', { streams: 'onItsWay' }, () => Promise.reject(new Error('not to be called')));
   await pool.done;
-  const { lag, leased } = await status('onItsWay');
+  const { lag, leased } = await world.status('onItsWay');
   assert.equal([lag, leased, sent('ack').length, sent('fail')], [1, 0, 1, []]);
 });
 
-test('stop() and close() reject done if they cannot finish', async ({ cluster }) => {
-  const { log } = aClient(cluster, {
+test('stop() and close() reject done if they cannot finish', async (world) => {
+  const { log } = aWorker(world, {
     timeoutMs: 200,
     intercept: ({ action }, send) => (action === 'ack' ? Promise.reject(new Error('no network')) : send()),
   });
@@ -377,75 +373,62 @@ test('a missing group and bad options end it, without an unhandled rejection', a
     assert.throws(() => log.consume('bad', { streams: 'bad', ...options }, () => {}), /must be positive/);
   assert.throws(() => log.consume('..', { streams: 'bad' }, () => {}), /not a group name/);
 
-  await cluster.node(1).call('/v1/groups/doomed', { method: 'DELETE' });
+  await callAt(cluster.node(1), '/v1/groups/doomed', { method: 'DELETE' });
   await untilTrue('the notice', () => notices.some((text) => text.startsWith('group doomed: Group not found')));
   assert.is((await failureOf(pool.stop())).code, 'GROUP_NOT_FOUND');
 });
 
-test('idle workers leave a node that is frozen or cut off', async ({ cluster, drained }) => {
-  const writer = connect(urlOf(cluster.node(3)));
-  for (const [i, fault] of [() => cluster.pause(1), () => cluster.cut(1)].entries()) {
-    const worker = aClient(cluster, { first: 1 });
-    const pool = worker.log.consume('moves', { streams: 'moves' }, copyTo('movesOut'));
-    await untilTrue('a claim at node 1', () => !!worker.sent('claim')[0]?.url.startsWith(urlOf(cluster.node(1))));
-    fault();
-    await writer.stream('moves').append([i]);
-    await drained('moves');
-    assert.match(worker.notices.join(), 'switching to');
-    cluster.resume(1);
-    cluster.heal();
-    await Promise.all([pool.stop(), cluster.ready()]);
-  }
-  assert.is((await all(writer.stream('movesOut').read())).length, 2);
-});
+test(
+  'a failover redelivers nothing, and an outage is waited out',
+  async (world) => {
+    const { cluster, drained, values } = world;
+    const { log, notices } = aWorker(world, { first: cluster.leader, timeoutMs: 100 });
+    const streams = numbers(4).map((i) => `steady/${i}`);
+    const fill = (values: number[]) =>
+      log.appendAll(
+        streams.map((stream) => ({ stream, values })),
+        { timeoutMs: 60_000 },
+      );
+    await fill(numbers(10));
+    const gate = aGate();
+    let calls = 0;
+    log.consume('steady', { streams: 'steady/*', concurrency: 4, max: 3, leaseMs: 60_000 }, async (message) => {
+      calls++;
+      await gate.opened;
+      return copyTo(message.stream.replace('steady', 'steadyOut'))(message);
+    });
+    await untilTrue('four leases', () => calls === 4);
+    await cluster.leader.kill();
+    gate.open();
+    await cluster.settle();
+    await drained('steady');
 
-test('a failover redelivers nothing, and an outage is waited out', async ({ cluster, drained, values }) => {
-  const { log, notices } = aClient(cluster, { first: 3, timeoutMs: 100 });
-  const streams = numbers(4).map((i) => `steady/${i}`);
-  const fill = (values: number[]) =>
-    log.appendAll(
-      streams.map((stream) => ({ stream, values })),
-      { timeoutMs: 60_000 },
-    );
-  await fill(numbers(10));
-  const gate = aGate();
-  let calls = 0;
-  log.consume('steady', { streams: 'steady/*', concurrency: 4, max: 3, leaseMs: 60_000 }, async (message) => {
-    calls++;
-    await gate.opened;
-    return copyTo(message.stream.replace('steady', 'steadyOut'))(message);
-  });
-  await untilTrue('four leases', () => calls === 4);
-  await cluster.kill(3);
-  gate.open();
-  await drained('steady');
+    await Promise.all(cluster.nodes.map((node) => node.kill()));
+    const before = notices.length;
+    await untilTrue('many retries', () => notices.length > before + 30);
+    for (const node of cluster.nodes) await node.start();
+    await cluster.settle();
+    await fill([10]);
+    await drained('steady');
+    for (const i of numbers(4)) assert.equal(await values(`steadyOut/${i}`), numbers(11));
+    assert.is(calls, 44);
+  },
+  {},
+);
 
-  await Promise.all([cluster.kill(1), cluster.kill(2)]);
-  const before = notices.length;
-  await untilTrue('many retries', () => notices.length > before + 30);
-  cluster.start();
-  await cluster.ready();
-  await fill([10]);
-  await drained('steady');
-  for (const i of numbers(4)) assert.equal(await values(`steadyOut/${i}`), numbers(11));
-  assert.is(calls, 44);
-});
+const [guarded, token = ''] = tokensFor(['read:in', 'write:in', 'write:dead/allowed']);
 
-Consumers('a missing right rejects done, and leaves no lease behind', () =>
-  withCluster({ nodes: 1 }, async (cluster) => {
-    const node = cluster.node(1);
-    const { token, line } = makeToken('worker', ['read:in', 'write:in', 'write:dead/allowed']);
-    writeFileSync(join(cluster.folder, 'tokens'), line);
-    Object.assign(node.env, { TOKENS_FILE: join(cluster.folder, 'tokens') });
-    cluster.start();
-    await cluster.ready();
-    const log = connect(urlOf(node), { auth: token });
+test(
+  'a missing right rejects done, and leaves no lease behind',
+  async ({ cluster, client }) => {
+    const { log } = client({ auth: token });
     await log.stream('in').append([1]);
     for (const group of ['forbidden', 'allowed'])
       assert.is((await failureOf(log.consume(group, { streams: 'in' }, copyTo('out')).done)).code, 'RIGHT_MISSING');
-    const { json } = await node.call('/v1/groups/allowed', { headers: { Authorization: `Bearer ${token}` } });
+    const { json } = await callAt(cluster.leader, '/v1/groups/allowed', { headers: bearer(token) });
     assert.equal([json.lag, json.leased], [1, 0]);
-  }),
+  },
+  guarded,
 );
 
 Consumers.run();

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { longTimeouts, withRunningCluster } from '../support/realCluster.ts';
+import { withTestCluster } from '../support/testCluster.ts';
 
 const Examples = suite('client: examples');
 
@@ -40,7 +40,7 @@ Examples('compile strictly, and print what they should', async () => {
     symlinkSync(join(root, 'node_modules', 'undici-types'), join(folder, 'node_modules', 'undici-types'));
     symlinkSync(join(root, 'node_modules', 'xstate'), join(folder, 'node_modules', 'xstate'));
     writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
-    await withRunningCluster({ env: longTimeouts }, async (cluster) => {
+    await withTestCluster({}, async (cluster) => {
       const programs = expected.flatMap(([page, ...printed]) => {
         const codes = codeIn(page);
         assert.is(codes.length, printed.length, page);

@@ -1,8 +1,19 @@
-/** `follow()` at nodes that keep the connection open and deliver nothing. The nodes are real servers with logs in memory. */
+/**
+ * Readers and workers at nodes and proxies that keep the connection open and deliver nothing. The client takes several seconds of
+ * real time to notice that, so the cases run side by side.
+ */
+import { request } from 'node:http';
+import { createGzip } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Message } from '../../client/node.ts';
-import { anHttpWorld, type HttpWorld, inWorld, until } from '../support/httpWorld.ts';
+import { anHttpWorld, type HttpWorld, until } from '../support/httpWorld.ts';
+import { atNodes } from '../support/nodeCalls.ts';
+import { untilTrue } from '../support/waiting.ts';
+import { event, fakeNodes, never, raw, says } from './falseNodes.ts';
+import { all } from './outcomes.ts';
+import { withServer } from './proxy.ts';
+import { withClients } from './world.ts';
 
 const Follow = suite('client: follow');
 
@@ -24,17 +35,18 @@ async function inScene(use: (scene: Scene) => Promise<void>, { hasBalancer = fal
   for (const { node } of worlds) node.fill(['first']);
   const notices: string[] = [];
   const healthUrls: string[] = [];
-  let requests = 0;
+  let balanced = worlds[0];
   const log = connect(hasBalancer ? 'http://balancer.test' : worlds.map(({ url }) => url), {
     notice: (text) => notices.push(text),
     fetch: (url, init) => {
       if (String(url).endsWith('/health')) healthUrls.push(String(url));
-      return fetch(String(url).replace('http://balancer.test', worlds[requests++ === 0 ? 0 : 1].url), init);
+      return fetch(String(url).replace('http://balancer.test', balanced.url), init);
     },
   });
   try {
     const messages: Messages = log.follow()[Symbol.asyncIterator]();
     await messages.next();
+    balanced = worlds[1];
     const [own, other] = worlds[0].node.listeners.size > 0 ? worlds : [worlds[1], worlds[0]];
     const nextId = messages.next().then(({ value }) => value?.id);
     const checksSoFar = (): number => healthUrls.filter((url) => url === `${own.url}/health`).length;
@@ -58,15 +70,87 @@ const cutOff = ({ node }: HttpWorld): void => {
   node.statusPatch = { leaderId: null };
 };
 
-/** Each case waits several seconds for the reader's checks, so they run side by side. */
-const cases: Readonly<Record<string, () => Promise<void>>> = {
-  'leaves a node that has lost the majority, with a notice': () =>
-    inScene(async ({ own, other, notices, nextId }) => {
-      cutOff(own);
-      other.node.fill(['second']);
-      assert.is(await soon(nextId), 2);
-      assert.match(notices.join(), new RegExp(`${own.url}: .*cut off from the majority; switching to ${other.url}`));
+/** Each kind of reader waits at node 1, which is then cut off. If it is paused, its clients hear nothing from it either. */
+const leaving = (isPaused: boolean, reason: string) =>
+  atNodes(([one], cluster) =>
+    withClients(cluster, async ({ client }) => {
+      let isSilent = false;
+      const waiting = new Set<string>();
+      const waitingAt = (path: string) =>
+        client({
+          first: one,
+          fetch: async (url, init) => {
+            const isOwn = String(url).startsWith(`${one.url}/`);
+            if (isOwn && String(url).includes(path)) waiting.add(path);
+            const response = await fetch(url, init);
+            return isOwn && isSilent ? fakeNodes(never).fetch(`${one.url}/paused`, init) : response;
+          },
+        });
+      const { log } = client({ first: cluster.leader });
+      await Promise.all([log.append('before'), log.stream('in').append(['before'])]);
+      const [tail, follower, worker] = [waitingAt('/messages'), waitingAt('long-poll'), waitingAt('/claim')];
+      const messages = tail.log.follow()[Symbol.asyncIterator]();
+      await messages.next();
+      const next = [messages.next(), follower.log.stream('in').follow({ after: 'now' })[Symbol.asyncIterator]().next()];
+      worker.log.consume('moves', { streams: 'in', from: 'now' }, ({ value }) => [
+        { stream: 'out/1', values: [value] },
+      ]);
+      await untilTrue('all three to wait', () => waiting.size === 3);
+      cluster.cut(one.id);
+      isSilent = isPaused;
+      await Promise.all([log.append('after'), log.stream('in').append(['after'])]);
+      for (const { value } of await soon(Promise.all(next))) assert.is(value.value, 'after');
+      await soon(log.stream('out/*').follow()[Symbol.asyncIterator]().next());
+      assert.equal(
+        (await all(log.stream('out/*').read())).map(({ value }) => value),
+        ['after'],
+      );
+      for (const { notices } of [tail, follower, worker])
+        assert.match(notices.join('\n'), new RegExp(`^${one.url}: .*${reason}; switching to http`, 'm'));
     }),
+  );
+
+/** The proxy, like most, buffers small chunks while it compresses. */
+const compressed = (isPolite: boolean) =>
+  atNodes(
+    ([{ port }]) =>
+      withServer(
+        (req, res) => {
+          const { method, url: path, headers } = req;
+          const onward = request({ host: '127.0.0.1', port, method, path, headers }, (answer) => {
+            const keep = isPolite && /no-transform/.test(answer.headers['cache-control'] ?? '');
+            const { 'content-length': _length, ...others } = answer.headers;
+            res.writeHead(answer.statusCode ?? 502, keep ? answer.headers : { ...others, 'content-encoding': 'gzip' });
+            res.flushHeaders();
+            answer.on('error', () => res.destroy());
+            (keep ? answer : answer.pipe(createGzip())).pipe(res);
+          });
+          onward.on('error', () => res.destroy());
+          res.on('close', () => onward.destroy());
+          req.pipe(onward);
+        },
+        async (url) => {
+          const notices: string[] = [];
+          const log = connect(url, { notice: (text) => notices.push(text) });
+          await log.append('first');
+          const seen: string[] = [];
+          for await (const { text } of log.follow()) {
+            if (seen.push(text) === 3) break;
+            void log.append(`live ${seen.length}`);
+          }
+          await log.close();
+          assert.equal(seen, ['first', 'live 1', 'live 2']);
+          assert.is(notices.join().includes('buffers live messages'), !isPolite);
+        },
+      ),
+    { nodes: 1 },
+  );
+
+const cases: Readonly<Record<string, () => Promise<void>>> = {
+  'leaves a node that is cut off, as do stream followers and idle workers': leaving(false, 'cut off from the majority'),
+  'leaves a node that is paused, as do stream followers and idle workers': leaving(true, 'did not answer in time'),
+  'gets live messages through a compressing proxy that honours no-transform': compressed(true),
+  'gets live messages through a compressing proxy that ignores no-transform': compressed(false),
   'leaves a node that calls itself healthy but falls behind': () =>
     inScene(async ({ other, nextId }) => {
       other.node.fill(['second']);
@@ -94,6 +178,16 @@ const cases: Readonly<Record<string, () => Promise<void>>> = {
       assert.equal([await soon(nextId), notices.length, other.node.reads], [2, 1, []]);
       assert.match(notices.join(), 'no other address is healthy');
     }),
+  'misses nothing with `last: 0` behind a proxy that holds tails back': async () => {
+    let tails = 0;
+    const { fetch } = fakeNodes(({ headers, query }) => {
+      if (headers.get('accept') === 'application/json') return says(200, `[${raw(4)}]`);
+      if (headers.get('accept') !== 'text/event-stream') return says(200, query.get('after') === '4' ? raw(5) : '');
+      if (++tails > 1) return says(200, event(6));
+      return new Response(new ReadableStream(), { headers: { 'Lamport-Time': '40' } });
+    });
+    for await (const { id } of connect('http://a.test', { fetch }).follow({ last: 0, limit: 1 })) assert.is(id, 5);
+  },
 };
 let outcomes: readonly Promise<void>[] | undefined;
 Object.keys(cases).forEach((name, i) => {
@@ -103,28 +197,5 @@ Object.keys(cases).forEach((name, i) => {
     return outcomes[i];
   });
 });
-
-Follow(
-  'ends without a heartbeat when it is returned, aborted or closed while it waits',
-  inWorld(
-    async ({ url, node }) => {
-      node.fill(['first']);
-      for (const way of ['return', 'abort', 'close'] as const) {
-        const log = connect(url);
-        const stop = new AbortController();
-        const messages: Messages = log.follow({ signal: stop.signal })[Symbol.asyncIterator]();
-        await messages.next();
-        const pending = messages.next().catch(({ code }) => code);
-        await new Promise(setImmediate);
-        const end = { return: () => messages.return?.(), abort: () => stop.abort(), close: () => log.close() }[way];
-        await soon(Promise.resolve<unknown>(end()));
-        assert.equal(await soon(pending), way === 'abort' ? 'ABORTED' : { done: true, value: undefined });
-        assert.is((await messages.next()).done, true);
-        await until(() => node.listeners.size === 0, 'the tail to close');
-      }
-    },
-    { limits: { heartbeatMs: 600_000 } },
-  ),
-);
 
 Follow.run();

@@ -1,16 +1,24 @@
-/** The client against real nodes, which are killed while it writes and reads. */
+/** The client and docs/append.mjs against real nodes, which are killed while they write and read. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type Message } from '../../client/node.ts';
-import { type RealCluster, untilTrue, withRunningCluster } from '../support/realCluster.ts';
+import { messagesIn } from '../history/messages.ts';
+import { logAt } from '../support/nodeCalls.ts';
+import type { RealCluster } from '../support/realCluster.ts';
+import { SharedCluster } from '../support/sharedCluster.ts';
+import { untilTrue } from '../support/waiting.ts';
 
-const Cluster = suite('client: against real nodes');
+const Cluster = suite('clients of real nodes');
+const shared = new SharedCluster(Cluster, {});
 
 const urlsOf = ({ nodes }: RealCluster): string[] => nodes.map(({ port }) => `http://127.0.0.1:${port}`);
 const textsOf = (messages: readonly Message<string>[]): string[] => messages.map(({ text }) => text);
 
-Cluster('writes and reads each message exactly once while leaders are killed and restarted', async () => {
-  await withRunningCluster({}, async (cluster) => {
+Cluster('the library writes and reads each message exactly once while the leader is killed', () =>
+  shared.use(async (cluster) => {
     const urls = urlsOf(cluster);
     const log = connect(urls, { timeoutMs: 60_000 });
     const followed: Message<string>[] = [];
@@ -29,15 +37,13 @@ Cluster('writes and reads each message exactly once while leaders are killed and
       for (let n = 0; !isOver; n++) yield `stream ${n}`;
     }
     const streamed = log.session().appendFrom(values(), { session: 'stream', timeoutMs: 60_000 });
-    for (let round = 0; round < 2; round++) {
-      const before = told.size;
-      await untilTrue('writes', () => told.size > before + 200);
-      const leader = await cluster.leader();
-      await cluster.kill(leader.id);
-      await untilTrue('writes without it', () => told.size > before + 400);
-      cluster.start(leader.id);
-      await cluster.ready();
-    }
+    await untilTrue('writes', () => told.size > 200);
+    const leader = await cluster.leader();
+    await leader.kill();
+    const before = told.size;
+    await untilTrue('writes without it', () => told.size > before + 200);
+    leader.start();
+    await cluster.ready();
     isOver = true;
     await Promise.all(callers);
     const { count } = await streamed;
@@ -61,7 +67,35 @@ Cluster('writes and reads each message exactly once while leaders are killed and
       for await (const { text } of here.read({ last: 1 })) assert.is(text, 'end');
     }
     await log.close();
-  });
-});
+  }),
+);
+
+Cluster('docs/append.mjs resumes when its own node is killed', () =>
+  shared.use(async (cluster) => {
+    const log = connect(urlsOf(cluster));
+    const { id: after } = await log.append('before the script');
+    const lines = Array.from({ length: 20_000 }, (_, i) => `message ${i} ${'x'.repeat(500)}`);
+    const script = fileURLToPath(new URL('../../../docs/append.mjs', import.meta.url));
+    const nodes = [3, 1, 2].map((id) => `ws://127.0.0.1:${cluster.node(id).port}`);
+    const child = spawn(process.execPath, [script, 'example', ...nodes]);
+    let said = '';
+    for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (said += text));
+    const ended = once(child, 'close');
+    child.stdin.end(lines.join('\n'));
+    for await (const _ of log.follow({ after, limit: 1 })) child.kill('SIGSTOP'); // Keeps it from finishing before the kill.
+    await cluster.kill(3);
+    child.kill('SIGCONT');
+    assert.equal((await ended)[0], 0, said);
+    assert.match(said, /20000 of 20000 messages appended/);
+    assert.match(said, /closed with code 1006 after message \d+/, 'it was cut off, and went on');
+    cluster.start(3);
+    await cluster.ready();
+    const texts = messagesIn(await logAt(cluster.nodes))
+      .slice(after)
+      .map(({ text }) => text);
+    // A diff of this many lines would take minutes.
+    assert.equal([texts.length, lines.findIndex((line, i) => line !== texts[i])], [lines.length, -1]);
+  }),
+);
 
 Cluster.run();

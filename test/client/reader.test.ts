@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, json, type Log, LogError, type Message, type ReadOptions } from '../../client/index.ts';
+import { inWorld, until } from '../support/httpWorld.ts';
 import { breaks, event, fakeNodes, type Reply, raw, says } from './falseNodes.ts';
 
 const Readers = suite('client: readers');
@@ -186,5 +187,30 @@ Readers('of a single message return it, or undefined if it does not exist', asyn
   assert.is(await log.get(4), undefined);
   assert.is(await log.relation(1, 2), 'before');
 });
+
+Readers(
+  'of a live tail end without a heartbeat when they are returned, aborted or closed while they wait',
+  inWorld(
+    async ({ url, node }) => {
+      node.fill(['first']);
+      for (const way of ['return', 'abort', 'close'] as const) {
+        const log = connect(url);
+        const stop = new AbortController();
+        const messages: AsyncIterator<Message<string>> = log.follow({ signal: stop.signal })[Symbol.asyncIterator]();
+        await messages.next();
+        const pending = messages.next().catch(({ code }) => code);
+        await new Promise(setImmediate);
+        const end = { return: () => messages.return?.(), abort: () => stop.abort(), close: () => log.close() }[way];
+        let hasEnded = false;
+        void Promise.all([end(), pending]).then(() => (hasEnded = true));
+        await until(() => hasEnded, 'the reader to end');
+        assert.equal(await pending, way === 'abort' ? 'ABORTED' : { done: true, value: undefined });
+        assert.is((await messages.next()).done, true);
+        await until(() => node.listeners.size === 0, 'the tail to close');
+      }
+    },
+    { limits: { heartbeatMs: 600_000 } },
+  ),
+);
 
 Readers.run();

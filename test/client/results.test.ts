@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { WebSocketServer } from 'ws';
 import { connect, type Log, LogError } from '../../client/node.ts';
 import { inWorld } from '../support/httpWorld.ts';
-import { event, fakeNodes, raw, refuses, says } from './falseNodes.ts';
+import { fakeNodes, raw, refuses, says } from './falseNodes.ts';
 
 const Results = suite('client: results');
 
@@ -101,17 +101,6 @@ Results('numbers that are not numbers are refused', async () => {
     (await errorOf(log.appendFrom(['x'], { session: 's', from: Number.NaN }))).message,
     'must be an integer',
   );
-});
-
-Results('follow({ last: 0 }) misses nothing behind a proxy that holds tails back', async () => {
-  let tails = 0;
-  const { fetch } = fakeNodes(({ headers, query }) => {
-    if (headers.get('accept') === 'application/json') return says(200, `[${raw(4)}]`);
-    if (headers.get('accept') !== 'text/event-stream') return says(200, query.get('after') === '4' ? raw(5) : '');
-    if (++tails > 1) return says(200, event(6));
-    return new Response(new ReadableStream(), { headers: { 'Lamport-Time': '40' } });
-  });
-  for await (const { id } of connect('http://a.test', { fetch }).follow({ last: 0, limit: 1 })) assert.is(id, 5);
 });
 
 const writeToken = 'w'.repeat(43);

@@ -20,9 +20,12 @@ const answers =
   () =>
     says(status, body);
 
+/** The client pauses only after it has tried every address, so with this many it retries at once. */
+const urls = [...'abcdefg'].map((host) => `http://${host}.test`);
+
 function clientOf(...replies: readonly Reply[]) {
   const { fetch, asked } = fakeNodes(...replies);
-  const log: Log<string> = connect('http://127.0.0.1:1', { fetch, bookmark: 'log-1@3' });
+  const log: Log<string> = connect(urls, { fetch, bookmark: 'log-1@3' });
   return { log, stream: log.stream<number>('a'), asked };
 }
 

@@ -2,6 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, json, type LogError } from '../../client/index.ts';
+import { someOf } from '../support/seeds.ts';
 import { breaks, fakeNodes, never, refuses, says, takes } from './falseNodes.ts';
 
 const Writes = suite('client: writes');
@@ -45,13 +46,22 @@ Writes('keep their idempotency key across retries and nodes', async () => {
 Writes('report their outcome when no node accepts them in time', async () => {
   const unknown = (): Response => says(503, { code: 'OUTCOME_UNKNOWN', error: 'Unknown', outcome: 'unknown' });
   const noLeader = (): Response => says(503, { code: 'NO_LEADER', error: 'No leader', outcome: 'not_done' });
-  const within = { timeoutMs: 400 };
-  is(await errorOf(connect(a, { fetch: fakeNodes(refuses).fetch }).append('x', within)), 'UNREACHABLE', 'not_done');
-  is(await errorOf(connect(a, { fetch: fakeNodes(noLeader).fetch }).append('x', within)), 'NO_LEADER', 'not_done');
-  is(await errorOf(connect(a, { fetch: fakeNodes(unknown, noLeader).fetch }).append('x', within)), 'NO_LEADER', 'unknown'); // biome-ignore format: one line
-  is(await errorOf(connect(a, { fetch: fakeNodes(never).fetch }).append('x', within)), 'TIMEOUT', 'unknown');
   const cutOff = (): Response => says(200, '{"messages":[{"id"');
-  is(await errorOf(connect(a, { fetch: fakeNodes(cutOff).fetch }).append('x', within)), 'UNREACHABLE', 'done');
+  const cases = [
+    [[refuses], 'UNREACHABLE', 'not_done'],
+    [[noLeader], 'NO_LEADER', 'not_done'],
+    [[unknown, noLeader], 'NO_LEADER', 'unknown'],
+    [[never], 'TIMEOUT', 'unknown'],
+    [[cutOff], 'UNREACHABLE', 'done'],
+  ] as const;
+  await Promise.all(
+    cases.map(async ([replies, ...expected]) =>
+      is(
+        await errorOf(connect(a, { fetch: fakeNodes(...replies).fetch }).append('x', { timeoutMs: 400 })),
+        ...expected,
+      ),
+    ),
+  );
 });
 
 Writes('are not_done without a leader, because no node is asked to wait longer than the caller', async () => {
@@ -94,7 +104,7 @@ Writes('are split into requests that a node accepts', async () => {
 });
 
 Writes('are joined into bodies of at most 1,000,000 bytes, which nginx lets through by default', async () => {
-  for (const text of ['x'.repeat(997), '€'.repeat(333), '\n'.repeat(500)]) {
+  for (const text of someOf(['€'.repeat(333), 'x'.repeat(997), '\n'.repeat(500)])) {
     const { fetch, asked } = fakeNodes(takes());
     const log = connect(a, { fetch });
     await Promise.all(Array.from({ length: 3_000 }, () => log.append(text)));

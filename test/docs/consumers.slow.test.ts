@@ -1,11 +1,11 @@
-/** Runs the curl examples of docs/consumers.md against a real node. */
+/** Runs the curl examples of docs/consumers.md against a node. */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { needs } from '../support/needs.ts';
-import { withRunningCluster } from '../support/realCluster.ts';
+import { atNodes, callAt } from '../support/nodeCalls.ts';
 
 const page = readFileSync(new URL('../../../docs/consumers.md', import.meta.url), 'utf8');
 const examples = [...page.matchAll(/^\$ (curl .*)\n(\{.*)?/gm)].map(([, command = '', shown = '']) => ({
@@ -24,9 +24,9 @@ const blurred = (text: string): string =>
 
 const Page = suite('docs/consumers.md');
 
-(needs('curl') ? Page : Page.skip)('shows what its curl commands print', () =>
-  withRunningCluster({ nodes: 1 }, async ({ nodes: [node] }) => {
-    assert.ok(node);
+(needs('curl') ? Page : Page.skip)(
+  'shows what its curl commands print',
+  atNodes(async ([node]) => {
     assert.ok(examples.length >= 5);
     // Like a reader, the test sends back the receipts that it really got.
     const receipts = new Map<string, string | undefined>();
@@ -39,7 +39,7 @@ const Page = suite('docs/consumers.md');
       for (const [i, one] of (shown.match(receiptPattern) ?? []).entries())
         receipts.set(one, stdout.match(receiptPattern)?.[i]);
     }
-    assert.equal((await node.call('/v1/stream/postage/17')).json, [{ due: 4 }]);
+    assert.equal((await callAt(node, '/v1/stream/postage/17')).json, [{ due: 4 }]);
   }),
 );
 

@@ -1,13 +1,16 @@
-/** Runs the curl examples and the syslog-ng configuration of docs/streams.md against a real node. */
+/** Runs the curl examples and the syslog-ng configuration of docs/streams.md against a node. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { TestNode } from '../../testing/cluster.ts';
 import { needs } from '../support/needs.ts';
-import { type RealNode, until, withRunningCluster } from '../support/realCluster.ts';
+import { atNodes, callAt } from '../support/nodeCalls.ts';
+import { until } from '../support/waiting.ts';
 
 const page = readFileSync(new URL('../../../docs/streams.md', import.meta.url), 'utf8');
 const blocksOf = (language: string): string[] =>
@@ -19,9 +22,9 @@ const env = { PATH: process.env.PATH };
 
 const Page = suite('docs/streams.md');
 
-(needs('curl') ? Page : Page.skip)('shows what its curl commands print', () =>
-  withRunningCluster({ nodes: 1 }, async ({ nodes: [node] }) => {
-    assert.ok(node);
+(needs('curl') ? Page : Page.skip)(
+  'shows what its curl commands print',
+  atNodes(async ([node]) => {
     const blurred = (text: string): string => text.trim().replace(/\d{16}_/g, '_');
     const examples = blocksOf('console').join('').split(/^\$ /m).slice(1);
     assert.ok(examples.length >= 4);
@@ -34,41 +37,43 @@ const Page = suite('docs/streams.md');
   }),
 );
 
-const shippedLines = (node: RealNode, count: number): Promise<string[]> =>
+const shippedLines = (node: TestNode, count: number): Promise<string[]> =>
   until(`${count} lines from syslog-ng`, async () => {
-    const { status, body } = await node.call('/v1/stream/logs/app');
+    const { status, body } = await callAt(node, '/v1/stream/logs/app');
     const messages = status === 200 ? (JSON.parse(String(body)) as { line: string }[]) : [];
     return messages.length >= count ? messages.map(({ line }) => line) : undefined;
   });
 
 (needs('syslog-ng') ? Page : Page.skip)(
   'has a syslog-ng configuration that ships lines in order, across a restart',
-  () =>
-    withRunningCluster({ nodes: 1 }, async (cluster) => {
-      const [node] = cluster.nodes;
-      assert.ok(node);
-      const file = (name: string): string => join(cluster.folder, name);
+  atNodes(
+    async ([node], cluster) => {
+      const folder = mkdtempSync(join(tmpdir(), 'dlog-syslog-'));
+      const file = (name: string): string => join(folder, name);
       const lines = ['a "quoted" \\ word', 'café\t三', ...Array.from({ length: 2_500 }, (_, i) => `line ${i}`)];
       writeFileSync(file('app.log'), `${lines.join('\n')}\n`);
       writeFileSync(file('ship.conf'), blocksOf('conf').join(''));
       const ownFiles = ['persist-file', 'pidfile', 'control'].map((option) => `--${option}=${file(option)}`);
       const shipper = spawn('syslog-ng', ['--foreground', '--cfgfile', file('ship.conf'), '--no-caps', ...ownFiles], {
-        env: { ...env, LOG_FILE: file('app.log'), NODE_URL: `http://127.0.0.1:${node.port}` },
+        env: { ...env, LOG_FILE: file('app.log'), NODE_URL: node.url },
         stdio: ['ignore', 'ignore', 'inherit'],
       });
       const ended = once(shipper, 'close');
       try {
         assert.equal(await shippedLines(node, lines.length), lines);
-        await cluster.kill(node.id, 'SIGTERM');
+        await node.stop();
         appendFileSync(file('app.log'), 'written while the node was down\n');
-        cluster.start(node.id);
-        await cluster.ready();
+        await node.start();
+        await cluster.settle();
         assert.equal(await shippedLines(node, lines.length + 1), [...lines, 'written while the node was down']);
       } finally {
         shipper.kill('SIGKILL');
         await ended;
+        rmSync(folder, { recursive: true });
       }
-    }),
+    },
+    { nodes: 1 },
+  ),
 );
 
 Page.run();

@@ -2,7 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../client/node.ts';
-import { withExample } from './runner.ts';
+import { run } from '../support/clusterScript.ts';
+import { runner, withExample } from './runner.ts';
 
 const Programs = suite('npm run example');
 const withinMs = 180_000;
@@ -35,5 +36,13 @@ Programs('exits with 1 when the result of an example does not hold', () =>
     assert.match(text(), 'accounts/ada lost or repeated a transfer');
   }),
 );
+
+Programs('lists the examples when the name is missing or unknown', async () => {
+  for (const args of [[], ['shop']]) {
+    const { ends, text } = run(runner, args, {});
+    assert.is(await ends(), 2);
+    for (const name of ['chat', 'ledger', 'orders']) assert.match(text(), `npm run example -- ${name} `);
+  }
+});
 
 Programs.run();

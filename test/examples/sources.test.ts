@@ -1,11 +1,9 @@
-/** The examples stay short and can be copied, and their runner lists them. */
+/** The examples stay short and can be copied. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { run } from '../support/clusterScript.ts';
-import { runner } from './runner.ts';
 
 const folder = fileURLToPath(new URL('../../../examples/', import.meta.url));
 const names = readdirSync(folder).filter((name) => name !== 'README.md');
@@ -28,14 +26,6 @@ Examples('import this project only by its public names', () => {
   for (const name of names) {
     for (const [, path = ''] of sourceOf(name).matchAll(/\b(?:from|import) ?\(?'([^']+)'/g))
       assert.match(path, /^(?:distributed-log\/(?:client|xstate)|xstate|node:.+|\.\/\w+\.ts)$/, name);
-  }
-});
-
-Examples('are listed when the name is missing or unknown', async () => {
-  for (const args of [[], ['shop']]) {
-    const { ends, text } = run(runner, args, {});
-    assert.is(await ends(), 2);
-    for (const name of names) assert.match(text(), `npm run example -- ${name} `);
   }
 });
 

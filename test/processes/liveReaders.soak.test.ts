@@ -2,11 +2,11 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RawClient } from '../support/httpWorld.ts';
-import { longTimeouts, type RealNode, untilTrue } from '../support/realCluster.ts';
+import { type RealNode, untilTrue } from '../support/realCluster.ts';
 import { SharedCluster } from '../support/sharedCluster.ts';
 
 const Readers = suite('live readers of streams');
-const shared = new SharedCluster(Readers, { nodes: 1, env: longTimeouts });
+const shared = new SharedCluster(Readers, { nodes: 1 });
 
 type Open = (path: string) => RawClient;
 const test = (name: string, run: (node: RealNode, open: Open) => Promise<void>): void =>

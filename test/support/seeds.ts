@@ -1,5 +1,4 @@
 /** Lets a test do less in `npm test` than in CI, and less in CI than in the soak. */
-import type { Callback, Context } from 'uvu';
 import { type Depth, depthVariable } from '../../scripts/test/tiers.ts';
 
 const depth = (process.env[depthVariable] ?? (process.env.DLOG_TEST_FULL ? 'ci' : 'quick')) as Depth;
@@ -17,7 +16,8 @@ export const someOf = <Case>(cases: readonly Case[]): readonly Case[] =>
 export const seeds = (count: number): readonly number[] =>
   Array.from({ length: Math.min(count, byDepth({ quick: 1, ci: 2, full: count })) }, (_, i) => i + 1);
 
-type Register = (name: string, test: Callback<Context>) => void;
+type Register<Args extends unknown[]> = (...args: Args) => void;
 
 /** Leaves one test of a quick file to CI: `slow(Suite)('name', () => …)`. */
-export const slow = (register: Register): Register => (isFull ? register : () => undefined);
+export const slow = <Args extends unknown[]>(register: Register<Args>): Register<Args> =>
+  isFull ? register : () => undefined;

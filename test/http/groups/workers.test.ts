@@ -1,18 +1,23 @@
 /** Consumer groups over HTTP, as curl would use them. */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeToken } from '../../../http/auth/tokenFile.ts';
-import { type HttpAnswer, RealCluster, type RealNode } from '../../support/realCluster.ts';
-import { SharedCluster } from '../../support/sharedCluster.ts';
+import type { TestNode } from '../../../testing/cluster.ts';
+import type { HttpAnswer } from '../../support/httpCall.ts';
+import {
+  bearer,
+  callAt,
+  clusterTests,
+  errorOf,
+  ownerToken,
+  tokensFor,
+  trimAll,
+  whileAdvancing,
+} from '../../support/nodeCalls.ts';
+import { slow } from '../../support/seeds.ts';
+import { largeWrites } from '../../support/testCluster.ts';
 
 const Groups = suite('consumer groups over HTTP');
-const shared = new SharedCluster(Groups, {});
-const test = (
-  name: string,
-  run: (nodes: readonly [RealNode, RealNode, RealNode], cluster: RealCluster) => Promise<void>,
-): void => Groups(name, () => shared.use((cluster) => run(cluster.nodes as [RealNode, RealNode, RealNode], cluster)));
+const test = clusterTests(Groups, largeWrites);
 
 interface Lease {
   readonly lease: number;
@@ -21,22 +26,21 @@ interface Lease {
   readonly messages: readonly { stream: string; offset: string; value?: unknown; base64?: string; receipt: string }[];
 }
 
-const put = (node: RealNode, name: string, body: object, headers = {}): Promise<HttpAnswer> =>
-  node.call(`/v1/groups/${name}`, { method: 'PUT', body: JSON.stringify(body), headers });
-const post = (node: RealNode, path: string, body: object = {}, headers = {}): Promise<HttpAnswer> =>
-  node.call(`/v1/groups/${path}`, { body: JSON.stringify(body), headers });
-const append = (node: RealNode, stream: string, values: readonly unknown[], more = {}): Promise<HttpAnswer> =>
-  node.call('/v1/append', { body: JSON.stringify({ appends: [{ stream, values, ...more }] }) });
-const look = async (node: RealNode, name: string) => (await node.call(`/v1/groups/${name}`)).json;
-const read = async (node: RealNode, stream: string) => (await node.call(`/v1/stream/${stream}`)).json as unknown;
-const errorOf = ({ status, json }: HttpAnswer): string => `${status} ${json.code}`;
+const put = (node: TestNode, name: string, body: object, headers = {}): Promise<HttpAnswer> =>
+  callAt(node, `/v1/groups/${name}`, { method: 'PUT', body: JSON.stringify(body), headers });
+const post = (node: TestNode, path: string, body: object = {}, headers = {}): Promise<HttpAnswer> =>
+  callAt(node, `/v1/groups/${path}`, { body: JSON.stringify(body), headers });
+const append = (node: TestNode, stream: string, values: readonly unknown[], more = {}): Promise<HttpAnswer> =>
+  callAt(node, '/v1/append', { body: JSON.stringify({ appends: [{ stream, values, ...more }] }) });
+const look = async (node: TestNode, name: string) => (await callAt(node, `/v1/groups/${name}`)).json;
+const read = async (node: TestNode, stream: string) => (await callAt(node, `/v1/stream/${stream}`)).json as unknown;
 const valuesIn = ({ messages }: Lease): unknown[] => messages.map(({ value }) => value);
-async function claim(node: RealNode, name: string, body = {}): Promise<Lease> {
+async function claim(node: TestNode, name: string, body = {}): Promise<Lease> {
   const answer = await post(node, `${name}/claim?timeout=30000`, body);
   assert.is(answer.status, 200, String(answer.body));
   return answer.json as unknown as Lease;
 }
-const isIdle = async (node: RealNode, name: string): Promise<boolean> =>
+const isIdle = async (node: TestNode, name: string): Promise<boolean> =>
   (await post(node, `${name}/claim?timeout=0`)).status === 204;
 
 test('a worker claims, renews and acknowledges at any node, and its results are written once', async ([
@@ -64,32 +68,37 @@ test('a worker claims, renews and acknowledges at any node, and its results are 
   const ack = { receipt: lease.messages[1]?.receipt, appends: [{ stream: 'invoices/17', values: [{ due: 30 }] }] };
   const first = await post(two, 'billing/ack', ack, { 'Idempotency-Key': 'ack' });
   const repeat = await post(one, 'billing/ack', ack, { 'Idempotency-Key': 'ack' });
-  const invoices = await one.call('/v1/stream/invoices/17');
+  const invoices = await callAt(one, '/v1/stream/invoices/17');
   assert.equal([first.json, repeat.json], Array(2).fill({ offsets: [invoices.headers['stream-next-offset']] }));
   assert.is(errorOf(await post(one, 'billing/ack', ack)), '409 LEASE_LOST');
   assert.equal(await read(three, 'invoices/17'), [{ due: 30 }]);
   assert.equal(valuesIn(await claim(two, 'billing')), [3]);
   assert.match(
-    String((await one.call('/v1/groups')).body),
+    String((await callAt(one, '/v1/groups')).body),
     /^\{"group":"billing",.*"lag":1,"leased":1,.*"dead":0\}\n$/,
   );
 
   const orphan = post(one, 'billing/claim?timeout=60000');
-  assert.is((await two.call('/v1/groups/billing', { method: 'DELETE' })).status, 204);
-  for (const answer of [await orphan, await post(one, 'billing/ack', ack), await one.call('/v1/groups/billing')])
+  assert.is((await callAt(two, '/v1/groups/billing', { method: 'DELETE' })).status, 204);
+  for (const answer of [await orphan, await post(one, 'billing/ack', ack), await callAt(one, '/v1/groups/billing')])
     assert.is(errorOf(answer), '404 GROUP_NOT_FOUND');
 });
 
-test('a message that keeps failing becomes a dead letter, and the next one is delivered', async ([one, two]) => {
-  await put(one, 'picky', { streams: 'picky', tries: 2, backoff_ms: 50, lease_ms: 1_000 });
+test('a message that keeps failing becomes a dead letter, and the next one is delivered', async ([
+  one,
+  two,
+], cluster) => {
+  await put(one, 'picky', { streams: 'picky', tries: 2, backoff_ms: 1_000, lease_ms: 2_000 });
   await append(one, 'picky', [1, 2, 3]);
   const { messages } = await claim(one, 'picky');
   await post(one, 'picky/fail', { receipt: messages[1]?.receipt, error: 'é'.repeat(200) });
   assert.equal((await look(two, 'picky')).behind, [
     { stream: 'picky', lag: 2, worker: null, failures: 1, error: 'é'.repeat(127) },
   ]);
+  await cluster.advance(1_000);
   const second = await claim(two, 'picky'); // This worker never answers.
   assert.equal([valuesIn(second), second.failures], [[2], 1]);
+  await cluster.advance(4_000); // The lease runs out, and then the doubled back-off.
   const third = await claim(one, 'picky');
   assert.equal([valuesIn(third), third.failures], [[3], 0]);
   assert.is(errorOf(await post(two, 'picky/renew', { receipt: second.receipt })), '409 LEASE_LOST');
@@ -97,32 +106,31 @@ test('a message that keeps failing becomes a dead letter, and the next one is de
   assert.equal([await read(two, 'dead/picky'), (await look(two, 'picky')).dead], [[letter], 1]);
 });
 
-test('the largest binary message fits into a dead letter, and a refused dead letter blocks only its stream', async ([
-  node,
-]) => {
-  const bytes = Buffer.alloc(4 * 1024 * 1024, 7);
-  await node.call('/v1/stream/large/1', { method: 'PUT', body: bytes, headers: { 'Content-Type': 'image/png' } });
-  await node.call('/v1/stream/dead/blocked', { method: 'PUT', body: '', headers: { 'Stream-Closed': 'true' } });
-  for (const name of ['large', 'blocked']) {
-    await put(node, name, { streams: 'large/*', tries: 2, backoff_ms: 0 });
-    for (let i = 0; i < 2; i++) await post(node, `${name}/fail`, { receipt: (await claim(node, name)).receipt });
-  }
-  assert.ok(await isIdle(node, 'large'));
-  const [letter] = (await read(node, 'dead/large')) as { base64: string }[];
-  assert.ok(letter?.base64 === bytes.toString('base64'));
-  assert.is(errorOf(await post(node, 'blocked/claim')), '409 STREAM_CLOSED');
-  await append(node, 'large/2', [1]);
-  assert.equal([valuesIn(await claim(node, 'blocked')), (await look(node, 'blocked')).lag], [[1], 2]);
-});
+slow(test)(
+  'the largest binary message fits into a dead letter, and a refused dead letter blocks only its stream',
+  async ([node]) => {
+    const bytes = Buffer.alloc(4 * 1024 * 1024, 7);
+    await callAt(node, '/v1/stream/large/1', { method: 'PUT', body: bytes, headers: { 'Content-Type': 'image/png' } });
+    await callAt(node, '/v1/stream/dead/blocked', { method: 'PUT', body: '', headers: { 'Stream-Closed': 'true' } });
+    for (const name of ['large', 'blocked']) {
+      await put(node, name, { streams: 'large/*', tries: 2, backoff_ms: 0 });
+      for (let i = 0; i < 2; i++) await post(node, `${name}/fail`, { receipt: (await claim(node, name)).receipt });
+    }
+    assert.ok(await isIdle(node, 'large'));
+    const [letter] = (await read(node, 'dead/large')) as { base64: string }[];
+    assert.ok(letter?.base64 === bytes.toString('base64'));
+    assert.is(errorOf(await post(node, 'blocked/claim')), '409 STREAM_CLOSED');
+    await append(node, 'large/2', [1]);
+    assert.equal([valuesIn(await claim(node, 'blocked')), (await look(node, 'blocked')).lag], [[1], 2]);
+  },
+);
 
 test('a group notes what a trim took from it, and still gets all of a kept stream', async ([one, two]) => {
   await put(one, 'slow', { streams: 'slow/*' });
   await append(one, 'slow/plain', [1, 2, 3]);
   await post(one, 'slow/ack', { receipt: (await claim(one, 'slow')).messages[0]?.receipt });
   await append(one, 'slow/kept', [1, 2], { keep: true });
-  await one.post('trimmed');
-  const { id } = (await one.post('the new start')).json;
-  assert.is((await one.call('/cluster', { method: 'PATCH', body: `{"first_id":${id}}` })).status, 200);
+  await trimAll(one);
   await append(one, 'slow/plain', [4]);
   await append(one, 'slow/kept', [3]);
   assert.equal([valuesIn(await claim(two, 'slow')), valuesIn(await claim(two, 'slow'))], [[1, 2, 3], [4]]);
@@ -131,37 +139,46 @@ test('a group notes what a trim took from it, and still gets all of a kept strea
 
 test('a claim whose client has gone takes no message', async ([one, two]) => {
   await put(one, 'fickle', { streams: 'fickle' });
-  const url = `http://127.0.0.1:${one.port}/v1/groups/fickle/claim?timeout=60000`;
+  const url = `${one.url}/v1/groups/fickle/claim?timeout=60000`;
   await fetch(url, { method: 'POST', signal: AbortSignal.timeout(100) }).catch(() => {});
   await append(two, 'fickle', [1]);
   const lease = await claim(two, 'fickle');
   assert.equal([valuesIn(lease), lease.failures], [[1], 0]);
 });
 
-test('a lease survives the death of the leader and a restart of all nodes', async ([one, two, three], cluster) => {
-  await put(one, 'steady', { streams: 'steady', lease_ms: 600_000 });
-  await append(one, 'steady', [1, 2]);
-  const first = await claim(three, 'steady', { max: 1 });
-  await three.kill('SIGKILL');
-  assert.is((await post(one, 'steady/ack', { receipt: first.messages[0]?.receipt })).status, 200);
-  const second = await claim(two, 'steady');
-  await Promise.all([one.kill('SIGKILL'), two.kill('SIGKILL')]);
-  for (const node of cluster.nodes) node.start();
-  await cluster.ready();
-  assert.ok(await isIdle(three, 'steady'));
-  assert.is((await post(three, 'steady/ack', { receipt: second.messages[0]?.receipt })).status, 200);
-  assert.equal([valuesIn(second), (await look(one, 'steady')).lag], [[2], 0]);
-});
+test(
+  'a lease survives the death of the leader and a restart of all nodes',
+  async ([one, two, three], cluster) => {
+    await put(one, 'steady', { streams: 'steady', lease_ms: 600_000 });
+    await append(one, 'steady', [1, 2]);
+    const first = await claim(three, 'steady', { max: 1 });
+    await three.kill();
+    await cluster.settle();
+    assert.is((await post(one, 'steady/ack', { receipt: first.messages[0]?.receipt })).status, 200);
+    const second = await claim(two, 'steady');
+    await Promise.all([one.kill(), two.kill()]);
+    for (const node of cluster.nodes) await node.start();
+    await cluster.settle();
+    assert.ok(await isIdle(three, 'steady'));
+    assert.is((await post(three, 'steady/ack', { receipt: second.messages[0]?.receipt })).status, 200);
+    assert.equal([valuesIn(second), (await look(one, 'steady')).lag], [[2], 0]);
+  },
+  {},
+);
 
-test('a node that is cut off does not say that there is nothing to do', async ([one, two, three]) => {
-  await put(one, 'lonely', { streams: 'lonely' });
-  await Promise.all([two.kill('SIGKILL'), three.kill('SIGKILL')]);
-  const answers = await Promise.all(['lonely', 'unknown'].map((name) => post(one, `${name}/claim?timeout=0`)));
-  assert.equal(
-    answers.map(({ status }) => status),
-    [503, 503],
-  );
-});
+test(
+  'a node that is cut off does not say that there is nothing to do',
+  async ([one, two, three], cluster) => {
+    await put(one, 'lonely', { streams: 'lonely' });
+    await Promise.all([two.kill(), three.kill()]);
+    const answers = Promise.all(['lonely', 'unknown'].map((name) => post(one, `${name}/claim?timeout=0`)));
+    assert.equal(
+      (await whileAdvancing(cluster, answers)).map(({ status }) => status),
+      [503, 503],
+    );
+  },
+  {},
+);
 
 test('bad input is refused with its cause', async ([node]) => {
   const puts: [object, RegExp][] = [
@@ -183,7 +200,7 @@ test('bad input is refused with its cause', async ([node]) => {
   };
   for (const [body, cause] of puts) assertRefused(await put(node, 'bad', body), cause);
   assertRefused(await put(node, 'x'.repeat(65), { streams: 'a' }), /1 to 64 characters/);
-  assert.is(errorOf(await node.call('/v1/groups/bad')), '404 GROUP_NOT_FOUND');
+  assert.is(errorOf(await callAt(node, '/v1/groups/bad')), '404 GROUP_NOT_FOUND');
 
   await put(node, 'bad', { streams: 'bad' });
   await append(node, 'bad', Array(1_001).fill(0));
@@ -206,23 +223,16 @@ test('bad input is refused with its cause', async ([node]) => {
   assert.is((await post(node, 'bad/ack', results(9_998))).status, 200);
 });
 
-Groups("a token needs rights to the group's streams, its dead letters and its results", async () => {
-  const worker = makeToken('worker', ['read:orders/', 'write:dead/billing', 'write:invoices/']);
-  const viewer = makeToken('viewer', ['read:orders/']);
-  const owner = { Authorization: 'Bearer the-token-of-the-owner-of-this-log' };
-  const env = { API_TOKEN: owner.Authorization.slice(7), API_TOKEN_FOR: 'all' };
-  const cluster = await RealCluster.plan({ nodes: 1, env });
-  try {
-    const [node] = cluster.nodes as [RealNode];
-    writeFileSync(join(cluster.folder, 'tokens'), `${worker.line}\n${viewer.line}`);
-    Object.assign(node.env, { TOKENS_FILE: join(cluster.folder, 'tokens') });
-    cluster.start();
-    await cluster.ready();
-    const [asWorker, asViewer] = [worker, viewer].map(({ token }) => ({ Authorization: `Bearer ${token}` })) as [
-      typeof owner,
-      typeof owner,
-    ];
-    await node.call('/v1/stream/orders/1', { method: 'PUT', body: '1', headers: owner });
+const [guarded, worker, viewer] = tokensFor(
+  ['read:orders/', 'write:dead/billing', 'write:invoices/'],
+  ['read:orders/'],
+);
+
+test(
+  "a token needs rights to the group's streams, its dead letters and its results",
+  async ([node]) => {
+    const [owner, asWorker, asViewer] = [bearer(ownerToken), bearer(worker), bearer(viewer)];
+    await callAt(node, '/v1/stream/orders/1', { method: 'PUT', body: '1', headers: owner });
     await put(node, 'billing2', { streams: 'secrets/*' }, owner);
     assert.is((await put(node, 'billing', { streams: 'orders/*' }, asWorker)).status, 201);
     const { receipt } = (await post(node, 'billing/claim', {}, asWorker)).json;
@@ -230,20 +240,22 @@ Groups("a token needs rights to the group's streams, its dead letters and its re
       put(node, 'billing3', { streams: 'secrets/*' }, asWorker),
       put(node, 'other', { streams: 'orders/*' }, asWorker),
       post(node, 'billing2/claim', {}, asWorker),
-      node.call('/v1/groups/billing2', { headers: asWorker }),
+      callAt(node, '/v1/groups/billing2', { headers: asWorker }),
       post(node, 'billing/ack', { receipt, appends: [{ stream: 'orders/1', values: [1] }] }, asWorker),
       ...['ack', 'fail', 'renew'].map((kind) => post(node, `billing/${kind}`, { receipt }, asViewer)),
       post(node, 'billing/claim', {}, asViewer),
-      node.call('/v1/groups/billing', { method: 'DELETE', headers: asViewer }),
+      callAt(node, '/v1/groups/billing', { method: 'DELETE', headers: asViewer }),
     ]);
     assert.equal(denied.map(errorOf), Array(10).fill('403 RIGHT_MISSING'));
-    assert.is(errorOf(await node.call('/v1/groups')), '401 TOKEN_REQUIRED');
-    assert.match(String((await node.call('/v1/groups', { headers: asViewer })).body), /^\{"group":"billing",[^\n]*\n$/);
+    assert.is(errorOf(await callAt(node, '/v1/groups')), '401 TOKEN_REQUIRED');
+    assert.match(
+      String((await callAt(node, '/v1/groups', { headers: asViewer })).body),
+      /^\{"group":"billing",[^\n]*\n$/,
+    );
     const appends = [{ stream: 'invoices/1', values: [1] }];
     assert.is((await post(node, 'billing/ack', { receipt, appends }, asWorker)).status, 200);
-  } finally {
-    await cluster.end();
-  }
-});
+  },
+  guarded,
+);
 
 Groups.run();

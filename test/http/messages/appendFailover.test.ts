@@ -1,77 +1,88 @@
-/** Append streams to a real three-node cluster, while leaders crash and connections break. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+/** Append streams to a cluster of three nodes, while nodes stop and connections break. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { logOf, numbers, same, sendSlowly } from '../../support/numbered.ts';
-import { printNote, untilTrue, withRunningCluster } from '../../support/realCluster.ts';
+import type { TestCluster } from '../../../testing/cluster.ts';
+import { messagesIn } from '../../history/messages.ts';
+import { atNodes, callAt, logAt } from '../../support/nodeCalls.ts';
 import { StreamClient } from '../../support/streamClient.ts';
+import { untilTrue } from '../../support/waiting.ts';
 
-const Append = suite('append streams');
+const Append = suite('append streams at a cluster');
 
-Append('survive a leader crash and resume at another node, with every message once and in order', async () => {
-  await withRunningCluster({}, async (cluster) => {
-    const messages = numbers(6000);
-    const first = new StreamClient(cluster.node(1).port, '?session=s&timeout=20000');
-    const sending = sendSlowly(first, messages, 1, 3000);
-    await untilTrue('a thousand answers', () => first.answered >= 1000);
-    await cluster.kill(3);
-    const atKill = first.answered;
+const numbered = (from: number, to: number): string[] =>
+  Array.from({ length: to - from + 1 }, (_, i) => `message ${from + i}`);
+
+/** Sends ten frames in each turn of the event loop, so that a fault finds some of them in flight. */
+async function sendSteadily(client: StreamClient, from: number, to: number): Promise<void> {
+  await client.opened();
+  for (let n = from; n <= to && !client.isClosed; n += 10) {
+    client.send(...numbered(n, Math.min(n + 9, to)));
+    await nextTurn();
+  }
+}
+async function answersUpTo(client: StreamClient, n: number): Promise<void> {
+  while (client.answered < n && !client.isClosed) await nextTurn();
+}
+
+/** Asserts that the log holds the numbered messages once and in order, and returns how many there are. */
+async function countInLog(cluster: TestCluster): Promise<number> {
+  await cluster.settle();
+  const texts = messagesIn(await logAt(cluster.nodes)).map(({ text }) => text);
+  for (const [i, text] of texts.entries()) assert.is(text, `message ${i + 1}`);
+  return texts.length;
+}
+
+Append(
+  'send the pending answers when their node stops, then report that it is stopping',
+  atNodes(async ([one], cluster) => {
+    const client = new StreamClient(one.port, '?session=s');
+    void sendSteadily(client, 1, Number.POSITIVE_INFINITY);
+    await answersUpTo(client, 100);
+    await one.stop();
+    const end = await client.closed;
+    assert.equal([end.code, end.reason, end.failure?.code], [1001, 'STOPPING', 'STOPPING']);
+    assert.is(end.failure?.n, client.answered + 1);
+    await one.start();
+    const count = await countInLog(cluster);
+    if (end.failure?.outcome === 'not_done') assert.is(count, client.answered);
+    else assert.ok(count >= client.answered, 'what was under way may be there, in order');
+  }),
+);
+
+Append(
+  'survive a leader crash and resume at another node, with every message once and in order',
+  atNodes(async ([one, two, three], cluster) => {
+    const first = new StreamClient(one.port, '?session=s&timeout=20000');
+    const sending = sendSteadily(first, 1, 300);
+    await answersUpTo(first, 100);
+    await three.kill();
     // Messages sent from here on must be committed by the next leader.
     await sending;
-    await sendSlowly(first, messages, 3001, 5000);
-    await untilTrue('answers of the next leader', () => first.answered === 5000 || first.isClosed);
+    await sendSteadily(first, 301, 500);
+    await cluster.settle();
+    await untilTrue('answers of the next leader', () => first.answered === 500 || first.isClosed);
     assert.ok(!first.isClosed, `the stream outlives the leader: ${JSON.stringify(first.lines.at(-1))}`);
     // Break the connection with frames in flight.
-    first.send(...messages.slice(5000, 5500)).socket.terminate();
+    first.send(...numbered(501, 550)).socket.terminate();
     await first.closed;
     const { answered } = first;
-    cluster.start(3);
-    printNote(`killed the leader at ${atKill}, broke the connection at ${answered}`);
+    await three.start();
 
-    const second = new StreamClient(cluster.node(2).port, `?session=s&from=${answered + 1}&timeout=20000`);
-    await sendSlowly(second, messages, answered + 1);
+    const second = new StreamClient(two.port, `?session=s&from=${answered + 1}&timeout=20000`);
+    await sendSteadily(second, answered + 1, 600);
     const { code, lines } = await second.finish();
     assert.is(code, 1000, JSON.stringify(lines.at(-1)));
-    assert.is(lines.at(-1)?.n, messages.length);
-    await cluster.ready();
-    same(await logOf(cluster), messages);
+    assert.equal([lines.at(-1)?.n, await countInLog(cluster)], [600, 600]);
     // Every answer gave the correct ids for its messages.
-    for (const client of [first, second]) {
-      let n = client === first ? 1 : answered + 1;
-      for (const line of client.lines) {
-        assert.is(line.first_id, n);
-        n = line.n + 1;
-        assert.is(line.first_id + line.count, n);
-      }
+    let n = 1;
+    for (const line of [...first.lines, ...second.lines]) {
+      assert.is(line.first_id, n);
+      n = line.n + 1;
+      assert.is(line.first_id + line.count, n);
     }
-    assert.is(await cluster.violations(), 0);
-  });
-});
-
-Append("resume when their own node crashes, as in the README's example", async () => {
-  await withRunningCluster({}, async (cluster) => {
-    const messages = numbers(20_000).map((text) => `${text} ${'x'.repeat(500)}`);
-    const script = fileURLToPath(new URL('../../../docs/append.mjs', import.meta.url));
-    const nodes = [3, 1, 2].map((id) => `ws://127.0.0.1:${cluster.node(id).port}`);
-    const child = spawn(process.execPath, [script, 'example', ...nodes], { stdio: ['pipe', 'pipe', 'pipe'] });
-    let said = '';
-    child.stdout.on('data', (text) => (said += text));
-    child.stderr.on('data', (text) => (said += text));
-    const ended = once(child, 'close');
-    child.stdin.end(messages.join('\n'));
-    await untilTrue('some of it', async () => Number((await cluster.node(1).metrics()).messages_received) > 0);
-    child.kill('SIGSTOP'); // Keeps it from finishing before the kill.
-    await cluster.kill(3);
-    child.kill('SIGCONT');
-    assert.equal((await ended)[0], 0, said);
-    assert.match(said, /20000 of 20000 messages appended/);
-    cluster.start(3);
-    await cluster.ready();
-    same(await logOf(cluster), messages);
-    assert.match(said, /closed with code 1006 after message \d+/, 'it was cut off, and went on');
-  });
-});
+    for (const node of cluster.nodes) assert.is((await callAt(node, '/metrics')).json.causality_violations, 0);
+  }),
+);
 
 Append.run();

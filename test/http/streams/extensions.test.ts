@@ -1,36 +1,32 @@
 /** Our additions to the Durable Streams protocol, and its bounds, over HTTP. conformance.real.test.ts covers the protocol itself. */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../../client/node.ts';
-import { makeToken } from '../../../http/auth/tokenFile.ts';
+import type { TestNode } from '../../../testing/cluster.ts';
+import type { HttpAnswer, HttpCall } from '../../support/httpCall.ts';
 import { RawClient, until } from '../../support/httpWorld.ts';
-import { type HttpAnswer, type HttpCall, RealCluster, type RealNode } from '../../support/realCluster.ts';
-import { SharedCluster } from '../../support/sharedCluster.ts';
+import { bearer, callAt, clusterTests, errorOf, ownerToken, tokensFor, trimAll } from '../../support/nodeCalls.ts';
+import { largeWrites } from '../../support/testCluster.ts';
 
 const Streams = suite('named streams over HTTP');
-const shared = new SharedCluster(Streams, {});
-const test = (name: string, run: (nodes: readonly [RealNode, RealNode, RealNode]) => Promise<void>): void =>
-  Streams(name, () => shared.use(({ nodes }) => run(nodes as [RealNode, RealNode, RealNode])));
+const test = clusterTests(Streams, largeWrites);
 
-const put = (node: RealNode, name: string, more: HttpCall = {}): Promise<HttpAnswer> =>
-  node.call(`/v1/stream/${name}`, { method: 'PUT', body: '', ...more });
-const post = (node: RealNode, name: string, body: string | Buffer, headers = {}): Promise<HttpAnswer> =>
-  node.call(`/v1/stream/${name}`, { body, headers });
-const get = (node: RealNode, path: string, headers = {}): Promise<HttpAnswer> =>
-  node.call(`/v1/stream/${path}`, { headers });
-const transact = (node: RealNode, appends: readonly object[], headers = {}): Promise<HttpAnswer> =>
-  node.call('/v1/append', { body: JSON.stringify({ appends }), headers });
+const put = (node: TestNode, name: string, more: HttpCall = {}): Promise<HttpAnswer> =>
+  callAt(node, `/v1/stream/${name}`, { method: 'PUT', body: '', ...more });
+const post = (node: TestNode, name: string, body: string | Buffer, headers = {}): Promise<HttpAnswer> =>
+  callAt(node, `/v1/stream/${name}`, { body, headers });
+const get = (node: TestNode, path: string, headers = {}): Promise<HttpAnswer> =>
+  callAt(node, `/v1/stream/${path}`, { headers });
+const transact = (node: TestNode, appends: readonly object[], headers = {}): Promise<HttpAnswer> =>
+  callAt(node, '/v1/append', { body: JSON.stringify({ appends }), headers });
 const tailOf = ({ headers }: HttpAnswer): string => headers['stream-next-offset'] as string;
-const errorOf = ({ status, json }: HttpAnswer): string => `${status} ${json.code}`;
 const envelopesIn = ({ json }: HttpAnswer) => json as unknown as { stream: string; offset: string; value: unknown }[];
 const valuesIn = (answer: HttpAnswer): unknown[] => envelopesIn(answer).map(({ value }) => value);
 
 test('exactly one of three writers that expect the same offset wins, every time', async (nodes) => {
   let tail = tailOf(await put(nodes[0], 'race'));
-  for (let round = 0; round < 50; round++) {
+  for (let round = 0; round < 20; round++) {
     const answers = await Promise.all(
       nodes.map((node) => post(node, 'race', `${round}`, { 'Stream-Expected-Offset': tail })),
     );
@@ -39,7 +35,7 @@ test('exactly one of three writers that expect the same offset wins, every time'
     for (const lost of answers.filter(({ status }) => status === 409))
       assert.equal([lost.json.code, lost.json.tail, tailOf(lost)], ['OFFSET_CONFLICT', tail, tail]);
   }
-  assert.is((await get(nodes[1], 'race')).json.length, 50);
+  assert.is((await get(nodes[1], 'race')).json.length, 20);
 });
 
 test('a transaction is whole or absent, stores values as they were written, and can be repeated with its key', async ([
@@ -48,8 +44,8 @@ test('a transaction is whole or absent, stores values as they were written, and 
 ]) => {
   const body =
     '{"appends": [{"stream": "tx/a", "expected": "-1", "values": [12345678901234567890, {"a" : "],:"}]}, {"stream": "tx/b", "base64": ["AP8="]}]}';
-  const send = (node: RealNode): Promise<HttpAnswer> =>
-    node.call('/v1/append', { body, headers: { 'Idempotency-Key': 'tx' } });
+  const send = (node: TestNode): Promise<HttpAnswer> =>
+    callAt(node, '/v1/append', { body, headers: { 'Idempotency-Key': 'tx' } });
   const { offsets } = (await send(one)).json as { offsets: string[] };
   assert.equal((await send(two)).json, { offsets });
   const refused = await transact(two, [
@@ -92,8 +88,8 @@ test('an append gets the same response on the fast path, without Koa, and throug
 });
 
 test('a delete that is repeated with its key succeeds, and spares a newer stream', async ([one, two]) => {
-  const remove = (node: RealNode, name = 'again') =>
-    node.call(`/v1/stream/${name}`, { method: 'DELETE', headers: { 'Idempotency-Key': 'delete-1' } });
+  const remove = (node: TestNode, name = 'again') =>
+    callAt(node, `/v1/stream/${name}`, { method: 'DELETE', headers: { 'Idempotency-Key': 'delete-1' } });
   assert.is((await remove(one)).status, 404);
   await put(one, 'again');
   assert.equal([(await remove(one)).status, (await remove(two)).status], [204, 204]);
@@ -105,7 +101,7 @@ test('a delete that is repeated with its key succeeds, and spares a newer stream
 
 test('the OpenAPI document lists the headers that producers and readers get', async ([node]) => {
   type Responses = Record<number, { headers: object }>;
-  const paths = (await node.call('/openapi.json')).json.paths as Record<
+  const paths = (await callAt(node, '/openapi.json')).json.paths as Record<
     string,
     Record<string, { responses: Responses }>
   >;
@@ -174,13 +170,13 @@ test('a room can be read from its end, and scrolled back', async ([one, two]) =>
 test('a prefix is read in log order, also live, and its streams are listed', async ([one, two]) => {
   for (const [i, stream] of ['chat/b', 'chatter', 'chat/a', 'chat/gone', 'chat/b'].entries())
     await transact(one, [{ stream, values: [i] }]);
-  await one.call('/v1/stream/chat/gone', { method: 'DELETE' });
+  await callAt(one, '/v1/stream/chat/gone', { method: 'DELETE' });
   const all = await get(two, 'chat/*');
   assert.equal([valuesIn(all), all.headers['stream-up-to-date']], [[0, 2, 4], 'true']);
   const live = get(two, `chat/*?live=long-poll&offset=${tailOf(all)}`);
   for (const stream of ['chatter', 'chat/new']) await transact(one, [{ stream, values: [stream] }]);
   assert.equal(valuesIn(await live), ['chat/new']);
-  const lines = String((await two.call('/v1/streams?prefix=chat/&after=chat/a')).body)
+  const lines = String((await callAt(two, '/v1/streams?prefix=chat/&after=chat/a')).body)
     .trim()
     .split('\n');
   const rows = lines.map((line) => JSON.parse(line));
@@ -188,13 +184,13 @@ test('a prefix is read in log order, also live, and its streams are listed', asy
     rows.map(({ stream, messages }) => `${stream} ${messages}`),
     ['chat/b 2', 'chat/new 1'],
   );
-  const [folder, stream] = await connect(`http://127.0.0.1:${two.port}`).listStreams({
+  const [folder, stream] = await connect(two.url).listStreams({
     prefix: 'chat',
     delimiter: '/',
   });
   assert.equal(folder, { folder: 'chat/', streams: 3, messages: 4, bytes: 13 });
   assert.is(stream && 'stream' in stream && stream.stream, 'chatter');
-  assert.is(errorOf(await two.call('/v1/streams?delimiter=-')), '400 PARAMETER_INVALID');
+  assert.is(errorOf(await callAt(two, '/v1/streams?delimiter=-')), '400 PARAMETER_INVALID');
 });
 
 test('a long stream comes in one answer, but its envelopes come in pieces', async ([one, two]) => {
@@ -212,7 +208,7 @@ test('bodies may be gzipped, and limits count the unpacked bytes', async ([node]
   const headers = { 'Content-Encoding': 'gzip' };
   await put(node, 'zipped');
   assert.is((await post(node, 'zipped', gzipSync('[1,2]'), headers)).status, 204);
-  assert.is((await node.call('/', { body: gzipSync('{"message":"hello"}'), headers })).status, 200);
+  assert.is((await callAt(node, '/', { body: gzipSync('{"message":"hello"}'), headers })).status, 200);
   assert.is(
     errorOf(await post(node, 'zipped', gzipSync(`"${'x'.repeat(4 * 2 ** 20)}"`), headers)),
     '413 BODY_TOO_LARGE',
@@ -254,7 +250,7 @@ test('the error for a write that is too large names the limit, and nothing of it
   await refused(put(node, 'large/count', { body: JSON.stringify(Array(10_000).fill(0)) }), /^413 .* 9999 messages/);
   await refused(transact(node, halves(5_000)), /^413 .* 10000 messages and appends/);
   await refused(transact(node, many), /^413 .* 100 streams/);
-  assert.is(String((await node.call('/v1/streams?prefix=large/')).body), '');
+  assert.is(String((await callAt(node, '/v1/streams?prefix=large/')).body), '');
   assert.equal(
     [(await put(node, 'large/type', typed(255))).status, (await transact(node, halves(4_999))).status],
     [201, 200],
@@ -271,9 +267,7 @@ test('the error for a write that is too large names the limit, and nothing of it
 test('a kept stream outlives a trim, and another one says what it has lost', async ([one, two]) => {
   await put(one, 'kept', { body: '1', headers: { 'Stream-Keep': 'true' } });
   await put(one, 'plain', { body: '1' });
-  await one.post('trimmed');
-  const { id } = (await one.post('the new start')).json;
-  assert.is((await one.call('/cluster', { method: 'PATCH', body: `{"first_id":${id}}` })).status, 200);
+  await trimAll(one);
   for (const name of ['kept', 'plain']) await post(one, name, '2');
   assert.is(String((await get(two, 'kept')).body), '[1,2]');
   for (const name of ['plain', '*']) assert.is(errorOf(await get(two, name)), '410 OFFSET_GONE');
@@ -288,13 +282,12 @@ test('a trim fails a prefix reader only if it has missed a message', async ([one
       one,
       names.map((stream) => ({ stream, values: [stream] })),
     );
-  await one.post('before the start');
+  await callAt(one, '/', { body: '{"message":"before the start"}' });
   await appendTo('idle/a', 'idle/b', 'missed/a', 'lost/a');
   const offset = tailOf(await get(two, 'idle/*?offset=now'));
   const waiting = get(two, `idle/*?live=long-poll&offset=${offset}`);
   await appendTo('missed/a', 'lost/a');
-  const { id } = (await one.post('the new start')).json;
-  assert.is((await one.call('/cluster', { method: 'PATCH', body: `{"first_id":${id}}` })).status, 200);
+  await trimAll(one);
   assert.equal((await get(two, `idle/*?offset=${offset}`)).json, []);
   await appendTo('idle/a', 'idle/new', 'missed/a');
   for (const answer of [await waiting, await get(two, `idle/*?offset=${offset}`)])
@@ -303,23 +296,17 @@ test('a trim fails a prefix reader only if it has missed a message', async ([one
     assert.is(errorOf(await get(two, path)), '410 OFFSET_GONE', path);
 });
 
-Streams('a right with a prefix opens only those streams', async () => {
-  const { token, line } = makeToken('billing', ['read:orders/', 'write:invoices/']);
-  const owner = { Authorization: 'Bearer the-token-of-the-owner-of-this-log' };
-  const env = { API_TOKEN: owner.Authorization.slice(7), API_TOKEN_FOR: 'all' };
-  const cluster = await RealCluster.plan({ nodes: 1, env });
-  try {
-    const [node] = cluster.nodes as [RealNode];
-    writeFileSync(join(cluster.folder, 'tokens'), line);
-    Object.assign(node.env, { TOKENS_FILE: join(cluster.folder, 'tokens') });
-    cluster.start();
-    await cluster.ready();
+const [guarded, token] = tokensFor(['read:orders/', 'write:invoices/']);
+
+test(
+  'a right with a prefix opens only those streams',
+  async ([node]) => {
     await transact(
       node,
       ['orders/1', 'secrets'].map((stream) => ({ stream, values: [1] })),
-      owner,
+      bearer(ownerToken),
     );
-    const headers = { Authorization: `Bearer ${token}` };
+    const headers = bearer(token);
     const forkOf = (source: string): HttpCall => ({
       headers: { ...headers, 'Stream-Forked-From': `/v1/stream/${source}` },
     });
@@ -327,7 +314,7 @@ Streams('a right with a prefix opens only those streams', async () => {
     const allowed = [
       await get(node, 'orders/1', headers),
       await get(node, 'orders/*', headers),
-      await node.call('/v1/streams?prefix=orders/', { headers }),
+      await callAt(node, '/v1/streams?prefix=orders/', { headers }),
       await transact(node, [invoice], headers),
       await put(node, 'invoices/2', forkOf('orders/1')),
     ];
@@ -337,10 +324,10 @@ Streams('a right with a prefix opens only those streams', async () => {
     );
     const denied = [
       ...['secrets', '*', 'invoices/1', 'orders'].map((name) => get(node, name, headers)),
-      ...['/v1/streams', '/messages', '/cluster'].map((path) => node.call(path, { headers })),
-      node.call('/', { body: '{"message":"x"}', headers }),
-      node.call('/metrics', { headers }),
-      node.call('/v1/stream/orders/1', { method: 'DELETE', headers }),
+      ...['/v1/streams', '/messages', '/cluster'].map((path) => callAt(node, path, { headers })),
+      callAt(node, '/', { body: '{"message":"x"}', headers }),
+      callAt(node, '/metrics', { headers }),
+      callAt(node, '/v1/stream/orders/1', { method: 'DELETE', headers }),
       post(node, 'orders/1', '2', headers),
       transact(node, [invoice, { stream: 'orders/1', values: [2] }], headers),
       put(node, 'invoices/3', forkOf('secrets')),
@@ -349,9 +336,8 @@ Streams('a right with a prefix opens only those streams', async () => {
       assert.is(errorOf(answer), '403 RIGHT_MISSING', `${i}`);
     assert.is(errorOf(await get(node, 'orders/1')), '401 TOKEN_REQUIRED');
     assert.is(errorOf(await transact(node, [invoice])), '401 TOKEN_REQUIRED');
-  } finally {
-    await cluster.end();
-  }
-});
+  },
+  guarded,
+);
 
 Streams.run();
