@@ -233,13 +233,13 @@ export interface NodeFacade {
   /**
    * Returns the committed batches that hold the messages with ids in (afterId, upToId], in order. The result is about
    * `maxBytes` long, and has at least one batch if there are any. The first and last batch may hold extra messages, so filter
-   * by id. To read a long range, call again from the last batch's `nextId - 1` until the result is empty. Only a read from
-   * the archive can fail.
+   * by id. To read a long range, call again from the last batch's `nextId - 1` until the result is empty. Only a read of an
+   * id for which `isArchived` holds can fail.
    */
   read(afterId: number, upToId: number, maxBytes: number): Promise<readonly Batch[] | RequestError>;
   /** Returns the next contiguous range of message ids after this id and, if ids are missing before that range, the reason. */
   idsAfter(id: number): Ids;
-  /** Whether this id precedes the local log of a cluster that has an archive. Reading it then depends on the object store. */
+  /** Whether this id precedes the local log of a cluster that has an archive, or may have one. Reading it can then fail. */
   isArchived(id: number): boolean;
   /** Identifies the log, and changes only if the log is replaced. Null until this node has committed an entry. */
   logId(): string | null;

@@ -7,6 +7,7 @@ import type { StateReader } from './observer/stateReader.ts';
 import { formatOfArchives } from './protocol/archive/state.ts';
 import { bodyHashOf, isRun, maxKeyBytes } from './protocol/dedup/keys.ts';
 import { maxMessagesInWrite } from './protocol/formats/write.ts';
+import type { LogicalLog } from './protocol/logicalLog.ts';
 import { startOf } from './protocol/membership/configuration.ts';
 import { requestCodec } from './protocol/streams/requests.ts';
 import type { HistoryRead } from './runtime/archiveEvents.ts';
@@ -36,18 +37,40 @@ const noArchiveUrl: RequestError = {
   detail: 'this node has no ARCHIVE_URL',
 };
 
+const trimUnknown: RequestError = {
+  kind: 'trouble',
+  code: 'LOG_NOT_CAUGHT_UP',
+  outcome: 'not_done',
+  detail: 'this node is still copying the log, and does not know yet whether older messages are archived or trimmed',
+};
+
+/**
+ * Returns an error if this place is, or may be, in the archive (R67). The files of a node that copies the log begin after the
+ * start that it has committed (R34). Only the entry of that trim will tell it what became of the messages in between.
+ */
+function errorWithoutArchive(log: LogicalLog, scale: 'index' | 'firstId', value: number): RequestError | null {
+  const { archive, start } = log.configurations.committedAt(log.commit);
+  if (value < start[scale]) return archive ? noArchiveUrl : null;
+  const files = { index: log.beginning.index + 1, firstId: log.lowestId };
+  return files.index > start.index && value < files[scale] ? trimUnknown : null;
+}
+
 /** Passes a read to the archive actor or, on a node without one, straight to the local log. */
 export function readHistory(scope: Scope, look: Pick<StateReader, 'is' | 'log' | 'inside'>, read: HistoryRead): void {
   const { log } = look;
   if (!log || !look.is('working')) return read.reply([]);
   if (look.inside('archive')) return tell(scope, 'archive', read);
-  const { archive, start, startLamport } = log.configurations.committedAt(log.commit);
   if (read.type === 'stream.read') {
+    const { archive, startLamport } = log.configurations.committedAt(log.commit);
     const isArchived = archive && Math.max(read.range.after + 1, read.range.id) < startLamport;
     return isArchived ? read.reply(noArchiveUrl) : tell(scope, 'writer', { ...read, commit: log.commit });
   }
-  const isTrimmed = read.type === 'log.read' ? read.after + 1 < start.index : read.afterId + 1 < start.firstId;
-  return archive && isTrimmed ? read.reply(noArchiveUrl) : tell(scope, 'pipeline', read);
+  const [scale, value] =
+    read.type === 'log.read' ? (['index', read.after + 1] as const) : (['firstId', read.afterId + 1] as const);
+  const error = errorWithoutArchive(log, scale, value);
+  if (error) return read.reply(error);
+  // A trim or a replacement of the log may overtake a read from the disk.
+  tell(scope, 'pipeline', { ...read, reply: (found) => read.reply(errorWithoutArchive(log, scale, value) ?? found) });
 }
 
 function makeStreamsFacade(scope: Scope, look: StateReader, append: NodeFacade['append']): StreamsFacade {
@@ -124,15 +147,13 @@ export function makeFacade(scope: Scope, machine: AnyStateMachine, look: StateRe
     idsAfter: (id) => {
       const { log } = look;
       if (!log) return { first: id + 1, last: Number.MAX_SAFE_INTEGER, missing: null };
-      // While a node copies the log, it may not know yet that there is an archive. It must not report a gap meanwhile (R67).
-      const mayBeArchived = look.inside('archive') || log.configurations.committedAt(log.commit).archive;
-      return mayBeArchived ? log.configurations.archivedIdsAfter(id, log.commit) : log.idsAfter(id);
+      // Only the committed log can declare a gap. What this node's files lack may be in an archive that it does not know yet (R67).
+      return log.configurations.archivedIdsAfter(id, log.commit);
     },
 
     isArchived: (id) => {
       const { log } = look;
-      const configuration = log?.configurations.committedAt(log.commit);
-      return configuration?.archive ? id < configuration.start.firstId : false;
+      return log ? errorWithoutArchive(log, 'firstId', id) !== null : false;
     },
 
     onCommit: (listener) => {

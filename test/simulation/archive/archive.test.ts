@@ -147,6 +147,42 @@ Archive('a leader without ARCHIVE_URL holds back trims until the archive is turn
   assert.equal(story.verdict([1, 2]), []);
 });
 
+/** Node 1 has no ARCHIVE_URL, and returns after two trims. Returns the different answers that it gives for these ids, in order. */
+function answersWhileCopying(story: ArchiveStory, ids: readonly number[]): string[][] {
+  const { cluster } = story;
+  cluster.kill(1);
+  for (const firstId of [500, 1000]) {
+    story.fill(3, 110);
+    story.order(3, { first_id: firstId });
+  }
+  story.run(3000);
+  cluster.withoutArchive.add(1);
+  cluster.disk(1).faults.slowFsyncMs = 20;
+  cluster.start(1);
+  const lastId = (): number => cluster.node(1).facade.status().lastId;
+  story.until('node 1 has replaced its log', () => cluster.serves(1) && lastId() > 1000);
+  const answers = ids.map(() => new Set<string>());
+  for (let ms = 0; ms < 3000; ms += 10) {
+    for (const [i, id] of ids.entries()) answers[i]?.add(story.message(1, id));
+    story.run(10);
+  }
+  assert.equal(story.verdict([2, 3]), []);
+  return answers.map((set) => [...set]);
+}
+
+Archive('a node without ARCHIVE_URL reports no archived message as trimmed while it copies the log (R67)', () => {
+  const unavailable = ['LOG_NOT_CAUGHT_UP', 'ARCHIVE_UNAVAILABLE'];
+  const answers = answersWhileCopying(new ArchiveStory().begin(), [1, 700, 1000]);
+  assert.equal(answers, [unavailable, unavailable, ['message 1000']]);
+});
+
+Archive('without an archive, a node that copies the log reports messages as trimmed once it has the trim', () => {
+  const story = new ArchiveStory();
+  for (const id of story.cluster.voters) story.cluster.withoutArchive.add(id);
+  const gone = ['LOG_NOT_CAUGHT_UP', 'MESSAGE_GONE'];
+  assert.equal(answersWhileCopying(story.begin(), [1, 700, 1000]), [gone, gone, ['message 1000']]);
+});
+
 Archive('disks that fill up during an outage refuse writes, and recover after it without losing history (R64)', () => {
   const story = new ArchiveStory({ totalBytes: 400 * 1024 }).begin();
   const { cluster } = story;

@@ -46,7 +46,7 @@ export class HistoryReaders {
       isById
         ? id < cluster.invariants.historyStart('firstId')
         : batch.baseIndex < cluster.invariants.historyStart('index');
-    if (isById && facade.idsAfter(id - 1).first > id && facade.status().archive)
+    if (isById && facade.idsAfter(id - 1).first > id)
       return this.#check(isTrimmed(), `node ${node} says that ${what} is gone`);
     const place = isById
       ? ({ type: 'messages.read', afterId: id - 1 } as const)
@@ -55,11 +55,8 @@ export class HistoryReaders {
       node,
       (reply) => ({ ...place, maxBytes, reply }),
       (found) => {
-        if (found.length === 0)
-          return this.#check(isTrimmed() || !facade.status().archive, `node ${node} lacks ${what}`);
-        // Without ARCHIVE_URL, a node hears of the archive only as it copies the log. Until then, its history starts with its files.
-        const from = facade.status().archive ? id : facade.idsAfter(id - 1).first;
-        const matters = ({ firstId, nextId }: Committed): boolean => !isById || nextId > Math.max(firstId, from);
+        if (found.length === 0) return this.#check(isTrimmed(), `node ${node} lacks ${what}`);
+        const matters = ({ firstId, nextId }: Committed): boolean => !isById || nextId > Math.max(firstId, id);
         const shown = found.filter(matters).map(({ crc }) => crc);
         const due = committedLog.slice(at).filter(matters);
         const isRight = shown.every((crc, i) => crc === due[i]?.crc);
