@@ -193,7 +193,7 @@ const chart = setup({
       if (event.type === 'probeOk.received' && event.frame.nonce === ballot.nonce) ballot.oks.add(event.peer);
     },
     backOff: ({ context }) => context.ballot.schedule.retryAfterRefusal(now({ context }), context.random.next()),
-    noteInVain: ({ context }) => context.ballot.schedule.noteFailedCampaign(),
+    noteFailedCampaign: ({ context }) => context.ballot.schedule.noteFailedCampaign(),
     retryLater: ({ context }) => context.ballot.schedule.retryAfterFailure(now({ context }), context.random.next()),
     campaign: ({ context, self, system }, token: HandoverToken | null) => campaign({ context, self, system }, token),
     /** Campaigns again with a higher epoch, without a pre-vote, to win back nodes that promised a failed campaign (R18). */
@@ -307,7 +307,7 @@ const chart = setup({
         { guard: 'wonWithOwnLog', target: 'inOffice' },
         { guard: 'wonWithAnothersLog', target: 'adopting', actions: 'adopt' },
       ],
-      after: { candidate: { target: 'follower', actions: ['noteInVain', 'retryLater'] } },
+      after: { candidate: { target: 'follower', actions: ['noteFailedCampaign', 'retryLater'] } },
       on: {
         'promise.persisted': { actions: ['noteDurable', 'prepare'] },
         'promise.received': { actions: ['noteEpochs', 'countPromise'] },

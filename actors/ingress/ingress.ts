@@ -234,7 +234,7 @@ export class Ingress {
     if (leader === null || this.#held.size === 0) return;
     const connection = leader === self ? 0 : this.#connections.get(leader);
     if (connection === undefined) return;
-    const way: Route = { epoch: this.#epoch, to: leader, connection };
+    const route: Route = { epoch: this.#epoch, to: leader, connection };
     const now = clock.now();
     // A linger may have started since the timer was set.
     const sendAt = this.#linger.sendAt(this.#held.size, now);
@@ -255,13 +255,13 @@ export class Ingress {
         this.#settle(pending, failure);
         continue;
       }
-      if (this.#mustWait(pending, now) || (lane && (late.has(lane) || !lane.isFree(way)))) {
+      if (this.#mustWait(pending, now) || (lane && (late.has(lane) || !lane.isFree(route)))) {
         if (lane) late.add(lane);
         continue;
       }
       if (leader !== self && !this.#sends.hasRoomFor(pending.bytes)) break;
       pending.sentAt = now;
-      const write = this.#encode(pending, way);
+      const write = this.#encode(pending, route);
       writes.push({ write, firstTry: pending.firstTry });
       bytes += write.bytes.length;
       if (bytes >= forwardBytes) flush();
@@ -286,7 +286,7 @@ export class Ingress {
     else send(this.#scope, leader, { kind: 'forward', epoch, writes });
   }
 
-  #encode(pending: Pending, way: Route): EncodedWrite {
+  #encode(pending: Pending, route: Route): EncodedWrite {
     const { self, boot } = this.#input;
     const { contents, key, isStreams } = pending.request;
     const tag = { origin: self, boot, n: this.#sends.nextN(numbersFor(pending)) };
@@ -301,7 +301,7 @@ export class Ingress {
       run,
     });
     this.#held.delete(pending.arrival);
-    this.#sends.add(pending, way, tag.n, bytes.length);
+    this.#sends.add(pending, route, tag.n, bytes.length);
     const count = contents.length;
     if (isStreams) return { bytes, tag, count, key, isStreams };
     if (run) return { bytes, tag, count, run };

@@ -18,16 +18,16 @@ export interface Route {
 
 export class Lane {
   #unresolved = 0;
-  #way: Route | null = null;
+  #route: Route | null = null;
   #failure: RequestError | null = null;
 
-  isFree(way: Route): boolean {
-    const taken = this.#way;
+  isFree(route: Route): boolean {
+    const taken = this.#route;
     if (this.#unresolved === 0 || taken === null) return true;
-    return taken.connection === way.connection && taken.epoch === way.epoch && taken.to === way.to;
+    return taken.connection === route.connection && taken.epoch === route.epoch && taken.to === route.to;
   }
-  sent(way: Route): void {
-    this.#way = way;
+  sent(route: Route): void {
+    this.#route = route;
     this.#unresolved++;
   }
   resolved(): void {

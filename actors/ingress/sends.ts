@@ -48,8 +48,8 @@ export class Sends {
     this.#n += count;
     return n;
   }
-  add(pending: Pending, way: Route, n: number, bytes: number): void {
-    const { epoch, to, connection } = way;
+  add(pending: Pending, route: Route, n: number, bytes: number): void {
+    const { epoch, to, connection } = route;
     this.#add(pending, { epoch, to, connection, n, bytes, provenAt: null, isMissed: false });
   }
   /** Each part of a split run inherits the state of the run's send (R10e). */

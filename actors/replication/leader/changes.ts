@@ -153,18 +153,18 @@ export class Changes {
     return { kind: 'refused', code: 'CLUSTER_REFUSED', reason };
   }
 
-  #trim(wish: TrimTarget, revision: (index: Index) => Index): InternalEntry | null {
-    if (!this.archiving.allows(wish)) {
+  #trim(target: TrimTarget, revision: (index: Index) => Index): InternalEntry | null {
+    if (!this.archiving.allows(target)) {
       this.trimmer.abandon();
       return null;
     }
-    const entry = this.trimmer.next(wish, revision);
+    const entry = this.trimmer.next(target, revision);
     if (entry === null && this.trimmer.needsTable) {
       this.checkpointer.want();
       return this.#dated(this.checkpointer.next());
     }
     const [ask] = this.#asks;
-    if (entry === 'noRoom' && 'id' in wish && ask) {
+    if (entry === 'noRoom' && 'id' in target && ask) {
       this.#asks = this.#asks.slice(1);
       const reason = 'the disks are too full to copy the kept streams: enlarge them, or remove fewer messages';
       this.#answer(ask, { kind: 'refused', code: 'CLUSTER_REFUSED', reason });

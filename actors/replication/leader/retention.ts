@@ -28,7 +28,7 @@ export class Retention {
   #lookedAt: number;
   /** The commit index at which the log has grown enough for an early check. */
   #grownAt: Index = Number.POSITIVE_INFINITY;
-  #wish: { readonly index: Index } | null = null;
+  #target: { readonly index: Index } | null = null;
 
   constructor(core: Core) {
     this.#core = core;
@@ -45,7 +45,7 @@ export class Retention {
   next(): InternalEntry | { readonly index: Index } | null {
     const { log, clock, time, scope } = this.#core;
     const { newest } = log.configurations;
-    if (this.#wish) return this.#wish;
+    if (this.#target) return this.#target;
     const now = clock.now();
     if (!this.isDue(now)) return null;
     this.#lookedAt = now;
@@ -57,7 +57,7 @@ export class Retention {
     if (old > 0) this.want(old);
     return this.#needsCheckpoint(now)
       ? { type: 'config', content: () => new Configuration({ ...newest }) }
-      : this.#wish;
+      : this.#target;
   }
 
   #needsCheckpoint(now: number): boolean {
@@ -82,13 +82,13 @@ export class Retention {
   want(index: Index): void {
     const { commit, configurations } = this.#core.log;
     if (index <= configurations.newest.start.index || index > commit) return;
-    if (this.#wish === null || this.#wish.index < index) this.#wish = { index };
+    if (this.#target === null || this.#target.index < index) this.#target = { index };
   }
   /** The trim is done, or it would not have removed any message. */
   fulfilled(): void {
     // The copies that a slow trim made may be due for the next one already. Without a rest, the leader would never stop copying.
     const now = this.#core.clock.now();
-    if (this.#wish && now >= this.#lookedAt + checkEveryMs) this.#lookedAt = now;
-    this.#wish = null;
+    if (this.#target && now >= this.#lookedAt + checkEveryMs) this.#lookedAt = now;
+    this.#target = null;
   }
 }

@@ -26,11 +26,11 @@ import { Copier } from './copier.ts';
 import type { InternalEntry } from './internalEntry.ts';
 import type { StreamWriter } from './streamWriter.ts';
 
-const isSame = (a: TrimTarget, b: TrimTarget): boolean =>
+const isSameTarget = (a: TrimTarget, b: TrimTarget): boolean =>
   'id' in a ? 'id' in b && a.id === b.id : 'index' in b && a.index === b.index;
 
 /** The most keyed messages to process in one turn. Messages in runs are hashed only now, and a read can hold very many. */
-const keyedInOneGo = 10_000;
+const maxKeyedPerTurn = 10_000;
 /** Retention copies kept streams only in a log this many times their size, so that copying takes a small share of it (R51). */
 const minLogPerKeptByte = 4;
 /** Full disks have only a little room left, which the entries that free space need too (R38). */
@@ -38,11 +38,11 @@ const maxCopyOnFullDisk = 4 * 1024 * 1024;
 /** Retention tries again much sooner. After a refused trim, this gives the operator time to ask why. */
 const blockedForMs = 10 * 60_000;
 
-/** 'vain' means that no message would be removed, or not yet. 'noRoom' means that kept streams cannot be copied. */
-type TrimStep = InternalEntry | null | 'vain' | 'noRoom';
+/** 'nothingToTrim' means that no message can be removed, at least for now. 'noRoom' means that kept streams cannot be copied. */
+type TrimStep = InternalEntry | null | 'nothingToTrim' | 'noRoom';
 
 interface TrimProgress {
-  readonly wish: TrimTarget;
+  readonly target: TrimTarget;
   readonly checkpoint: KeyCheckpoint;
   /** Null until the batch is found. */
   start: Configuration['start'] | null;
@@ -52,9 +52,10 @@ interface TrimProgress {
   /** The entries to be removed have been read up to this index. */
   readTo: Index;
   /** The indexes of the newest and the first key checkpoint of this trim, or 0 if there is none yet. */
-  toldAt: Index;
-  toldFrom: Index;
-  isTold: boolean;
+  checkpointIndex: Index;
+  firstCheckpointIndex: Index;
+  /** Whether the checkpoint of step 3 has been appended, or is not needed. */
+  hasLastCheckpoint: boolean;
 }
 
 export class Trimmer {
@@ -73,8 +74,10 @@ export class Trimmer {
 
   /** Whether client writes must wait, because the last key checkpoint needs a fully committed log. */
   get isClosing(): boolean {
-    const way = this.#progress;
-    return way?.copier?.isDone === true && !this.needsTable && this.#isAllRead(way) && !way.isTold;
+    const progress = this.#progress;
+    return (
+      progress?.copier?.isDone === true && !this.needsTable && this.#isAllRead(progress) && !progress.hasLastCheckpoint
+    );
   }
   /** Whether the new start would pass the checkpoint of the stream table, so that a new checkpoint must come first (R49). */
   get needsTable(): boolean {
@@ -86,61 +89,63 @@ export class Trimmer {
    * Returns the next entry of the trim, null if something else must happen first, or why it has been given up. The newest
    * configuration must be committed.
    */
-  next(wish: TrimTarget, revision: (index: Index) => Index): TrimStep {
+  next(target: TrimTarget, revision: (index: Index) => Index): TrimStep {
     const { log, keys, keyAge, clock, diskFull } = this.#core;
     if (this.#isReading) return null;
-    if (!this.#progress || !isSame(this.#progress.wish, wish)) {
+    if (!this.#progress || !isSameTarget(this.#progress.target, target)) {
       const checkpoint = new KeyCheckpoint(keys, keyAge.oldTo(clock.now()), diskFull);
       this.#progress = {
-        wish,
+        target,
         checkpoint,
         start: null,
         startLamport: 0,
         copier: null,
         readTo: 0,
-        toldAt: 0,
-        toldFrom: 0,
-        isTold: false,
+        checkpointIndex: 0,
+        firstCheckpointIndex: 0,
+        hasLastCheckpoint: false,
       };
     }
-    const way = this.#progress;
-    if (way.toldAt > log.commit) return null;
-    if (!way.start) return this.#find(way);
+    const progress = this.#progress;
+    if (progress.checkpointIndex > log.commit) return null;
+    if (!progress.start) return this.#find(progress);
     const { newest } = log.configurations;
-    const removesStreams = newest.tableFrom > 0 && way.start.index > newest.start.index;
-    if (way.start.firstId <= newest.start.firstId && !removesStreams) {
+    const removesStreams = newest.tableFrom > 0 && progress.start.index > newest.start.index;
+    if (progress.start.firstId <= newest.start.firstId && !removesStreams) {
       this.#progress = null;
-      return 'vain';
+      return 'nothingToTrim';
     }
-    if (way.copier && !way.copier.isDone) return this.#copy(way.copier, wish);
+    if (progress.copier && !progress.copier.isDone) return this.#copy(progress.copier, target);
     if (this.needsTable) return null;
-    const told = way.checkpoint.next();
-    if (told) return this.#tell(way, () => told);
-    if (!this.#isAllRead(way)) return this.#read(way);
-    if (!way.isTold) {
+    const part = progress.checkpoint.next();
+    if (part) return this.#checkpointEntry(progress, () => part);
+    if (!this.#isAllRead(progress)) return this.#read(progress);
+    if (!progress.hasLastCheckpoint) {
       if (log.commit < log.last.index) return null;
-      way.isTold = true;
-      return this.#tell(way, () => way.checkpoint.remembered(keys.remembered(this.#core.firstEpoch)));
+      progress.hasLastCheckpoint = true;
+      return this.#checkpointEntry(progress, () =>
+        progress.checkpoint.remembered(keys.remembered(this.#core.firstEpoch)),
+      );
     }
     this.#progress = null;
-    const { start, toldFrom: keysFrom } = way;
-    const startLamport = newest.tableFrom > 0 ? way.startLamport : 0;
+    const { start, firstCheckpointIndex: keysFrom } = progress;
+    const startLamport = newest.tableFrom > 0 ? progress.startLamport : 0;
     return {
       type: 'config',
       content: (index) => new Configuration({ ...newest, start, startLamport, keysFrom, revision: revision(index) }),
     };
   }
 
-  #copy(copier: Copier, wish: TrimTarget): TrimStep {
+  #copy(copier: Copier, target: TrimTarget): TrimStep {
     const { space, diskFull } = this.#core;
-    const isWorthwhile = 'id' in wish || diskFull || !space || space.log >= minLogPerKeptByte * copier.keptBytes;
+    const isWorthwhile = 'id' in target || diskFull || !space || space.log >= minLogPerKeptByte * copier.keptBytes;
     const freeBytes = diskFull ? 0 : (space?.free ?? Number.POSITIVE_INFINITY);
     const hasRoom = copier.dueBytes <= Math.max(freeBytes, maxCopyOnFullDisk);
     if (isWorthwhile && hasRoom) return copier.next();
     this.#progress = null;
     const stream = copier.largest;
     if (stream) this.#report({ cause: hasRoom ? 'smallLog' : 'noRoom', streamId: stream.id });
-    return hasRoom ? 'vain' : 'noRoom';
+    return hasRoom ? 'nothingToTrim' : 'noRoom';
   }
 
   /** The report ends early when the log's start or its settings change, or the stream is gone. */
@@ -159,12 +164,12 @@ export class Trimmer {
     this.#progress = null;
   }
 
-  #tell(way: TrimProgress, content: () => CheckpointEntry): InternalEntry {
+  #checkpointEntry(progress: TrimProgress, content: () => CheckpointEntry): InternalEntry {
     return {
       type: 'keys',
       content: (index) => {
-        way.toldAt = index;
-        way.toldFrom ||= index;
+        progress.checkpointIndex = index;
+        progress.firstCheckpointIndex ||= index;
         return content();
       },
     };
@@ -176,20 +181,20 @@ export class Trimmer {
 
   // ---------------------------------------------------------------------------------------------------- reading
 
-  #find(way: TrimProgress): null {
+  #find(progress: TrimProgress): null {
     const { log, scope } = this.#core;
-    const { wish } = way;
-    if ('index' in wish) return this.#fetch(wish.index - 1, 1);
+    const { target } = progress;
+    if ('index' in target) return this.#fetch(target.index - 1, 1);
     this.#isReading = true;
-    const afterId = wish.id - 1;
+    const afterId = target.id - 1;
     const found = log.committedAfterId(afterId, 1);
     if (found !== 'cold') this.#reply(0, found);
     else tell(scope, 'writer', { type: 'messages.read', afterId, maxBytes: 1, reply: (read) => this.#reply(0, read) });
     return null;
   }
 
-  #read(way: TrimProgress): null {
-    return this.#fetch(way.readTo, windowBytes);
+  #read(progress: TrimProgress): null {
+    return this.#fetch(progress.readTo, windowBytes);
   }
   #fetch(after: Index, maxBytes: number): null {
     const { log, scope } = this.#core;
@@ -206,37 +211,37 @@ export class Trimmer {
   }
 
   readBack(batches: readonly Batch[]): void {
-    const way = this.#progress;
+    const progress = this.#progress;
     const [first] = batches;
     this.#isReading = false;
-    if (!way) return;
+    if (!progress) return;
     if (!first) {
       this.#progress = null; // The entries have been removed in the meantime.
       return;
     }
-    if (!way.start) {
+    if (!progress.start) {
       const { log, diskFull } = this.#core;
       const { start, tableFrom } = log.configurations.newest;
       // On full disks, first free what needs no new checkpoint of the stream table (R51).
       if (diskFull && tableFrom > start.index && first.baseIndex > tableFrom) return void this.#fetch(tableFrom - 1, 1);
-      way.start = {
+      progress.start = {
         index: first.baseIndex,
-        firstId: 'id' in way.wish && first.baseIndex !== tableFrom ? way.wish.id : first.firstId,
+        firstId: 'id' in progress.target && first.baseIndex !== tableFrom ? progress.target.id : first.firstId,
       };
-      way.startLamport = first.baseLamport;
-      way.copier = new Copier(this.#core, this.#streams, way.startLamport);
-      const unread = way.checkpoint.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
-      way.readTo = Math.max(start.index - 1, log.beginning.index, unread);
-      if (first.baseIndex === start.index) way.isTold = true;
+      progress.startLamport = first.baseLamport;
+      progress.copier = new Copier(this.#core, this.#streams, progress.startLamport);
+      const unread = progress.checkpoint.begin({ index: first.baseIndex - 1, lamport: first.baseLamport - 1 });
+      progress.readTo = Math.max(start.index - 1, log.beginning.index, unread);
+      if (first.baseIndex === start.index) progress.hasLastCheckpoint = true;
       return;
     }
     let keyed = 0;
     for (const batch of batches) {
-      if (batch.baseIndex >= way.start.index || keyed >= keyedInOneGo) break;
+      if (batch.baseIndex >= progress.start.index || keyed >= maxKeyedPerTurn) break;
       if (batch.hasKeys) keyed += batch.count;
-      way.checkpoint.add(batch);
-      way.readTo = batch.endIndex;
+      progress.checkpoint.add(batch);
+      progress.readTo = batch.endIndex;
     }
-    if (way.readTo + 1 >= way.start.index) way.checkpoint.finish();
+    if (progress.readTo + 1 >= progress.start.index) progress.checkpoint.finish();
   }
 }
