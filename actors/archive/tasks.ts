@@ -1,11 +1,7 @@
-/**
- * Tasks are to this folder what async functions are elsewhere. Work on an object store is a long sequence of calls, which would be
- * hard to read as callbacks, but promises would settle outside the simulator's clock. So a task is a generator, and `yield*` takes
- * the place of `await`.
- */
+/** Runs the archive's tasks (protocol/task.ts), which fail with an `ArchiveError`. */
+import { type Task, wait } from '../protocol/task.ts';
 
-type Start = (resume: (value: unknown) => void) => void;
-export type Task<T = void> = Generator<Start, T, unknown>;
+export { type Task, wait };
 
 /** Something is wrong with the object store, or with what it holds. Any other exception in a task is a bug. */
 export class ArchiveError extends Error {
@@ -17,11 +13,6 @@ export class ArchiveError extends Error {
     super(message);
     this.kind = kind;
   }
-}
-
-/** Waits for a callback. */
-export function* wait<T = void>(start: (done: (value: T) => void) => void): Task<T> {
-  return (yield start as Start) as T;
 }
 
 /** Returns a task's `ArchiveError` instead of throwing it. */

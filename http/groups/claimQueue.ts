@@ -4,6 +4,7 @@
  */
 import type { StreamsFacade } from '../../actors/facade.ts';
 import type { GroupId } from '../../actors/protocol/groups/rows.ts';
+import { type Task, wait } from '../../actors/protocol/task.ts';
 
 interface Line {
   /** Each is told whether its turn has come. */
@@ -13,7 +14,7 @@ interface Line {
 }
 
 export class ClaimQueue {
-  /** When a claim at this node last waited its full time for the archive in vain. */
+  /** When a claim at this node last waited its full time for the archive, and got nothing. */
   archiveHungAt = Number.NEGATIVE_INFINITY;
   readonly #streams: StreamsFacade;
   readonly #lines = new Map<GroupId, Line>();
@@ -23,17 +24,17 @@ export class ClaimQueue {
   }
 
   /**
-   * Calls `submit` once a stream is ready for it. Resolves to null without calling it if the group is deleted or `until` aborts.
+   * Calls `submit` once a stream is ready for it. Returns null without calling it if the group is deleted or `until` aborts.
    * A claim whose signal has already aborted is still submitted if it need not wait.
    */
-  async inTurn<T>(group: GroupId, until: AbortSignal, submit: () => Promise<T>): Promise<T | null> {
+  *inTurn<T>(group: GroupId, until: AbortSignal, submit: () => Task<T>): Task<T | null> {
     const line = this.#lineOf(group);
-    const hasTurn = await new Promise<boolean>((resolve) => {
+    const hasTurn = yield* wait<boolean>((resume) => {
       const giveUp = (): void => tell(false);
       const tell = (hasTurn: boolean): void => {
-        line.waiting.delete(tell);
+        if (!line.waiting.delete(tell)) return;
         until.removeEventListener('abort', giveUp);
-        resolve(hasTurn);
+        resume(hasTurn);
       };
       line.waiting.add(tell);
       until.addEventListener('abort', giveUp);
@@ -41,7 +42,7 @@ export class ClaimQueue {
       if (until.aborted) giveUp();
     });
     try {
-      return hasTurn ? await submit() : null;
+      return hasTurn ? yield* submit() : null;
     } finally {
       if (hasTurn) line.submitted--;
       this.#advance(group, line);

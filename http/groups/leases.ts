@@ -13,6 +13,7 @@ import type { StreamRange } from '../../actors/protocol/streams/reading.ts';
 import type { StreamRequest } from '../../actors/protocol/streams/requests.ts';
 import type { StreamRow } from '../../actors/protocol/streams/rows.ts';
 import type { Step } from '../../actors/protocol/streams/steps.ts';
+import type { Task } from '../../actors/protocol/task.ts';
 import { envelopeFieldsOf } from '../streams/values.ts';
 import { receiptText } from './receipts.ts';
 
@@ -29,20 +30,11 @@ export class GrantedLease {
     this.#number = position.lease?.number ?? 0;
   }
 
-  /** Resolves to null if the stream has been deleted, which also ends its leases. */
-  async read(streams: StreamsFacade): Promise<Outcome | RequestError | null> {
-    const reading = this.reading(streams);
-    let step = reading.next();
-    while (!step.done) {
-      const chunks = await streams.read(step.value);
-      if ('kind' in chunks) return chunks;
-      step = reading.next(chunks);
-    }
-    return step.value;
-  }
-
-  /** `read` without promises, so that the simulator can run it in virtual time. It yields each range that it needs. */
-  *reading(streams: Pick<StreamsFacade, 'view'>): Generator<StreamRange, Outcome | null, readonly StreamChunk[]> {
+  /** Returns null if the stream has been deleted, which also ends its leases. */
+  *read(
+    streams: Pick<StreamsFacade, 'view'>,
+    fetch: (range: StreamRange) => Task<readonly StreamChunk[] | RequestError>,
+  ): Task<Outcome | RequestError | null> {
     const delivery = new Delivery(this.#group, this.#position);
     for (let failedAt = -1; ; ) {
       const view = streams.view();
@@ -52,7 +44,9 @@ export class GrantedLease {
       if (!row || row.isDeleted) return null;
       const asked = { row, start: view.start };
       const range = delivery.nextRange(asked);
-      const outcome = delivery.take(range.after < range.tail ? yield range : [], asked);
+      const chunks = range.after < range.tail ? yield* fetch(range) : [];
+      if ('kind' in chunks) return chunks;
+      const outcome = delivery.take(chunks, asked);
       if (outcome?.kind === 'unreadable') failedAt = view.start;
       else if (outcome) return outcome;
     }

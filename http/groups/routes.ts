@@ -7,7 +7,7 @@ import { HttpError } from '../answer/errors.ts';
 import { nameAccepted, namePattern } from '../auth/tokenFile.ts';
 import type { Edge } from '../edge.ts';
 import type { ReceiptKind } from './bodies.ts';
-import { postClaim } from './claims.ts';
+import { postClaim } from './claimRoute.ts';
 import { getGroup, listGroups } from './listing.ts';
 import { deleteGroup, postReceipt, putGroup } from './writes.ts';
 

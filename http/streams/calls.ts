@@ -19,27 +19,40 @@ export interface Result {
   /** The first logged operation and its time. There is no operation if the write repeated an idempotency key. */
   readonly head: Operation | undefined;
   readonly at: Lamport;
+  /** The client's next Lamport token. */
+  readonly token: Lamport;
+}
+
+/** Resolves to an error if the write fails without a logged result. */
+export async function write(
+  { node, turns }: WriteNeeds,
+  steps: readonly Step<StreamRequest>[],
+  options: WriteOptions,
+): Promise<Result | HttpError> {
+  const now = node.streams.view();
+  const view =
+    now.kind === 'view' && now.format >= formatOfStreams ? now : await viewAt(node, { timeoutMs: options.timeoutMs });
+  if (view instanceof HttpError) return view;
+  const outcome = await node.streams.write(steps, options);
+  await turns.run(() => {}); // One commit may answer a thousand calls.
+  if (outcome.kind === 'trouble') return refusalOf(outcome);
+  const head = outcome.steps?.[0]?.head;
+  const last = outcome.firstLamport + (head?.kind === 'refused' ? 0 : outcome.count - 1);
+  return { head, at: outcome.firstLamport, token: nextToken(options.lamportTime, last) };
 }
 
 /** If the write fails without a logged result, this answers the client and resolves to undefined. */
 export async function submit(
-  { node, turns }: WriteNeeds,
+  edge: WriteNeeds,
   ctx: Exchange,
   steps: readonly Step<StreamRequest>[],
   options: WriteOptions,
 ): Promise<Result | undefined> {
-  const now = node.streams.view();
-  const view =
-    now.kind === 'view' && now.format >= formatOfStreams ? now : await viewAt(node, { timeoutMs: options.timeoutMs });
-  if (view instanceof HttpError) return void refuse(ctx, view);
-  const outcome = await node.streams.write(steps, options);
-  await turns.run(() => {}); // One commit may answer a thousand calls.
-  if (outcome.kind === 'trouble') {
+  const result = await write(edge, steps, options);
+  if (result instanceof HttpError) {
     const isRetrySafe = options.key !== undefined || steps.some(({ head }) => head.kind !== 'append' || head.producer);
-    return void refuse(ctx, refusalOf(outcome), isRetrySafe || outcome.outcome === 'not_done');
+    return void refuse(ctx, result, isRetrySafe || result.outcome === 'not_done');
   }
-  const head = outcome.steps?.[0]?.head;
-  const last = outcome.firstLamport + (head?.kind === 'refused' ? 0 : outcome.count - 1);
-  setHeaders(ctx, { 'Lamport-Time': nextToken(options.lamportTime, last) });
-  return { head, at: outcome.firstLamport };
+  setHeaders(ctx, { 'Lamport-Time': result.token });
+  return result;
 }

@@ -1,19 +1,20 @@
-/**
- * Makes and records calls to consumer groups. A claim does what http/groups/claims.ts does, with callbacks instead of promises, and
- * with the same `GrantedLease`.
- */
+/** Makes and records calls to consumer groups. Claims run the code of the HTTP route, on the clock of their node. */
+import { Tasks } from '../../../actors/archive/tasks.ts';
 import type { Appended, RequestError, StreamsView } from '../../../actors/facade.ts';
+import type { Node } from '../../../actors/node.ts';
+import type { Clock } from '../../../actors/ports.ts';
 import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
-import type { Outcome } from '../../../actors/protocol/groups/delivery.ts';
-import type { GroupRow, Position } from '../../../actors/protocol/groups/rows.ts';
-import type { StreamChunk } from '../../../actors/protocol/streams/chunks.ts';
+import type { GroupRow } from '../../../actors/protocol/groups/rows.ts';
 import type { Operation } from '../../../actors/protocol/streams/operations.ts';
 import { requestCodec, type StreamRequest } from '../../../actors/protocol/streams/requests.ts';
 import type { Step } from '../../../actors/protocol/streams/steps.ts';
-import { GrantedLease } from '../../../http/groups/leases.ts';
+import { wait } from '../../../actors/protocol/task.ts';
+import { beginsInArchive } from '../../../http/answer/archiveWait.ts';
+import { HttpError } from '../../../http/answer/errors.ts';
+import { Claim, type ClaimAnswer, type ClaimOptions, type ClaimPorts } from '../../../http/groups/claim.ts';
+import { ClaimQueue } from '../../../http/groups/claimQueue.ts';
 import type { KeyedCall } from '../../history/groupCheckers.ts';
-import { toGroup } from '../../support/streamWorld.ts';
 import type { StreamCalls, Surroundings } from '../streams/calls.ts';
 
 export type Steps = readonly Step<StreamRequest>[];
@@ -21,27 +22,31 @@ export type Steps = readonly Step<StreamRequest>[];
 /** Makes one attempt to send a write. `then` receives what was logged for its first step, or undefined without such an answer. */
 export type Send = (node: NodeId, then: (head: Operation | undefined) => void) => void;
 
-/** The body of the response to a claim. */
+/** The body of the response to a claim, and the group that it came from. */
 export interface Claimed {
+  readonly group: GroupRow;
   readonly receipt: string;
   readonly lease: Lamport;
   readonly messages: readonly { readonly stream: string; readonly offset: string; readonly receipt: string }[];
 }
 
-export interface ClaimWish {
-  readonly worker: string;
-  readonly max: number;
-  /** The worker disconnects before it is answered, so the node gives the lease back. */
-  readonly leaves: boolean;
+export interface ClaimCall extends ClaimOptions {
+  /** When the worker disconnects. If it has not been answered by then, the node gives the lease back. */
+  readonly leavesAfterMs: number | null;
 }
 
 const timeoutMs = 3000;
+/** How much longer than its timeout a worker waits for a claim. */
+const claimPatienceMs = 30_000;
+const failed = new HttpError('OUTCOME_UNKNOWN');
+const archiveHangs: RequestError = { kind: 'trouble', code: 'ARCHIVE_UNAVAILABLE', outcome: 'not_done', detail: '' };
 
 export class GroupCalls {
   readonly keyed: KeyedCall[] = [];
   readonly #surroundings: Surroundings;
   readonly #streams: StreamCalls;
   readonly #saysSince: boolean;
+  readonly #queues = new WeakMap<Node, ClaimQueue>();
   /** The highest Lamport time in any answer. */
   #heard: Lamport = 0;
 
@@ -98,35 +103,55 @@ export class GroupCalls {
   }
 
   /** `then` receives null if the worker gets no messages. */
-  claim(node: NodeId, group: GroupRow, { worker, max, leaves }: ClaimWish, then: (claimed: Claimed | null) => void) {
-    const finish = (steps: Steps): void => this.write(steps)(node, () => then(null));
-    const granted = (position: Position): void => {
-      const stream = this.view(node)?.table.get(position.stream);
-      if (!stream) return then(null);
-      const lease = new GrantedLease(group, stream, position);
-      this.#read(node, lease, (outcome) => {
-        if (!outcome) then(null);
-        else if (outcome.kind === 'trouble') finish(lease.request('postpone'));
-        else if (outcome.kind === 'dead' || outcome.kind === 'lost') finish(lease.skip(outcome));
-        else if (outcome.kind === 'unreadable' || leaves) finish(lease.release());
-        else then(JSON.parse(lease.answerWith(outcome.messages)) as Claimed);
-      });
-    };
-    const send = this.write([toGroup({ kind: 'claim', group: group.id, worker, max })]);
-    send(node, (head) => (head?.kind === 'position' ? granted(head.position) : then(null)));
-  }
-
-  #read(node: NodeId, lease: GrantedLease, then: (outcome: Outcome | RequestError | null) => void): void {
+  claim(node: NodeId, name: string, call: ClaimCall, then: (claimed: Claimed | null) => void): void {
     const { cluster, requests } = this.#surroundings;
-    const life = cluster.node(node);
-    const reading = lease.reading(life.facade.streams);
-    const advance = (chunks: readonly StreamChunk[] | RequestError | null): void => {
-      if (!chunks || !requests.lives(node, life) || !cluster.serves(node)) return then(null);
-      if ('kind' in chunks) return then(chunks);
-      const step = reading.next(chunks);
-      if (step.done) then(step.value);
-      else this.#streams.fetch(node, step.value, advance);
+    let isGone = false;
+    let group: GroupRow | undefined;
+    const start = (settle: (answer: ClaimAnswer) => void): void => {
+      const life = cluster.node(node);
+      const clock = life.root.clock as Clock; // It pauses and dies with the node, and so does the claim.
+      const tasks = new Tasks((step) => clock.setTimeout(step, 0));
+      const { streams } = life.facade;
+      const queue = this.#queues.get(life) ?? new ClaimQueue(streams);
+      this.#queues.set(life, queue);
+      const ports: ClaimPorts = {
+        clock,
+        queue,
+        view: streams.view,
+        findGroup: (linearizable) =>
+          wait((done) =>
+            requests.point(node, { linearizable, timeoutMs }, (point) => {
+              const found = point && this.view(node)?.table.groups.named(name);
+              group = found?.row;
+              done(found ?? failed);
+            }),
+          ),
+        write: (steps) => wait((done) => this.write(steps)(node, (head) => done(head ?? failed))),
+        read: (range, waitMs) =>
+          wait((done) => {
+            let isOpen = true;
+            const end: typeof done = (result) => {
+              if (isOpen) done(result);
+              isOpen = false;
+            };
+            const view = this.view(node);
+            if (view && beginsInArchive(view, range)) clock.setTimeout(() => end(archiveHangs), waitMs);
+            this.#streams.fetch(node, range, (chunks) => end(chunks ?? { ...archiveHangs, code: 'STOPPING' }));
+          }),
+        spawn: (task) => tasks.run(task),
+        isWorkerGone: () => isGone,
+      };
+      const claim = new Claim(ports, call);
+      const leave = (): void => {
+        isGone = true;
+        claim.stopWaiting();
+      };
+      if (call.leavesAfterMs !== null) clock.setTimeout(leave, call.leavesAfterMs);
+      tasks.run(claim.run(), (answer) => settle(answer as ClaimAnswer));
     };
-    advance([]);
+    requests.ask(node, `a claim of ${call.worker}`, call.timeoutMs + claimPatienceMs, start, (answer) => {
+      isGone = true;
+      then(typeof answer === 'string' && group ? { ...JSON.parse(answer), group } : null);
+    });
   }
 }

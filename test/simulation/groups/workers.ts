@@ -124,27 +124,33 @@ export class Workers {
     });
   }
 
-  /** Like a node's claim queue, a worker claims only if its node sees a ready stream (R52). */
+  /** A worker prefers a group with a ready stream, so that it does not wait at one group while another lags. */
   #work(worker: string, idleMs = 20): void {
     const random = this.#random;
     this.#later(0, idleMs, () => {
       // After a violation, workers might spin on a corrupt table, which costs time and shows nothing new.
       if (this.#isStopping || this.#cluster.invariants.broken.length > 0) return;
       const node = this.#anyNode();
-      const groups = this.#calls.view(node)?.table.groups.all.filter(({ ready }) => ready.size > 0) ?? [];
-      if (groups.length === 0) return this.#work(worker, Math.min(500, 2 * idleMs));
-      const { row } = random.pick(groups);
-      const max = this.#healthy ? maxLeaseMessages : random.pick([1, 5, maxLeaseMessages]);
-      const next = (): void => this.#work(worker);
-      this.#calls.claim(node, row, { worker, max, leaves: this.#hasMishap() }, (claimed) =>
-        claimed ? this.#handle(row, claimed, next) : next(),
+      const groups = this.#calls.view(node)?.table.groups.all ?? [];
+      const rest = (): void => this.#work(worker, Math.min(500, 2 * idleMs));
+      if (groups.length === 0) return rest();
+      const ready = groups.filter(({ ready }) => ready.size > 0);
+      const { name } = random.pick(ready.length > 0 ? ready : groups).row;
+      const call = {
+        worker,
+        max: this.#healthy ? maxLeaseMessages : random.pick([1, 5, maxLeaseMessages]),
+        timeoutMs: random.pick([0, 200, 1000]),
+        leavesAfterMs: this.#hasMishap() ? random.between(0, 50) : null,
+      };
+      this.#calls.claim(node, name, call, (claimed) =>
+        claimed ? this.#handle(claimed, () => this.#work(worker)) : rest(),
       );
     });
   }
 
-  #handle(group: GroupRow, claimed: Claimed, next: () => void): void {
+  #handle(claimed: Claimed, next: () => void): void {
+    const { group, messages, lease } = claimed;
     const { leaseMs } = group;
-    const { messages, lease } = claimed;
     const crash = (): void => this.#later(50, 500, next);
     const finish = (): void => {
       const fates = messages.map(({ offset }) => this.#fateOf(Number.parseInt(offset, 10)));

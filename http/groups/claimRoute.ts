@@ -1,0 +1,85 @@
+/** `POST /v1/groups/NAME/claim`: runs a claim (claim.ts) on the node's facade and real timers. */
+import type { Context } from 'koa';
+import type { Clock } from '../../actors/ports.ts';
+import type { Operation } from '../../actors/protocol/streams/operations.ts';
+import { type Task, wait } from '../../actors/protocol/task.ts';
+import { jsonType, refuse, send, sendNothing } from '../answer/answer.ts';
+import { withArchiveWait } from '../answer/archiveWait.ts';
+import { HttpError } from '../answer/errors.ts';
+import type { Edge } from '../edge.ts';
+import { defaultTimeoutMs, maxTimeoutMs } from '../request/query.ts';
+import { callOf } from '../request/writes.ts';
+import { setHeaders } from '../streams/answers.ts';
+import { type WriteNeeds, write } from '../streams/calls.ts';
+import { claimIn } from './bodies.ts';
+import { groupFor } from './calls.ts';
+import { Claim, type ClaimPorts } from './claim.ts';
+
+type Needs = WriteNeeds & Pick<Edge, 'claims' | 'tails' | 'liveReaders'>;
+
+/** The options of each read and write on a claim's way. */
+const step = { timeoutMs: defaultTimeoutMs, lamportTime: undefined };
+
+const clock: Clock = {
+  now: () => performance.now(),
+  setTimeout: (callback, delayMs) => setTimeout(callback, delayMs),
+  clearTimeout: (id) => clearTimeout(id as NodeJS.Timeout),
+};
+
+export async function postClaim(edge: Needs, ctx: Context, name: string): Promise<void> {
+  const call = await callOf(edge, ctx, { timeouts: { min: 0, max: maxTimeoutMs, otherwise: defaultTimeoutMs } });
+  if (!call) return;
+  const wanted = claimIn(call.body);
+  if (wanted instanceof HttpError) return refuse(ctx, wanted);
+  const { node, tails, liveReaders, limits } = edge;
+  if (liveReaders.count >= limits.maxLiveReaders)
+    return refuse(
+      ctx,
+      new HttpError('TOO_MANY_TAILS', `a node serves at most ${limits.maxLiveReaders} live readers and claims`),
+    );
+  const { socket } = ctx.req;
+  let token: number | undefined;
+  const ports: ClaimPorts = {
+    clock,
+    queue: edge.claims,
+    view: () => node.streams.view(),
+    findGroup: (linearizable) =>
+      awaited(groupFor(edge, ctx, name, { ...step, lamportTime: call.lamportTime ?? 0, linearizable })),
+    *write(steps) {
+      const result = yield* awaited(write(edge, steps, step));
+      if (result instanceof HttpError) return result;
+      token = result.token;
+      return result.head as Operation; // Only a write with a key can lack it.
+    },
+    read: (range, waitMs) => awaited(withArchiveWait(node.streams, waitMs).read(range)),
+    spawn: (task) => void run(task),
+    isWorkerGone: () => socket.destroyed || socket.readableEnded,
+  };
+  const claim = new Claim(ports, { ...wanted, timeoutMs: call.timeoutMs });
+  liveReaders.count++;
+  ctx.state.tail = true;
+  ctx.res.once('close', claim.stopWaiting);
+  tails.add(claim.stopWaiting);
+  const answer = await run(claim.run()).finally(() => {
+    tails.delete(claim.stopWaiting);
+    liveReaders.count--;
+  });
+  setHeaders(ctx, { 'Lamport-Time': token });
+  if (answer === null) sendNothing(ctx);
+  else if (answer instanceof HttpError)
+    refuse(ctx, answer, true); // At worst, a repeated claim lets a lease run out.
+  else send(ctx, 200, jsonType, answer);
+}
+
+/** Resuming with a promise makes `run` wait for it. */
+const awaited = <T>(promise: Promise<T>): Task<T> => wait((resume) => resume(promise as T));
+
+async function run<T>(task: Task<T>): Promise<T> {
+  for (let next = task.next(); ; ) {
+    if (next.done) return next.value;
+    next = await new Promise(next.value).then(
+      (value) => task.next(value),
+      (bug) => task.throw(bug),
+    );
+  }
+}
