@@ -6,6 +6,7 @@ import { chartsOf } from './observer/chart.ts';
 import type { StateReader } from './observer/stateReader.ts';
 import { formatOfArchives } from './protocol/archive/state.ts';
 import { bodyHashOf, isRun, maxKeyBytes } from './protocol/dedup/keys.ts';
+import type { Batch } from './protocol/formats/batch.ts';
 import { maxMessagesInWrite } from './protocol/formats/write.ts';
 import type { LogicalLog } from './protocol/logicalLog.ts';
 import { startOf } from './protocol/membership/configuration.ts';
@@ -70,7 +71,8 @@ export function readHistory(scope: Scope, look: Pick<StateReader, 'is' | 'log' |
   const error = errorWithoutArchive(log, scale, value);
   if (error) return read.reply(error);
   // A trim or a replacement of the log may overtake a read from the disk.
-  tell(scope, 'pipeline', { ...read, reply: (found) => read.reply(errorWithoutArchive(log, scale, value) ?? found) });
+  const reply = (found: readonly Batch[]): void => read.reply(errorWithoutArchive(log, scale, value) ?? found);
+  tell(scope, 'pipeline', { ...read, reply });
 }
 
 function makeStreamsFacade(scope: Scope, look: StateReader, append: NodeFacade['append']): StreamsFacade {

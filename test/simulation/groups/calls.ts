@@ -2,7 +2,6 @@
 import { Tasks } from '../../../actors/archive/tasks.ts';
 import type { Appended, RequestError, StreamsView } from '../../../actors/facade.ts';
 import type { Node } from '../../../actors/node.ts';
-import type { Clock } from '../../../actors/ports.ts';
 import { bodyHashOf } from '../../../actors/protocol/dedup/keys.ts';
 import type { Lamport, NodeId } from '../../../actors/protocol/epoch.ts';
 import type { GroupRow } from '../../../actors/protocol/groups/rows.ts';
@@ -109,7 +108,7 @@ export class GroupCalls {
     let group: GroupRow | undefined;
     const start = (settle: (answer: ClaimAnswer) => void): void => {
       const life = cluster.node(node);
-      const clock = life.root.clock as Clock; // It pauses and dies with the node, and so does the claim.
+      const { clock } = life.root.getSnapshot().context.ports; // It pauses and dies with the node, and so does the claim.
       const tasks = new Tasks((step) => clock.setTimeout(step, 0));
       const { streams } = life.facade;
       const queue = this.#queues.get(life) ?? new ClaimQueue(streams);
