@@ -23,6 +23,7 @@ Line('lists every option in its help', () => {
     'workers',
     'tellers',
     'releases',
+    'no-trim',
     'faults',
     'list',
     'seed',

@@ -29,7 +29,7 @@ const notRun = (skipped: readonly Skipped[]): string[] =>
     return `not run: ${[...new Set(names)].join(', ')}: ${reason}`;
   });
 
-function applicationLines({ jobs, bank }: Result): string[] {
+function applicationLines({ jobs, bank, trims }: Result): string[] {
   const lines = [
     jobs &&
       `${jobs.jobs} jobs: ${jobs.results} results, ${jobs.deadLetters} dead letters, ${jobs.redeliveries} redeliveries, ` +
@@ -37,6 +37,7 @@ function applicationLines({ jobs, bank }: Result): string[] {
     bank &&
       `${bank.transfers} transfers, ${bank.overdrafts} overdrafts refused, ${bank.audits} audits of the sum; ` +
         `${bank.snapshotStarts} replicas started from a snapshot`,
+    trims && `${trims.count} trims; the messages before ${trims.firstId} were read from the archive`,
   ];
   return lines.filter((line) => line !== undefined);
 }

@@ -9,6 +9,7 @@ import type { JobCounts } from './applications/jobQueue.ts';
 import type { NodeState, Skipped } from './fault.ts';
 import { type CallOutcome, type CallRecord, callKinds } from './recorder.ts';
 import type { Torture } from './run.ts';
+import type { TrimCounts } from './trims.ts';
 
 export interface Percentiles {
   readonly count: number;
@@ -58,6 +59,7 @@ export interface Result {
   readonly messages: number;
   readonly jobs: JobCounts | undefined;
   readonly bank: BankCounts | undefined;
+  readonly trims: TrimCounts | undefined;
   readonly counts: Readonly<Record<string, Readonly<Record<CallOutcome, number>>>>;
   /** The number of unacknowledged calls for each error code. */
   readonly codes: Readonly<Record<string, number>>;
@@ -150,6 +152,7 @@ export function resultOf(run: Torture, configuration: Configuration, began: Date
     messages,
     jobs: run.jobs,
     bank: run.bank,
+    trims: run.trims,
     counts: Object.fromEntries(
       byKind.map(([kind, own]) => {
         const sum = { acknowledged: 0, refused: 0, unknown: 0, unsent: 0 };

@@ -2,7 +2,7 @@
  * One torture run: clients work continuously while faults hit the cluster, alone or overlapping. At the end the history is
  * checked.
  *
- *   start, serve --> [ fault (sometimes several) --> repaired: ready and serving again in bounded time --> pause ] ...
+ *   start, serve --> [ faults and a trim --> repaired: ready and serving again in bounded time --> pause ] ...
  *         --> clients stop --> read logs --> kill -9 all nodes, restart --> read logs again --> check
  *
  * These are checked in addition to the checkers' invariants H1, H2 …, and their ids appear in the output:
@@ -23,6 +23,7 @@
  * T13. At every point of the log, the accounts have the same sum and none is negative. Each transfer is there as it was reported.
  * T14. Every state that a replica of an account has shown is a state of that account in the log.
  * T15. Workers and tellers have achieved something, and have met kills, pauses, redeliveries, dead letters and overdrafts.
+ * T16. The trim that runs beside each episode completes, and holds at every node after kill -9 of all nodes.
  */
 
 import { judge } from '../../test/history/checkers.ts';
@@ -50,6 +51,7 @@ import { type CallKind, type CallRecord, Recorder, streamWriteKinds } from './re
 import { readAllStreams, StreamUser } from './streamUser.ts';
 import { TailClient } from './tails.ts';
 import { type Mark, type ObservedLeaderTerm, type Readiness, TortureWorld } from './tortureWorld.ts';
+import { type TrimCounts, Trims } from './trims.ts';
 
 export interface TortureOptions {
   readonly seed: string;
@@ -65,9 +67,14 @@ export interface TortureOptions {
   readonly tellers?: number;
   /** Whether each start of a node randomly picks the current release or a kept earlier one. */
   readonly releases?: boolean;
+  /** Whether the nodes have an archive, and each episode trims the log. Default: true, except with `releases`. */
+  readonly trims?: boolean;
   readonly faults: readonly Fault[];
-  /** Either a duration, or how many times to run each fault. Faults that have not started by `orMs` are skipped. */
-  readonly length: { readonly minutes: number } | { readonly rounds: number; readonly orMs: number };
+  /** A duration, a number of episodes, or how many times to run each fault. Faults that have not started by `orMs` are skipped. */
+  readonly length:
+    | { readonly minutes: number }
+    | { readonly episodes: number }
+    | { readonly rounds: number; readonly orMs?: number };
   /** The probability of adding an overlapping fault, and (`together`) the maximum number of faults at once. */
   readonly overlap?: number;
   readonly together?: number;
@@ -101,6 +108,7 @@ export interface Torture {
   readonly messages: number;
   readonly jobs: JobCounts | undefined;
   readonly bank: BankCounts | undefined;
+  readonly trims: TrimCounts | undefined;
   readonly skipped: readonly Skipped[];
   readonly violations: readonly Violation[];
 }
@@ -151,6 +159,7 @@ class Run {
   readonly #faults: readonly Fault[];
   readonly #streamUsers: number;
   readonly #left: Fault[] = [];
+  readonly #trims: Trims | undefined;
   #rounds = 0;
   #jobs: JobQueue | undefined;
   #bank: Bank | undefined;
@@ -161,6 +170,7 @@ class Run {
     this.#world = new TortureWorld(cluster);
     this.#random = new SeededRandom(options.seed);
     this.#streamUsers = this.#countOf('streams');
+    if (options.trims ?? !options.releases) this.#trims = new Trims(cluster, this.#recorder);
     for (const { name, needs } of options.faults) if (needs !== undefined) this.#world.skip(needs, name);
     this.#faults = options.faults.filter(({ needs }) => needs === undefined);
   }
@@ -203,6 +213,7 @@ class Run {
       messages: logs.values().next().value?.length ?? 0,
       jobs: this.#jobs?.counts,
       bank: this.#bank?.counts,
+      trims: this.#trims?.counts,
       skipped: this.#world.skipped,
       violations: this.#violations,
     };
@@ -264,15 +275,19 @@ class Run {
   // ------------------------------------------------------------------------------------------------------- faults
 
   get #isHung(): boolean {
-    return this.#violations.some(({ invariant }) => invariant === 'T2');
+    return this.#violations.some(({ invariant }) => invariant === 'T2' || invariant === 'T16');
   }
 
   async #torment(beganAt: number): Promise<void> {
     const { length } = this.#options;
+    const isOver = (number: number): boolean => {
+      if ('episodes' in length) return number === length.episodes;
+      return (
+        now() - beganAt > ('minutes' in length ? length.minutes * 60_000 : (length.orMs ?? Number.POSITIVE_INFINITY))
+      );
+    };
     await this.#serving();
-    for (let number = 0; !this.#isHung; number++) {
-      const isOver = now() - beganAt > ('minutes' in length ? length.minutes * 60_000 : length.orMs);
-      if (isOver) break;
+    for (let number = 0; !this.#isHung && !isOver(number); number++) {
       const random = this.#random.fork(`episode ${number}`);
       const fault = this.#next();
       if (fault === undefined) break;
@@ -304,6 +319,7 @@ class Run {
       together.push(another);
     }
     const beganAt = now();
+    const trimming = this.#trim(random.fork('trim'));
     const words = await Promise.all(
       together.map(async (fault, i) => {
         if (i > 0) await pause(random.between(0, 800));
@@ -315,6 +331,13 @@ class Run {
     const readyAt = now();
     this.#episodes.push({ words, beganAt, mendedAt, readyAt });
     this.#say(words.join(' + '), works ? `ready after ${((readyAt - mendedAt) / 1000).toFixed(2)} s` : 'HANGS');
+    this.#violations.push(...(await trimming));
+  }
+
+  /** The trim begins at about the same time as the faults, so that they hit it at any of its steps. */
+  async #trim(random: SeededRandom): Promise<Violation[]> {
+    await pause(random.chance(0.5) ? 0 : random.between(0, 800));
+    return (await this.#trims?.trim(random, breakWithinMs + mendWithinMs)) ?? [];
   }
 
   async #break(fault: Fault, random: SeededRandom): Promise<string> {
@@ -433,6 +456,7 @@ class Run {
     await this.#cluster.ready();
     const after = await this.#logsNow();
     this.#violations.push(...judgeRestart(before, after));
+    for (const node of this.#cluster.nodes) this.#violations.push(...((await this.#trims?.judgeAt(node)) ?? []));
     return after;
   }
 }

@@ -6,6 +6,7 @@
  *   prefixes. At the end, every stream is read from every node. A run fails if any kind of stream call never succeeded.
  * - Workers are killed, and paused past their lease. Each job must get one result in its stream's order, or a dead letter if it
  *   always fails.
+ * - Each episode of faults also trims the log. The nodes must then serve the trimmed messages from their archive.
  * - Tellers transfer money between replicas. The sum must never change, and no balance may be negative.
  *
  * See `--help`. It writes a JSON file and a chart to `results/`. If anything was violated, it exits with code 1 and also keeps
@@ -17,7 +18,7 @@ import { allFaults, faultsWithCables, faultsWithPackets, isOfCables, isOfPackets
 import { reported } from './report.ts';
 import { usualUsers } from './run.ts';
 
-const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--library 0] [--streams 4] [--workers 3] [--tellers 3] [--releases] [--faults kill,cut,…] [--seed S] [--out results] [--keep]
+const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--library 0] [--streams 4] [--workers 3] [--tellers 3] [--releases] [--no-trim] [--faults kill,cut,…] [--seed S] [--out results] [--keep]
 
   --minutes M    duration (default: 1)
   --nodes n      number of nodes on this machine: 1, 3, 5 or 7 (default: 3)
@@ -27,7 +28,8 @@ const usage = `npm run torture -- [--minutes 1] [--nodes 3] [--clients 16] [--li
   --workers n    number of worker processes in a consumer group, which are killed and paused throughout (default: ${usualUsers.workers})
   --tellers n    number of clients that transfer money between replicated accounts (default: ${usualUsers.tellers})
   --releases     each time a node starts, it runs either this release or an earlier one, at random. This rules out streams,
-                 workers and tellers
+                 workers, tellers and trims
+  --no-trim      runs the nodes without an archive, and never trims the log
   --faults a,b   injects only these faults. A prefix selects all that start with it, and 'packets' those for the kernel
                  network (default: all that need no kernel network and are available on this machine)
   --list         lists all faults, and what the unavailable ones need
@@ -42,7 +44,7 @@ const say = (line: string): void => {
 };
 
 const accepted = {
-  flags: ['releases', 'keep', 'list'],
+  flags: ['releases', 'no-trim', 'keep', 'list'],
   values: ['minutes', 'nodes', 'clients', 'library', 'streams', 'workers', 'tellers', 'faults', 'seed', 'out'],
 };
 
@@ -55,6 +57,7 @@ const optionsOf = (given: Arguments) => ({
   workers: streamUsers(given, 'workers'),
   tellers: streamUsers(given, 'tellers'),
   releases: given.has('releases'),
+  trims: !given.has('no-trim') && !given.has('releases'),
   faults: chosen(given),
   faultNames: given.text('faults'),
   seed: given.text('seed') ?? `${Date.now() % 1_000_000}`,
@@ -103,6 +106,7 @@ async function main(): Promise<void> {
     workers,
     tellers,
     releases: given.releases,
+    trims: given.trims,
     faults: given.faults,
     length: { minutes },
     say,
@@ -110,7 +114,7 @@ async function main(): Promise<void> {
     keep: given.keep,
     command: `npm run torture -- --minutes ${minutes} --nodes ${nodes} --clients ${clients} --library ${library} --streams ${streams} --workers ${workers} --tellers ${tellers} --seed ${given.seed}${
       given.faultNames === undefined ? '' : ` --faults '${given.faultNames}'`
-    }${given.releases ? ' --releases' : ''}`,
+    }${given.releases ? ' --releases' : given.trims ? '' : ' --no-trim'}`,
   });
   process.exitCode = result.violations.length === 0 ? 0 : 1;
 }
