@@ -159,8 +159,8 @@ export const seededBugs: readonly SeededBug[] = [
   bug(['gapSkipped', 'R57', 'protocol/groups/delivery', ['trim'], 1, /^H24/], groups),
   bug(['deadBeforeLost', 'R57', 'protocol/groups/delivery', ['trim'], 2, /^H26.*healthy/], groups),
   bug(['checkpointWithoutLeases', 'R49', 'protocol/streams/checkpoint', ['trim'], 1, /^I26/], groups),
-  bug(['failoverEndsLeases', 'R58', 'protocol/groups/deadlines', ['stop'], 1, /^I29/], groups),
-  bug(['deadlinesForgotten', 'R58', 'protocol/groups/deadlines', ['stop'], 1, /^H26.*lag/], groups),
+  bug(['failoverEndsLeases', 'R58', 'protocol/groups/deadlines', ['stop'], 2, /^I29/], groups),
+  bug(['deadlinesForgotten', 'R58', 'protocol/groups/deadlines', ['stop'], 2, /^H26.*lag/], groups),
   // The archive
   bug(['uploadsUncommitted', 'R61', 'archive/localLog', 'isolatedUploader', 1, /^I31/]),
   bug(['overwrites', 'R62', 'archive/uploader', 'carelessStore', 1, /^I31.*overwritten/]),
